@@ -153,6 +153,7 @@ export {
   waitsForWorkloads,
 } from './core/v1/pod-dependencies.ts';
 export type { HostAlias, PodDNSConfig, PodDNSConfigOption } from './core/v1/pod-dns.ts';
+export { isFinalPhase } from './core/v1/pod-phase.ts';
 export type { QosClass } from './core/v1/pod-qos.ts';
 export { qosClass } from './core/v1/pod-qos.ts';
 export {
@@ -192,6 +193,7 @@ export { serviceAccount } from './core/v1/service-account.ts';
 export type { ClientIPConfig, ServicePort, ServiceSpec, SessionAffinityConfig } from './core/v1/service-spec.ts';
 export type { LoadBalancerIngress, LoadBalancerStatus, PortStatus, ServiceStatus } from './core/v1/service-status.ts';
 export { type Taint, type Toleration, tolerates } from './core/v1/taint.ts';
+export { hostnameLabel, regionLabel, zoneLabel } from './core/v1/topology-labels.ts';
 export type { TopologySpreadConstraint } from './core/v1/topology-spread.ts';
 export type { Volume, VolumeSource } from './core/v1/volume.ts';
 export type {

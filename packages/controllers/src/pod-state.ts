@@ -1,12 +1,11 @@
-import { type Pod, type PodCondition, parseTime, type Stored } from '@berth/api';
+import { isFinalPhase, type Pod, type PodCondition, parseTime, type Stored } from '@berth/api';
 import { findCondition } from './conditions.ts';
 import type { Now } from './controller.ts';
 import { isDeleting } from './ownership.ts';
 
 /** All containers have ended and none will start again. */
 export function isFinished(pod: Stored<Pod>): boolean {
-  const phase = pod.status?.phase;
-  return phase === 'Succeeded' || phase === 'Failed';
+  return isFinalPhase(pod.status?.phase);
 }
 
 /** A pod that fails as soon as it is made, such as one that its node refuses, is not made anew faster than this. */

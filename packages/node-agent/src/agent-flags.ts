@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { checkQualifiedName, parseQuantity, type Taint } from '@berth/api';
+import { checkQualifiedName, parseQuantity, regionLabel, type Taint, zoneLabel } from '@berth/api';
 import { messageOf } from '@berth/world';
 import { type AgentOptions, type LogLevel, logLevels } from './agent-options.ts';
 import type { NamedDevice } from './device/device-inventory.ts';
@@ -148,8 +148,8 @@ function parseFlags(args: readonly string[]) {
 
 function topology({ region, zone }: FlagValues): Readonly<Record<string, string>> {
   return {
-    ...(region === undefined ? {} : { 'topology.kubernetes.io/region': region }),
-    ...(zone === undefined ? {} : { 'topology.kubernetes.io/zone': zone }),
+    ...(region === undefined ? {} : { [regionLabel]: region }),
+    ...(zone === undefined ? {} : { [zoneLabel]: zone }),
   };
 }
 

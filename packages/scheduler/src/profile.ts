@@ -1,3 +1,4 @@
+import { hostnameLabel, zoneLabel } from '@berth/api';
 import { deviceFit } from './rule/filter/device-fit.ts';
 import { gangDomain } from './rule/filter/gang-domain.ts';
 import { interPodAffinity } from './rule/filter/inter-pod-affinity.ts';
@@ -62,8 +63,8 @@ const strategies: Readonly<Record<Strategy, readonly { readonly rule: Score; rea
 
 /** An owner's pods keep apart: evenly over zones, and where zones allow not all on one host. */
 const standardSpread: readonly DefaultSpread[] = [
-  { topologyKey: 'topology.kubernetes.io/zone', maxSkew: 1 },
-  { topologyKey: 'kubernetes.io/hostname', maxSkew: 3 },
+  { topologyKey: zoneLabel, maxSkew: 1 },
+  { topologyKey: hostnameLabel, maxSkew: 3 },
 ];
 
 export function profile(schedulerName: string, strategy: Strategy): Profile {

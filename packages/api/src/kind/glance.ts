@@ -1,3 +1,5 @@
+import { regionLabel, zoneLabel } from '../core/v1/topology-labels.ts';
+
 /** Fields that stay; of lists those of each member. */
 interface Outline {
   readonly [field: string]: true | Outline;
@@ -27,8 +29,8 @@ const outlines: Readonly<Record<string, Outline>> = {
     metadata: {
       ...identity,
       labels: {
-        'topology.kubernetes.io/region': true,
-        'topology.kubernetes.io/zone': true,
+        [regionLabel]: true,
+        [zoneLabel]: true,
         'topology.kubernetes.io/rack': true,
         'berth.dev/rack': true,
         rack: true,

@@ -1,4 +1,4 @@
-import type { NodeAffinity, PodSpec, TopologySpreadConstraint } from '@berth/api';
+import { hostnameLabel, type NodeAffinity, type PodSpec, type TopologySpreadConstraint } from '@berth/api';
 import type { TextValue } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
 import type { Problems } from '../document/problems.ts';
@@ -56,7 +56,7 @@ function requirementOf({ at, text }: TextValue, problems: Problems): readonly Re
   if (label !== undefined) return [{ key: label, operator, values: [value] }];
   switch (subject.toLowerCase()) {
     case 'node.hostname':
-      return [{ key: 'kubernetes.io/hostname', operator, values: [value] }];
+      return [{ key: hostnameLabel, operator, values: [value] }];
     case 'node.platform.os':
       return [{ key: 'kubernetes.io/os', operator, values: [value.toLowerCase()] }];
     case 'node.platform.arch':
@@ -98,7 +98,7 @@ function spreadOf(
     {
       maxSkew: most,
       minDomains: placesMax,
-      topologyKey: 'kubernetes.io/hostname',
+      topologyKey: hostnameLabel,
       whenUnsatisfiable: 'DoNotSchedule',
       labelSelector,
     },

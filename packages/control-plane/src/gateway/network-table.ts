@@ -1,9 +1,8 @@
 import { isIPv4 } from 'node:net';
-import type { Endpoint, EndpointSlice, Node, Service, ServicePort } from '@berth/api';
+import { type Endpoint, type EndpointSlice, type Node, type Service, type ServicePort, zoneLabel } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 
 const serviceNameLabel = 'kubernetes.io/service-name';
-const zoneLabel = 'topology.kubernetes.io/zone';
 
 export interface NetworkState {
   readonly services: readonly Service[];

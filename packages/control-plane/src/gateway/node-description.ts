@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Node, NodeCondition, NodeStatus } from '@berth/api';
+import { hostnameLabel, type Node, type NodeCondition, type NodeStatus } from '@berth/api';
 import { withLabelsOfAgent } from './node-labels.ts';
 
 /** What an agent said about its node, from its hello on. */
@@ -87,5 +87,5 @@ function sameStatement(a: NodeCondition, b: NodeCondition): boolean {
 }
 
 function saidBy(name: string, { node: { metadata } }: NodeReport) {
-  return { labels: { 'kubernetes.io/hostname': name, ...metadata.labels }, annotations: metadata.annotations };
+  return { labels: { [hostnameLabel]: name, ...metadata.labels }, annotations: metadata.annotations };
 }

@@ -1,4 +1,4 @@
-import type { Node } from '@berth/api';
+import { hostnameLabel, type Node, regionLabel, zoneLabel } from '@berth/api';
 
 type Texts = Readonly<Record<string, string>>;
 
@@ -13,11 +13,11 @@ const ownLabels: ReadonlySet<string> = new Set([
   'failure-domain.beta.kubernetes.io/region',
   'failure-domain.beta.kubernetes.io/zone',
   'kubernetes.io/arch',
-  'kubernetes.io/hostname',
+  hostnameLabel,
   'kubernetes.io/os',
   'node.kubernetes.io/instance-type',
-  'topology.kubernetes.io/region',
-  'topology.kubernetes.io/zone',
+  regionLabel,
+  zoneLabel,
 ]);
 const ownDomains = /^(?:.+\.)?(?:kubelet|node)\.kubernetes\.io$/;
 const guardedDomains = /^(?:.+\.)?(?:kubernetes|k8s)\.io$/;

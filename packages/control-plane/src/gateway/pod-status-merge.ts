@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Pod, PodCondition, PodStatus } from '@berth/api';
+import { isFinalPhase, type Pod, type PodCondition, type PodStatus } from '@berth/api';
 
 /** Conditions that the node's agent writes; all others are the servers' or some controller's and stay. */
 const agentConditions: ReadonlySet<string> = new Set([
@@ -14,15 +14,13 @@ const agentConditions: ReadonlySet<string> = new Set([
 /** `status.reason` of a pod whose node is lost, as the node lifecycle controller writes it. */
 const nodeLostReason = 'NodeLost';
 
-const finalPhases: ReadonlySet<string> = new Set(['Succeeded', 'Failed']);
-
 /**
  * `pod` with its agent's status; undefined when nothing changes, or when the pod has ended: an end is final, whatever a late
  * message says.
  */
 export function mergedPodStatus<T extends Pod>(pod: T, reported: PodStatus): T | undefined {
   const current = pod.status ?? {};
-  const hasEnded = finalPhases.has(current.phase ?? '');
+  const hasEnded = isFinalPhase(current.phase);
   if (hasEnded && reported.phase !== current.phase) return undefined;
   const status: PodStatus = {
     ...serverFields(current),

@@ -1,4 +1,4 @@
-import { type PersistentVolumeClaim, type Pod, resources, type Stored } from '@berth/api';
+import { isFinalPhase, type PersistentVolumeClaim, type Pod, resources, type Stored } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 
 /**
@@ -17,5 +17,5 @@ export function claimHolder(
 }
 
 export function holdsClaims({ spec, status }: Pod): boolean {
-  return (spec.nodeName ?? '') !== '' && status?.phase !== 'Succeeded' && status?.phase !== 'Failed';
+  return (spec.nodeName ?? '') !== '' && !isFinalPhase(status?.phase);
 }

@@ -8,6 +8,7 @@ import {
   type Service,
   type ServicePort,
   type Stored,
+  zoneLabel,
 } from '@berth/api';
 import type { AnyObject, Controller, ObjectKey, Plan, View } from '../controller.ts';
 import { keyOf, objectKey, splitKey } from '../object-key.ts';
@@ -23,8 +24,6 @@ import {
   sliceController,
 } from './slice-labels.ts';
 import { groupByPorts, type SliceGroup, sliceResource, sliceWrites } from './slice-writes.ts';
-
-const zoneLabel = 'topology.kubernetes.io/zone';
 
 /** Lists the pods behind every service with a selector, in slices of at most 100. */
 export const endpointSliceController: Controller = {

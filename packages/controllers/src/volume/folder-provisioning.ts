@@ -1,6 +1,7 @@
 import {
   folderDriver,
   folderFinalizer,
+  hostnameLabel,
   type Node,
   type PersistentVolume,
   type PersistentVolumeClaim,
@@ -9,8 +10,6 @@ import {
   volumeFinalizer,
 } from '@berth/api';
 import { classOf } from './volume-matching.ts';
-
-const hostLabel = 'kubernetes.io/hostname';
 
 /** On volumes that were made for a claim: by whom. */
 export const provisionedBy = 'pv.kubernetes.io/provisioned-by';
@@ -37,12 +36,12 @@ export function newFolderVolume(
 ): PersistentVolume {
   const name = `pvc-${claim.metadata.uid}`;
   const { accessModes = [], resources, volumeMode = 'Filesystem' } = claim.spec ?? {};
-  const host = node.labels?.[hostLabel];
+  const host = node.labels?.[hostnameLabel];
   // Every node has the label; should somebody have taken it away, its name says the same.
   const term =
     host === undefined
       ? { matchFields: [{ key: 'metadata.name', operator: 'In', values: [node.name] }] }
-      : { matchExpressions: [{ key: hostLabel, operator: 'In', values: [host] }] };
+      : { matchExpressions: [{ key: hostnameLabel, operator: 'In', values: [host] }] };
   return {
     apiVersion: 'v1',
     kind: 'PersistentVolume',

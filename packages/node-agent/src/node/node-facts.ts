@@ -1,3 +1,4 @@
+import { hostnameLabel } from '@berth/api';
 import type { AgentOptions } from '../agent-options.ts';
 import { deviceCapacity } from '../device/device-inventory.ts';
 import type { Machine } from '../machine.ts';
@@ -18,7 +19,7 @@ export async function describeNode(options: AgentOptions, machine: Machine, node
     name: options.name,
     labels: {
       // The node's name, not the machine's: several nodes may share one machine, and pods are spread by this label.
-      'kubernetes.io/hostname': options.name,
+      [hostnameLabel]: options.name,
       'kubernetes.io/os': 'linux',
       'kubernetes.io/arch': architecture,
       // Their older names, which kubelets set too: manifests still select nodes by them.

@@ -1,4 +1,11 @@
-import type { Node, NodeCondition, NodeStatus, NodeSystemInfo, Taint } from '@berth/api';
+import {
+  hostnameLabel,
+  type Node,
+  type NodeCondition,
+  type NodeStatus,
+  type NodeSystemInfo,
+  type Taint,
+} from '@berth/api';
 import type { ImageRecord } from '../engine/engine.ts';
 import type { ResourceList } from './node-resources.ts';
 
@@ -43,7 +50,7 @@ export function nodeStatus(facts: NodeFacts, health: NodeHealth): NodeStatus {
     allocatable: facts.allocatable,
     addresses: [
       ...facts.addresses.map((address) => ({ type: 'InternalIP', address })),
-      { type: 'Hostname', address: facts.labels['kubernetes.io/hostname'] ?? facts.name },
+      { type: 'Hostname', address: facts.labels[hostnameLabel] ?? facts.name },
     ],
     nodeInfo: facts.system,
     runtimeHandlers: facts.runtimes.map((name) => ({ name })),

@@ -1,4 +1,4 @@
-import { type ConfigKind, mayConcern, type Pod, type PodStatus } from '@berth/api';
+import { type ConfigKind, isFinalPhase, mayConcern, type Pod, type PodStatus } from '@berth/api';
 import { hostPortsOf, takenHostPort } from '../network/host-ports.ts';
 import type { PodPorts } from './pod-ports.ts';
 import type { PodSituation } from './pod-situation.ts';
@@ -122,7 +122,7 @@ export class PodKeeper implements Disposable {
     const hasBegun = pod.status?.startTime !== undefined || this.#options.ports.containers.ofPod(uid).length > 0;
     if (wanted.length === 0 || hasBegun) return undefined;
     for (const { pod: other, status, assigned } of this.#workers.values()) {
-      if (other === undefined || !assigned || status.phase === 'Succeeded' || status.phase === 'Failed') continue;
+      if (other === undefined || !assigned || isFinalPhase(status.phase)) continue;
       const taken = takenHostPort(wanted, hostPortsOf(other));
       if (taken === undefined) continue;
       const holder = `${other.metadata.namespace}/${other.metadata.name}`;
@@ -162,7 +162,7 @@ export class PodKeeper implements Disposable {
   /** Pods that hold a part of the node besides this one. */
   #othersThan(uid: string): readonly Pod[] {
     return [...this.#workers].flatMap(([other, { pod, status }]) => {
-      const isOver = status.phase === 'Succeeded' || status.phase === 'Failed';
+      const isOver = isFinalPhase(status.phase);
       return other === uid || pod === undefined || isOver ? [] : [pod];
     });
   }

@@ -3,6 +3,7 @@ import {
   type ContainerStateTerminated,
   type ContainerStatus,
   formatTime,
+  isFinalPhase,
   type Pod,
 } from '@berth/api';
 import { isReady } from '../pod/container-progress.ts';
@@ -63,7 +64,7 @@ function sizeTold(
 
 /** Its containers will not run again: when their records are removed, what was told of them stays true, as it does of init containers that are done. */
 function isEnding(pod: Pod): boolean {
-  return isBeingDeleted(pod) || pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed';
+  return isBeingDeleted(pod) || isFinalPhase(pod.status?.phase);
 }
 
 function hasSucceeded({ progress }: TrackedContainer): boolean {

@@ -1,4 +1,4 @@
-import { type ContainerStatus, formatTime, type Pod, type PodCondition } from '@berth/api';
+import { type ContainerStatus, formatTime, isFinalPhase, type Pod, type PodCondition } from '@berth/api';
 import type { PodMemoryView } from '../pod/pod-memory.ts';
 import type { PodProgress } from '../pod/pod-progress.ts';
 import { evicted } from '../pod/teardown-plan.ts';
@@ -50,7 +50,7 @@ export function podConditions(facts: ConditionFacts): readonly PodCondition[] {
 
 /** Only there while the pod does not have the size that it wants. */
 function resizeVerdicts({ isSized, memory, phase }: ConditionFacts): readonly Verdict[] {
-  if (phase === 'Succeeded' || phase === 'Failed') return [];
+  if (isFinalPhase(phase)) return [];
   const { resizeFailure, resizeRefusal } = memory;
   const error = resizeFailure === undefined ? {} : { reason: 'Error', message: resizeFailure.message };
   return [

@@ -1,4 +1,4 @@
-import type { Pod, PodStatus } from '@berth/api';
+import { isFinalPhase, type Pod, type PodStatus } from '@berth/api';
 import type { World } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';
@@ -41,7 +41,7 @@ export class DiskGuard implements Disposable {
     const { evict, log, measure, pods, world } = this.#options;
     const beganMs = world.clock.monotonicMs();
     for (const { pod, status } of pods()) {
-      const isOver = status.phase === 'Succeeded' || status.phase === 'Failed';
+      const isOver = isFinalPhase(status.phase);
       if (this.#isClosed || isOver || !(hasVolumeLimit(pod) || hasContainerLimit(pod))) continue;
       try {
         const excess = diskExcess(pod, await measure(pod));

@@ -2,6 +2,7 @@ import {
   disruptionBudgetExceeded,
   formatTime,
   internalError,
+  isFinalPhase,
   type Kind,
   labelSelectorTerms,
   matchesLabels,
@@ -59,7 +60,7 @@ export async function evictPod(
 
 function countsForBudgets({ metadata, status }: Stored<Pod>): boolean {
   const phase = status?.phase;
-  const over = phase === 'Succeeded' || phase === 'Failed' || phase === 'Pending';
+  const over = isFinalPhase(phase) || phase === 'Pending';
   return !over && metadata.deletionTimestamp === undefined;
 }
 

@@ -2,6 +2,7 @@ import {
   type Affinity,
   type Container,
   countedSpec,
+  isFinalPhase,
   type NodeSelectorTerm,
   type Pod,
   type PodSpec,
@@ -79,7 +80,7 @@ export function schedulingView(pod: Pod): SchedulingView {
 const none: Readonly<Record<string, string>> = {};
 
 function phaseOf({ metadata, spec, status }: Pod): SchedulingView['phase'] {
-  if (status?.phase === 'Succeeded' || status?.phase === 'Failed') return 'over';
+  if (isFinalPhase(status?.phase)) return 'over';
   if (metadata.deletionTimestamp !== undefined) return 'terminating';
   return (spec.schedulingGates ?? []).length > 0 ? 'gated' : 'live';
 }

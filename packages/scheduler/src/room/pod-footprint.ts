@@ -1,4 +1,4 @@
-import type { Pod } from '@berth/api';
+import { isFinalPhase, type Pod } from '@berth/api';
 import { devicesAnnotation, standardDeviceResources } from '../device/devices.ts';
 import type { ResourceTable } from '../node/resource-table.ts';
 import { type HostPort, hostPorts } from '../pod/host-port.ts';
@@ -22,6 +22,6 @@ export function podFootprint(pod: Pod, resources: ResourceTable): PodFootprint {
     requests: podRequests(placing, resources, standardDeviceResources),
     ports: hostPorts(placing),
     deviceNote: metadata.annotations?.[devicesAnnotation],
-    isOver: status?.phase === 'Succeeded' || status?.phase === 'Failed',
+    isOver: isFinalPhase(status?.phase),
   };
 }

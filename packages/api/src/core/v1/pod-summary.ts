@@ -1,6 +1,7 @@
 import { formatAge } from '../../text/age.ts';
 import type { ContainerStatus } from './container-status.ts';
 import type { Pod } from './pod.ts';
+import { isFinalPhase } from './pod-phase.ts';
 
 /** A pod in the few words of `kubectl get pods`. */
 export interface PodSummary {
@@ -42,7 +43,7 @@ function isSidecar({ restartPolicy }: { readonly restartPolicy?: string }): bool
 
 /** What is said of a pod whatever its containers do. */
 function overriding({ metadata, status }: Pod): string | undefined {
-  const isOver = status?.phase === 'Succeeded' || status?.phase === 'Failed';
+  const isOver = isFinalPhase(status?.phase);
   // Nobody can say what the containers of a lost node do.
   if (status?.reason === 'NodeLost' && !isOver) return 'Unknown';
   return metadata.deletionTimestamp !== undefined && !isOver ? 'Terminating' : undefined;

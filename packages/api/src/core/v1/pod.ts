@@ -9,6 +9,7 @@ import { debugContainers } from './debug-container-validation.ts';
 import { podColumns } from './pod-columns.ts';
 import { fillPod } from './pod-defaults.ts';
 import { schedulingGated } from './pod-dependencies.ts';
+import { isFinalPhase } from './pod-phase.ts';
 import { qosClass } from './pod-qos.ts';
 import { podResize } from './pod-resize.ts';
 import { type PodSpec, podSpec } from './pod-spec.ts';
@@ -111,7 +112,7 @@ const defaultGraceSeconds = 30;
 
 /** A pod that no agent runs, or that has ended, needs nobody's farewell. */
 function graceSeconds({ metadata, spec, status }: Pod, asked: number | undefined): number {
-  if ((spec.nodeName ?? '') === '' || status?.phase === 'Succeeded' || status?.phase === 'Failed') return 0;
+  if ((spec.nodeName ?? '') === '' || isFinalPhase(status?.phase)) return 0;
   const seconds =
     asked ?? metadata.deletionGracePeriodSeconds ?? spec.terminationGracePeriodSeconds ?? defaultGraceSeconds;
   return seconds < 0 ? 1 : seconds;

@@ -4,6 +4,7 @@ import { parseQuantity, type Quantity } from '../../quantity/quantity.ts';
 import type { PersistentVolumeClaim } from './persistent-volume-claim.ts';
 import type { Pod } from './pod.ts';
 import { type Amounts, podAmounts } from './pod-amounts.ts';
+import { isFinalPhase } from './pod-phase.ts';
 import { qosClass } from './pod-qos.ts';
 import { countedSpec } from './pod-sizes.ts';
 import type { ResourceQuotaSpec, ScopedResourceSelectorRequirement } from './resource-quota.ts';
@@ -38,7 +39,7 @@ export function quotaUsage(kind: Kind, object: ApiObject): Amounts {
 /** A pod that has ended needs nothing any more, but is still there. */
 function addPod(usage: Map<string, Quantity>, pod: Pod): void {
   const { status } = pod;
-  if (status?.phase === 'Succeeded' || status?.phase === 'Failed') return;
+  if (isFinalPhase(status?.phase)) return;
   usage.set('pods', one);
   const spec = countedSpec(pod);
   for (const [name, amount] of podAmounts(spec, 'requests')) {

@@ -1,4 +1,14 @@
-import { formatQuantity, type Node, type Pod, podAmounts, resourceAmount, type Stored } from '@berth/api';
+import {
+  formatQuantity,
+  isFinalPhase,
+  type Node,
+  type Pod,
+  podAmounts,
+  regionLabel,
+  resourceAmount,
+  type Stored,
+  zoneLabel,
+} from '@berth/api';
 import { type Condition, type Health, nodeCondition, podCondition } from './health.ts';
 
 /** What pods take of a node. */
@@ -45,8 +55,6 @@ export interface Fleet {
   readonly podHealth: Readonly<Record<Health, number>>;
 }
 
-const regionLabel = 'topology.kubernetes.io/region';
-const zoneLabel = 'topology.kubernetes.io/zone';
 /** The first one that a node has. */
 const rackLabels = ['topology.kubernetes.io/rack', 'berth.dev/rack', 'rack'];
 
@@ -115,7 +123,7 @@ function fleetPod(pod: Stored<Pod>): FleetPod {
   if (before !== undefined) return before;
   const { name, namespace = '', uid } = pod.metadata;
   const condition = podCondition(pod);
-  const hasEnded = pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed';
+  const hasEnded = isFinalPhase(pod.status?.phase);
   const shown = { ...condition, uid, name, namespace, asks: hasEnded ? nothing : askedBy(pod) };
   knownPods.set(pod, shown);
   return shown;
