@@ -1,10 +1,17 @@
 // npm run down: removes every trace of the local cluster; with --keep-data its state stays.
-import { ensurePackages, node, root, runHere } from './setup.mjs';
+import { existsSync } from 'node:fs';
+import { arePackagesCurrent, ensurePackages, node, root, runHere } from './setup.mjs';
 import { fail } from './terminal.mjs';
 
+const down = () => runHere(node, [`${root}packages/cli/src/main.ts`, 'dev', 'down', ...process.argv.slice(2)]);
+
 try {
-  await ensurePackages();
-  process.exitCode = await runHere(node, [`${root}packages/cli/src/main.ts`, 'dev', 'down', ...process.argv.slice(2)]);
+  // The packages of an earlier lock file nearly always do, and need no network.
+  process.exitCode = existsSync(node) ? await down() : 1;
+  if (process.exitCode === 1 && !arePackagesCurrent()) {
+    await ensurePackages();
+    process.exitCode = await down();
+  }
 } catch (error) {
   fail(error);
 }

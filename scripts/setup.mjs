@@ -2,14 +2,26 @@
 // Plain JavaScript for Node >= 20, since it runs before anything is installed.
 import { spawn, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { confirm, step } from './terminal.mjs';
 
 export const root = fileURLToPath(new URL('..', import.meta.url));
+const nodePath = 'node_modules/.bin/node';
 /** The pinned Node 24 that runs everything of Berth. */
-export const node = join(root, 'node_modules/.bin/node');
+export const node = join(root, nodePath);
 
 const isRoot = process.getuid?.() === 0;
 // An ordinary user's path often lacks the places of `nft` and `ip`.
@@ -26,18 +38,77 @@ function expectNode() {
     );
 }
 
-/** Installs the packages of package-lock.json, once per lock file. */
-export async function ensurePackages() {
-  expectNode();
-  const stamp = join(root, 'node_modules/.berth-lock');
-  const wanted = createHash('sha256')
+const stamp = join(root, 'node_modules/.berth-lock');
+const lockHash = () =>
+  createHash('sha256')
     .update(readFileSync(join(root, 'package-lock.json')))
     .digest('hex');
-  if (existsSync(node) && existsSync(stamp) && readFileSync(stamp, 'utf8') === wanted) return;
+/** A registry that says nothing for so long counts as out of reach. npm itself would wait for minutes, package by package. */
+const registryLimitMs = 20_000;
+
+/** Whether the installed packages are those of package-lock.json. */
+export function arePackagesCurrent() {
+  return existsSync(node) && existsSync(stamp) && readFileSync(stamp, 'utf8') === lockHash();
+}
+
+/** Installs the packages of package-lock.json, once per lock file. Those that are installed stay when the new ones cannot be had. */
+export async function ensurePackages() {
+  expectNode();
+  if (arePackagesCurrent()) return;
   await step('npm packages of package-lock.json', async () => {
-    await run('npm', ['ci', '--no-audit', '--no-fund', '--loglevel=error'], { cwd: root });
-    writeFileSync(stamp, wanted);
+    const silence = registrySilence();
+    const source = silence === undefined ? [] : ['--offline'];
+    try {
+      if (existsSync(node)) await installAside(source);
+      await installPackages(root, source);
+    } catch (error) {
+      if (silence === undefined) throw error;
+      const kept = existsSync(node)
+        ? ' The installed packages are untouched: `./berth` and `npm run down` use them.'
+        : '';
+      throw new Error(
+        `the packages of package-lock.json have to be fetched, but the npm registry is out of reach (${silence}). Check the network and \`npm config get registry\`, then try again.${kept}`,
+        { cause: error },
+      );
+    }
+    // npm leaves out optional packages that its cache lacks, without a word: the next run asks again.
+    if (silence !== undefined) return "from npm's cache";
+    writeFileSync(stamp, lockHash());
   });
+}
+
+/** Why npm's registry cannot be reached; undefined when it answers. A refusal is an answer: not every mirror knows a ping. */
+function registrySilence() {
+  const ping = ['ping', '--loglevel=error', '--color=false', '--fetch-retries=1', '--fetch-retry-mintimeout=200'];
+  const { error, stderr } = spawnSync('npm', ping, {
+    cwd: root,
+    encoding: 'utf8',
+    timeout: registryLimitMs,
+    killSignal: 'SIGKILL',
+  });
+  if (error?.code === 'ETIMEDOUT') return `no answer within ${registryLimitMs / 1000} s`;
+  return /\bcode (ENOTFOUND|EAI_\w+|ECONN\w+|E\w+UNREACH|\w+TIMED?OUT|E50[234])\b/.exec(stderr ?? '')?.[1];
+}
+
+async function installPackages(folder, flags) {
+  await run('npm', ['ci', '--no-audit', '--no-fund', '--loglevel=error', ...flags], { cwd: folder });
+  if (!existsSync(join(folder, nodePath)))
+    throw new Error(
+      `npm ci brought no Node 24 for ${process.platform} on ${process.arch}: it is an optional package, for Linux on x64 and arm64`,
+    );
+}
+
+/** `npm ci` begins by emptying node_modules. A trial in another folder shows that it will get through, and fills npm's cache. */
+async function installAside(flags) {
+  const folder = mkdtempSync(join(tmpdir(), 'berth-packages-'));
+  const workspaces = readdirSync(join(root, 'packages')).map((name) => `packages/${name}/package.json`);
+  try {
+    for (const file of ['package.json', 'package-lock.json', '.npmrc', ...workspaces])
+      if (existsSync(join(root, file))) cpSync(join(root, file), join(folder, file));
+    await installPackages(folder, [...flags, '--ignore-scripts']);
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
 }
 
 /** Names of a package in the distributions that Berth knows; `undefined` where it is part of the base system. */

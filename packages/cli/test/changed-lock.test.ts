@@ -1,0 +1,73 @@
+import { spawnSync } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+
+/** Like npm, it empties node_modules before it fetches anything. The Node that it brings says which packages run. */
+const npmStandIn = `#!/bin/sh
+if [ "$1" = ping ]; then [ -z "$PING_FAULT" ] && exit; echo "npm error code $PING_FAULT" >&2; exit 1; fi
+rm -rf node_modules
+case "$*" in *--offline*) has=$CACHE_HAS ;; *) has=$REGISTRY_HAS ;; esac
+[ -n "$has" ] || { echo 'npm error no such version' >&2; exit 1; }
+mkdir -p node_modules/.bin
+[ "$has" = all ] || exit 0
+printf '#!/bin/sh\\necho "new packages: $3"' > node_modules/.bin/node
+chmod +x node_modules/.bin/node
+`;
+
+interface Network {
+  readonly PING_FAULT?: string;
+  readonly REGISTRY_HAS?: 'all';
+  readonly CACHE_HAS?: 'all' | 'all but Node';
+}
+
+const offline: Network = { PING_FAULT: 'EAI_AGAIN' };
+let checkout = '';
+
+function write(file: string, text: string): void {
+  mkdirSync(dirname(join(checkout, file)), { recursive: true });
+  writeFileSync(join(checkout, file), text, { mode: 0o755 });
+}
+
+function npmRun(script: 'up' | 'down', network: Network) {
+  const env = { PATH: `${checkout}/bin:${process.env['PATH']}`, ...network };
+  return spawnSync(process.execPath, [`${checkout}/scripts/${script}.mjs`, '--help'], { env, encoding: 'utf8' });
+}
+
+beforeEach(() => {
+  checkout = mkdtempSync(join(tmpdir(), 'berth-checkout-'));
+  cpSync(join(import.meta.dirname, '../../../scripts'), join(checkout, 'scripts'), { recursive: true });
+  for (const file of ['package.json', 'package-lock.json', 'packages/cli/package.json']) write(file, '{}');
+  write('bin/npm', npmStandIn);
+  write('node_modules/.berth-lock', 'of an earlier lock file');
+  write('node_modules/.bin/node', '#!/bin/sh\necho "old packages: $3"');
+});
+
+afterEach(() => rmSync(checkout, { recursive: true, force: true }));
+
+test.each<[string, Network, string]>([
+  ['without a network', offline, 'the npm registry is out of reach (EAI_AGAIN)'],
+  ["when npm's cache lacks only Node", { ...offline, CACHE_HAS: 'all but Node' }, 'out of reach'],
+  ['when the registry lacks a package', {}, 'no such version'],
+])('%s, up names the cause, and down still works with what was installed', (_, network, cause) => {
+  expect(npmRun('up', network)).toMatchObject({ status: 1, stderr: expect.stringContaining(cause) });
+  expect(npmRun('down', network)).toMatchObject({ status: 0, stdout: 'old packages: down\n' });
+});
+
+test('up installs once per lock file, also from a mirror that knows no ping', () => {
+  expect(npmRun('up', { PING_FAULT: 'E404', REGISTRY_HAS: 'all' }).stdout).toContain('new packages: up');
+  expect(npmRun('up', offline).stdout).toBe('new packages: up\n');
+});
+
+test("up needs no network where npm's cache has everything", () => {
+  expect(npmRun('up', { ...offline, CACHE_HAS: 'all' }).stdout).toContain('new packages: up');
+});
+
+test('down installs the new packages when it fails with the old ones', () => {
+  write('node_modules/.bin/node', '#!/bin/sh\nexit 1');
+  expect(npmRun('down', { REGISTRY_HAS: 'all' })).toMatchObject({
+    status: 0,
+    stdout: expect.stringContaining('new packages: down'),
+  });
+});
