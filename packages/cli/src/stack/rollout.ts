@@ -33,6 +33,7 @@ const pauseMs = 500;
 const steadyMs = 5_000;
 
 const settled: ReadonlySet<Step> = new Set<Step>(['ready', 'failed', 'undone', 'left out']);
+const givenUp: ReadonlySet<Step> = new Set<Step>(['failed', 'taken back', 'undoing', 'undone', 'left out']);
 
 /**
  * Starts every service once what it waits for is so, and follows all of them until they are ready, or one cannot get there. What depends on a failed one is not
@@ -130,7 +131,10 @@ async function advance(
     each.readySinceMs ??= now;
     const isSteady = present.workload.kind !== 'Job' || state.isCompleted || now - each.readySinceMs >= steadyMs;
     if (isSteady) each.step = 'ready';
-  } else each.readySinceMs = undefined;
+  } else {
+    each.readySinceMs = undefined;
+    each.step = 'starts';
+  }
 }
 
 /** Whether a service may start, as far as one of those that it waits for is concerned. */
@@ -141,8 +145,7 @@ function holdOf(
   const other = all.get(service);
   // It shares the pod of another one, which is looked at by that name.
   if (other === undefined) return 'no';
-  if (other.step === 'failed' || other.step === 'left out' || other.step === 'undone')
-    return isRequired ? 'never' : 'no';
+  if (givenUp.has(other.step)) return isRequired ? 'never' : 'no';
   const { state } = other;
   if (other.step === 'waits' || other.step === 'due' || state === undefined) return 'not yet';
   const isSo = {
