@@ -1,6 +1,10 @@
 import type { ApiError } from '@berth/api';
+import { prefixRange } from '@berth/store';
+import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { createRegistry } from '../src/index.ts';
 import { admin, at, configMap, type Fixture, newest, openEngine, pod, refusalOf } from './engine-fixture.ts';
+import { PlainObjects } from './plain-objects.ts';
 
 let engine: Fixture;
 beforeEach(async () => {
@@ -109,6 +113,32 @@ describe('a quota', () => {
     const outcomes = await Promise.allSettled(names.map((name) => create('configmaps', configMap(name))));
     expect(outcomes.filter(({ status }) => status === 'fulfilled')).toHaveLength(3);
     expect(await used()).toEqual({ 'count/configmaps': '3' });
+  });
+
+  test('counts what another server has made under the name of a write that was on its way here', async () => {
+    await quota({ 'requests.cpu': '1' });
+    const { store } = engine;
+    const other = new PlainObjects(createRegistry({ store, world: realWorld, admission: [] }));
+    const withCpu = (name: string, cpu: string) => pod(name, asking({ requests: { cpu } }));
+    const txn = store.txn.bind(store);
+    const otherIsDone = Promise.withResolvers<void>();
+    const late: typeof txn = (request) => otherIsDone.promise.then(() => txn(request));
+    const sent = vi.spyOn(store, 'txn').mockImplementationOnce(late).mockImplementationOnce(late);
+    const ours = Promise.allSettled([create('pods', withCpu('a', '100m')), create('pods', withCpu('b', '500m'))]);
+    await expect.poll(() => sent.mock.calls.length).toBe(2);
+    await other.create('pods', 'default', withCpu('a', '900m'), admin);
+    otherIsDone.resolve();
+    expect(await ours).toMatchObject([{ reason: { reason: 'AlreadyExists' } }, { reason: { reason: 'Forbidden' } }]);
+    expect(await used()).toEqual({ 'requests.cpu': '900m' });
+  });
+
+  test('keeps one key of its own in the store, which goes with it', async () => {
+    const ownKeys = async () => (await engine.store.range({ ...prefixRange('/berth/'), consistency: newest })).count;
+    await quota({ configmaps: '10' });
+    for (const name of ['a', 'b', 'c', 'd']) await create('configmaps', configMap(name));
+    expect(await ownKeys()).toBe(1);
+    await engine.registry.delete({ resource: 'resourcequotas', namespace: 'default', name: 'team' }, {}, admin);
+    expect(await ownKeys()).toBe(0);
   });
 
   test('says what was asked for, what is used and what is allowed', async () => {

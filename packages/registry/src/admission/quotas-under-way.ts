@@ -1,36 +1,36 @@
 import type { ResourceQuota, Stored } from '@berth/api';
-import type { Compare } from '@berth/store';
+import { type Operation, prefixRange } from '@berth/store';
+import { nextKey } from '../stored/resource-key.ts';
 import type { Companions } from '../write/companions.ts';
 
-/** A quota as it is once a write is done that is on its way. */
-interface Foreseen {
+/** A quota as it is once the writes are done that are on their way. */
+export interface Foreseen {
   readonly quota: Stored<ResourceQuota>;
   /** How often it was written by then. */
   readonly version: number;
-  /** Holds only if that write was made, and no other one of the quota. */
-  readonly cameTrue: readonly Compare[];
 }
 
-interface Write {
-  readonly companions: Companions;
-  /** Of the quota. */
+/** Writes of one server to one namespace that follow one another without waiting for their answers. */
+export interface Chain {
+  /** Written by each of them and by nobody else: its version tells how many were made. */
   readonly key: string;
-  readonly namespace: string;
-  readonly next: Omit<Foreseen, 'cameTrue'>;
-  /** Key of what is written and counted. */
-  readonly object: string;
+  readonly length: number;
+  /** By their keys. */
+  readonly quotas: ReadonlyMap<string, Foreseen>;
 }
+
+const noBytes = new Uint8Array(0);
 
 /**
  * What quotas will have counted when all that was sent is done. So nobody waits for the disks of those before him: each write
- * supposes that the one before it was made, and is decided anew if it was not.
+ * supposes that those before it were made, and is decided anew if one was not.
  */
 export class QuotasUnderWay {
-  readonly #foreseen = new Map<string, Foreseen>();
+  readonly #chains = new Map<string, Chain>();
   readonly #writes = new Map<string, Set<Promise<void>>>();
 
-  of(key: string): Foreseen | undefined {
-    return this.#foreseen.get(key);
+  of(namespace: string): Chain | undefined {
+    return this.#chains.get(namespace);
   }
 
   /** Resolves when nothing that counts for quotas of this namespace is on its way. */
@@ -38,25 +38,41 @@ export class QuotasUnderWay {
     await Promise.all(this.#writes.get(namespace) ?? []);
   }
 
-  /** Counts from the moment in which it is sent until it is done. */
-  add({ companions, key, namespace, next, object }: Write): void {
-    const cameTrue: readonly Compare[] = [
-      { key, target: 'version', is: '=', version: next.version },
-      { key: object, target: 'version', is: '>', version: 0 },
-    ];
-    const foreseen = { ...next, cameTrue };
+  /** Puts a write behind those that it was decided upon. It counts from the moment in which it is sent until it is done. */
+  add(namespace: string, ahead: Chain | undefined, changed: Chain['quotas'], companions: Companions): void {
+    const { key, length, quotas } = ahead ?? newChain(namespace, companions);
+    companions.suppose({ key, target: 'version', is: '=', version: length });
+    companions.also({ kind: 'put', key, value: noBytes });
+    const chain = { key, length: length + 1, quotas: new Map([...quotas, ...changed]) };
     const { promise, resolve } = Promise.withResolvers<void>();
     const writes = this.#writes.get(namespace) ?? new Set();
     companions.whenSent(() => {
-      this.#foreseen.set(key, foreseen);
+      this.#chains.set(namespace, chain);
       this.#writes.set(namespace, writes.add(promise));
     });
     companions.whenSettled((at) => {
       // What others have built upon a write that was not made comes to nothing, too.
-      if (at === undefined || this.#foreseen.get(key) === foreseen) this.#foreseen.delete(key);
+      if (at === undefined || this.#chains.get(namespace) === chain) this.#chains.delete(namespace);
       writes.delete(promise);
       if (writes.size === 0 && this.#writes.get(namespace) === writes) this.#writes.delete(namespace);
       resolve();
     });
   }
+}
+
+/** For a quota that goes. */
+export function forgetChains(namespace: string): Operation {
+  return { kind: 'delete', ...prefixRange(prefixOf(namespace)) };
+}
+
+function prefixOf(namespace: string): string {
+  return `/berth/quota-chains/${namespace}/`;
+}
+
+/** Its first write removes the key of the chain before, in two ranges: a transaction may not put what it deletes. */
+function newChain(namespace: string, companions: Companions): Chain {
+  const { from, to } = prefixRange(prefixOf(namespace));
+  const key = `${from}${companions.integer(2 ** 32)}`;
+  companions.also({ kind: 'delete', from, to: key }, { kind: 'delete', from: nextKey(key), to });
+  return { key, length: 0, quotas: new Map() };
 }

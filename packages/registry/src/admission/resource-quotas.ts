@@ -23,7 +23,7 @@ import { decodeStored } from '../stored/stored-object.ts';
 import type { StateReader } from '../write/state-reader.ts';
 import { Turns } from '../write/turns.ts';
 import type { AdmissionRequest, AdmissionStep } from './admission-step.ts';
-import { QuotasUnderWay } from './quotas-under-way.ts';
+import { type Foreseen, forgetChains, QuotasUnderWay } from './quotas-under-way.ts';
 
 const { resourceQuotas: quotaKind } = resources;
 
@@ -42,36 +42,42 @@ export function resourceQuotas(): AdmissionStep {
   return {
     name: 'resource-quotas',
     concerns: ({ namespaced, resource }, operation) =>
-      namespaced &&
-      resource !== 'events' &&
-      (operation === 'create' || operation === 'resize' || (operation === 'update' && growing.has(resource))),
+      operation === 'delete'
+        ? resource === quotaKind.resource
+        : namespaced &&
+          resource !== 'events' &&
+          (operation === 'create' || operation === 'resize' || (operation === 'update' && growing.has(resource))),
     async admit(draft, request) {
-      const { before, companions, kind, name } = request;
+      const { before, companions, kind, name, operation } = request;
+      if (operation === 'delete') return;
       const { namespace = '' } = name;
       const range = storageRange(quotaKind, namespace);
       if ((await companions.reader.keys(range)).length === 0) return;
       // One after the other: they would only lose races for the quota's object.
       const end = await turns.next(namespace);
       companions.whenSettled(end);
-      // Nobody is refused for what others may not get either: who is asked again waits for them. So does who changes what is there: that it is there
-      // would not show others that he has changed it.
-      if (companions.reader.isNewest || request.operation !== 'create') await underWay.settled(namespace);
+      // Nobody is refused for what others may not get either: who is asked again waits for them.
+      if (companions.reader.isNewest) await underWay.settled(namespace);
       else companions.whenSent(end);
-      for (const kv of (await companions.reader.range(range)).kvs) {
-        const ahead = underWay.of(kv.key);
-        const quota = ahead?.quota ?? decodeStored<ResourceQuota>(kv);
-        const used = await usedWith(quota, draft, before, request);
+      const { kvs } = await companions.reader.range(range);
+      const chain = underWay.of(namespace);
+      const changed = new Map<string, Foreseen>();
+      for (const kv of kvs) {
+        const { key } = kv;
+        const ahead = chain?.quotas.get(key);
+        const present = ahead?.quota ?? decodeStored<ResourceQuota>(kv);
+        const used = await usedWith(present, draft, before, request);
         if (used === undefined) continue;
-        const status = { hard: quota.spec?.hard ?? {}, used };
-        const key = storageKey(quotaKind, quota.metadata);
+        const quota = { ...present, status: { hard: present.spec?.hard ?? {}, used } };
         if (ahead === undefined) companions.suppose({ key, target: 'mod', is: '=', revision: kv.modRevision });
-        else companions.suppose(...ahead.cameTrue);
-        const next = { quota: { ...quota, status }, version: (ahead?.version ?? kv.version) + 1 };
-        underWay.add({ companions, key, namespace, next, object: storageKey(kind, name) });
+        else companions.suppose({ key, target: 'version', is: '=', version: ahead.version });
+        changed.set(key, { quota, version: (ahead ?? kv).version + 1 });
         if (key !== storageKey(kind, name))
-          companions.also({ kind: 'put', key, value: encodeObject(quotaKind, { ...quota, status }) });
+          companions.also({ kind: 'put', key, value: encodeObject(quotaKind, quota) });
       }
+      if (changed.size > 0) underWay.add(namespace, chain, changed, companions);
     },
+    release: ({ metadata: { namespace = '' } }, companions) => companions.also(forgetChains(namespace)),
   };
 }
 
