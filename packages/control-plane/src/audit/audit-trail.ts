@@ -11,6 +11,7 @@ import {
 import type { KindDirectory, Requester } from '@berth/registry';
 import type { Clock } from '@berth/world';
 import type { FastifyReply, FastifyRequest } from 'fastify';
+import { notesText } from '../http/access-log.ts';
 import { readBodyText } from '../http/body-text.ts';
 import { bodyBounds } from '../http/json-text.ts';
 import { parseMediaType } from '../http/media-type.ts';
@@ -38,6 +39,11 @@ export class AuditTrail {
     this.#options = options;
   }
 
+  /** Whether any rule asks for what is answered. */
+  get wantsAnswers(): boolean {
+    return this.#options.policy.rules.some((rule) => wants(rule, 'RequestResponse'));
+  }
+
   /** A watch, a log or a stream begins, which may last for days. */
   started(request: FastifyRequest): void {
     this.#write(request, 'ResponseStarted');
@@ -62,14 +68,15 @@ export class AuditTrail {
   #write(request: FastifyRequest, stage: Stage, code?: number): void {
     const { clock, file, policy } = this.#options;
     const rule = this.#ruleOf(request);
-    if (rule === undefined || [...(policy.omitStages ?? []), ...(rule.omitStages ?? [])].includes(stage)) return;
-    const { impersonator, requester, startedMs, target } = stateOf(request);
+    if (rule === undefined || policy.omitStages?.includes(stage) || rule.omitStages?.includes(stage)) return;
+    const { impersonator, notes, requester, startedMs, target } = stateOf(request);
     const nowMs = clock.wallMs();
-    const { path: _path, resource, verb } = target.attributes;
+    const { resource, verb } = target.attributes;
     const { plural, subresource } = resource ?? {};
     const isConfidential = confidential.has(subresource === undefined ? (plural ?? '') : `${plural}/${subresource}`);
     const omitsOwners = rule.omitManagedFields ?? policy.omitManagedFields ?? false;
     const shown = (value: unknown): unknown => (omitsOwners ? withoutOwners(value) : value);
+    const hasBodies = !isConfidential && stage === 'ResponseComplete' && wants(rule, 'Request');
     file.write({
       kind: 'Event',
       apiVersion: 'audit.k8s.io/v1',
@@ -79,21 +86,23 @@ export class AuditTrail {
       requestURI: request.url,
       verb,
       user: userOf(impersonator ?? requester),
-      ...(impersonator === undefined ? {} : { impersonatedUser: userOf(requester) }),
+      impersonatedUser: impersonator === undefined ? undefined : userOf(requester),
       sourceIPs: [request.ip],
       userAgent: request.headers['user-agent'],
-      ...(resource === undefined ? {} : { objectRef: objectRefOf(resource) }),
-      ...(code === undefined ? {} : { responseStatus: { metadata: {}, code } }),
-      ...(isConfidential || stage === 'ResponseStarted' || !wants(rule, 'Request')
-        ? {}
-        : { requestObject: shown(this.#sentIn(request)), responseObject: shown(parsed(this.#answers.get(request))) }),
+      objectRef: resource === undefined ? undefined : objectRefOf(resource),
+      responseStatus: code === undefined ? undefined : { metadata: {}, code },
+      requestObject: hasBodies ? shown(this.#sentIn(request)) : undefined,
+      responseObject: hasBodies ? shown(parsed(this.#answers.get(request))) : undefined,
       requestReceivedTimestamp: formatMicroTime(nowMs - (clock.monotonicMs() - startedMs)),
       stageTimestamp: formatMicroTime(nowMs),
+      annotations: notes.size === 0 ? undefined : notesText(notes),
     });
   }
 
   /** The body as JSON, whatever it came as; undefined for none, and for what cannot be read. */
   #sentIn(request: FastifyRequest): unknown {
+    const { sentJson } = stateOf(request);
+    if (sentJson !== undefined) return parsed(sentJson);
     const { body, headers } = request;
     if (!Buffer.isBuffer(body)) return body;
     if (body.length === 0) return undefined;
@@ -128,8 +137,8 @@ function userOf(requester: Requester | undefined): object {
   return { username, ...others };
 }
 
-function objectRefOf({ group, plural, version, ...others }: AccessedResource): object {
-  return { resource: plural, ...(group === '' ? {} : { apiGroup: group }), apiVersion: version, ...others };
+function objectRefOf({ group, name, namespace, plural, subresource, version }: AccessedResource): object {
+  return { resource: plural, apiGroup: group === '' ? undefined : group, apiVersion: version, namespace, name, subresource };
 }
 
 function parsed(payload: unknown): unknown {

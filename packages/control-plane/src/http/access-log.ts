@@ -32,7 +32,8 @@ export function logAccess(request: FastifyRequest, code: number, elapsedMs: numb
   else request.log.debug(entry, 'request');
 }
 
-function notesText(notes: ReadonlyMap<string, string>): Readonly<Record<string, string | undefined>> {
+/** As many, and as much of each, as a line of a log takes. */
+export function notesText(notes: ReadonlyMap<string, string>): Readonly<Record<string, string | undefined>> {
   return Object.fromEntries([...notes].slice(0, notesMax).map(([key, value]) => [key, value.slice(0, noteLengthMax)]));
 }
 

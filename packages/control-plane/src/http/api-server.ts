@@ -117,7 +117,7 @@ async function guardedRoutes(
   const { kinds } = server.registry;
   app.addHook('onRequest', hooks.admit);
   const { audit } = options;
-  if (audit !== undefined)
+  if (audit?.wantsAnswers === true)
     app.addHook('onSend', async (request, _reply, payload) => {
       audit.answering(request, payload);
       return payload;

@@ -6,6 +6,7 @@ import { type BodyText, readBodyText, type TextFormat } from './body-text.ts';
 import { bodyBounds, parseJson } from './json-text.ts';
 import { largeBytes } from './large-bodies.ts';
 import { parseMediaType } from './media-type.ts';
+import { stateOf } from './request-state.ts';
 import type { ServerParts } from './server-parts.ts';
 
 /** What the body should be: its name for messages, its schema for binary bodies. */
@@ -66,7 +67,9 @@ export function isLarge({ body }: FastifyRequest): boolean {
 
 /** The text of the body, read beforehand where it is large. */
 export function textOf(call: ApiCall, format: TextFormat): BodyText {
-  return call.largeText ?? readBodyText(format, bodyBytes(call));
+  const text = call.largeText ?? readBodyText(format, bodyBytes(call));
+  stateOf(call.request).sentJson = text.json;
+  return text;
 }
 
 export function bodyBytes(call: ApiCall): Uint8Array {

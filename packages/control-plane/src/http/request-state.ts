@@ -11,6 +11,8 @@ export interface RequestState {
   impersonator?: Requester;
   /** What webhooks and policies want to have noted. */
   readonly notes: Map<string, string>;
+  /** The body, once its handler has read it as text. Not known to be valid. */
+  sentJson?: string;
   /** Among the requests at work; left when the response is closed. */
   place: Disposable | undefined;
 }

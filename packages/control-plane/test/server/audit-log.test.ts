@@ -91,6 +91,16 @@ test('leaves out what the policy leaves out, and never tells a secret', async ()
   expect(await readFile(join(folder.path, 'audit.log'), 'utf8')).not.toContain('do not tell');
 });
 
+test('holds what admission wants to have noted', async () => {
+  const labels = { 'pod-security.kubernetes.io/audit': 'restricted' };
+  await admin.send(core, { method: 'PUT', body: { metadata: { name: 'default', labels } } });
+  const template = { spec: { containers: [{ name: 'web', image: 'web:1' }] } };
+  await admin.send(`${core}/podtemplates`, { method: 'POST', body: { metadata: { name: 'web' }, template } });
+  expect(await untilWritten(`${core}/podtemplates`)).toMatchObject([
+    { annotations: { 'pod-security.kubernetes.io/audit-violations': expect.stringContaining('runAsNonRoot') } },
+  ]);
+});
+
 test('begins a new file when one is full, and keeps so many as it should', async () => {
   const data = { x: 'x'.repeat(600_000) };
   for (let at = 0; at < 4; at += 1)
