@@ -28,7 +28,7 @@ async function withFault({ file, right, wrong }: PlantedFault, at: number): Prom
   return (await import(/* @vite-ignore */ pathToFileURL(join(copy, 'index.ts')).href)) as typeof scheduler;
 }
 
-function isFound({ createSession }: typeof scheduler): boolean {
+function isFound({ createSession }: typeof scheduler, firstSeed: number): boolean {
   const differs = (histories: typeof history, seed: number): boolean => {
     const property = fc.property(histories, (happenings) => {
       const reference = new ReferenceScheduler(createSession({ nodeOrder: orderOf }));
@@ -36,11 +36,13 @@ function isFound({ createSession }: typeof scheduler): boolean {
     });
     return fc.check(property, { numRuns: runs, seed, endOnFailure: true }).failed;
   };
-  for (let seed = 1; seed <= rounds; seed += 1)
-    for (const histories of [crowdedHistory, replicatedHistory, history]) if (differs(histories, seed)) return true;
+  for (let round = 0; round < rounds; round += 1) {
+    const seed = ((firstSeed - 1 + round) % rounds) + 1;
+    if ([crowdedHistory, replicatedHistory, history].some((histories) => differs(histories, seed))) return true;
+  }
   return false;
 }
 
 test.each(plantedFaults.map((fault, at) => ({ ...fault, at })))('found: $name', async (fault) => {
-  expect(isFound(await withFault(fault, fault.at))).toBe(true);
+  expect(isFound(await withFault(fault, fault.at), fault.firstSeed ?? 1)).toBe(true);
 });

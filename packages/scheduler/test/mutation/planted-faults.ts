@@ -4,6 +4,8 @@ export interface PlantedFault {
   readonly file: string;
   readonly right: string;
   readonly wrong: string;
+  /** Of the round that found it, where earlier ones did not: the search begins there, and goes through all others if need be. */
+  readonly firstSeed?: number;
 }
 
 /** In filters, counters, indexes, preemption and trials: where a fault would be silent. */
@@ -46,6 +48,7 @@ export const plantedFaults: readonly PlantedFault[] = [
   },
   {
     name: 'pods that are being deleted count for spread when a constraint is new',
+    firstSeed: 7,
     file: 'topology/topology.ts',
     right: '(pods.terminating[pod] === 1 && !counter.spec.countsTerminating)',
     wrong: 'false',
@@ -82,6 +85,7 @@ export const plantedFaults: readonly PlantedFault[] = [
   },
   {
     name: 'a ranking does not notice that answers for untouched nodes changed',
+    firstSeed: 3,
     file: 'ranking/pod-class.ts',
     right: 'turned = true;',
     wrong: '',
@@ -106,6 +110,7 @@ export const plantedFaults: readonly PlantedFault[] = [
   },
   {
     name: 'victims under used-up budgets are spared last',
+    firstSeed: 5,
     file: 'preemption/victim-search.ts',
     right: 'if (budget.taken > budget.allowed) isViolating = true;',
     wrong: 'if (budget.taken <= budget.allowed) isViolating = true;',
@@ -118,6 +123,7 @@ export const plantedFaults: readonly PlantedFault[] = [
   },
   {
     name: 'the priority of victims matters less than their number',
+    firstSeed: 10,
     file: 'preemption/victim-ranking.ts',
     right: 'this.#costs[base + 1] = search.highest;',
     wrong: 'this.#costs[base + 1] = search.count;',
