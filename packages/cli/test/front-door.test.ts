@@ -53,8 +53,8 @@ afterEach(async () => {
   opening = new AsyncDisposableStack();
 });
 
-async function openDoor(servers: readonly string[]): Promise<number> {
-  const options = { port: 0, servers, ca: tls.ca, world: realWorld, probeIntervalMs: 10 };
+async function openDoor(servers: readonly string[], world = realWorld): Promise<number> {
+  const options = { port: 0, servers, ca: tls.ca, world, probeIntervalMs: 10 };
   return opening.use(await openFrontDoor(options)).port;
 }
 
@@ -162,4 +162,13 @@ test('a door that is closed leaves nothing open', async () => {
   await door[Symbol.asyncDispose]();
   await closed;
   expect(await ask(door.port)).toBeUndefined();
+});
+
+test('on a machine so busy that connecting takes a second, the only server is still reached', async () => {
+  const after: typeof realWorld.timers.after = (delayMs, action) => {
+    if (delayMs <= 1000) queueMicrotask(action);
+    return new DisposableStack();
+  };
+  const { address } = await openBackend('one');
+  expect(await ask(await openDoor([address], { ...realWorld, timers: { ...realWorld.timers, after } }))).toBe('one');
 });

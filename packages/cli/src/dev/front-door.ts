@@ -17,6 +17,8 @@ export interface FrontDoorOptions {
 
 const usualProbeIntervalMs = 500;
 const connectTimeoutMs = 500;
+/** For the last server that is tried: giving up on it shuts the client out, and on a busy machine half a second is soon over. */
+const lastConnectTimeoutMs = 10_000;
 /** After so many questions without an answer while others are ready, a server has lost its clients: they come back through the door and land elsewhere. */
 const silencesMax = 2;
 /** One that answers, but is not ready, has only lost touch with a leader, mostly for a moment: commands and logs that go through it need none. */
@@ -41,12 +43,14 @@ interface OpenFrontDoor extends AsyncDisposable {
 class FrontDoor {
   readonly #probes: readonly ServerProbe[];
   readonly #probing: Disposable;
+  readonly #timers: World['timers'];
   readonly #door: Server;
   /** Open connections, with the server behind each once there is one. */
   readonly #clients = new Map<Socket, string | undefined>();
 
   constructor({ ca, probeIntervalMs = usualProbeIntervalMs, servers, world }: FrontDoorOptions) {
     this.#probes = servers.map((server) => new ServerProbe(server, ca));
+    this.#timers = world.timers;
     this.#probing = world.timers.every(probeIntervalMs, () => void this.#probe());
     this.#door = createServer({ pauseOnConnect: true }, (client) => this.#welcome(client));
     void this.#probe();
@@ -111,10 +115,12 @@ class FrontDoor {
       client.off('close', leave);
       this.#pass(client, others);
     };
-    upstream.setTimeout(connectTimeoutMs, () => upstream.destroy(new Error('no answer')));
+    const timeoutMs = others.length === 0 ? lastConnectTimeoutMs : connectTimeoutMs;
+    const patience = this.#timers.after(timeoutMs, () => upstream.destroy(new Error('no answer')));
+    upstream.once('close', () => patience[Symbol.dispose]());
     upstream.once('error', tryNext);
     upstream.once('connect', () => {
-      upstream.setTimeout(0);
+      patience[Symbol.dispose]();
       upstream.off('error', tryNext);
       upstream.on('error', () => client.destroy());
       upstream.once('close', () => client.destroy());
