@@ -23,6 +23,8 @@ const connections = new Agent({ keepAlive: true, maxSockets: 8 });
 let jane: ApiClient;
 /** Has no certificate. */
 let stranger: ApiClient;
+/** Of a service account with the same role as Jane. */
+let token: string;
 
 function listen(message: unknown): void {
   const { fastify } = message as { readonly fastify: FastifyInstance };
@@ -44,10 +46,19 @@ beforeAll(async () => {
   await server.ready();
   admin = await ApiClient.admin(server);
   jane = await member('jane', 'team-a');
-  stranger = new ApiClient(server.url, { caCertificate: await readFile(join(folder.path, 'pki', 'ca.crt'), 'utf8') });
+  stranger = new ApiClient(
+    server.url,
+    { caCertificate: await readFile(join(folder.path, 'pki', 'ca.crt'), 'utf8') },
+    connections,
+  );
   await create('/api/v1/namespaces', { metadata: { name: 'team' } });
   await create('/api/v1/namespaces', { metadata: { name: 'others' } });
   await bind('team', 'admin', 'jane');
+  const accounts = '/api/v1/namespaces/team/serviceaccounts';
+  await create(accounts, { metadata: { name: 'deployer' } });
+  await bind('team', 'admin', 'system:serviceaccount:team:deployer');
+  const issued = await admin.send(`${accounts}/deployer/token`, { method: 'POST', body: { spec: {} } });
+  token = (issued.body.status as { readonly token?: string }).token ?? '';
   await admin.until('/apis/rbac.authorization.k8s.io/v1/clusterroles/admin', ({ body }) =>
     JSON.stringify(body).includes('"pods"'),
   );
@@ -73,11 +84,15 @@ async function member(commonName: string, organization: string): Promise<ApiClie
     lifetimeMs: 3_600_000,
   } as const;
   const own = await issueCertificate(realWorld, issuer, keys.publicKey, profile);
-  return new ApiClient(server.url, {
-    caCertificate: issuer.certificate,
-    certificate: own,
-    privateKey: keys.privateKey,
-  });
+  return new ApiClient(
+    server.url,
+    {
+      caCertificate: issuer.certificate,
+      certificate: own,
+      privateKey: keys.privateKey,
+    },
+    connections,
+  );
 }
 
 async function create(path: string, body: object): Promise<void> {
@@ -115,7 +130,7 @@ function requestsFor({ apiVersion, group, plural, subresources, verbs }: Kind, p
   return [
     ...verbs.map((verb) => ({
       method: methods[verb] ?? '',
-      path: `${root}${ofCollections.has(verb) ? '' : '/x'}${verb === 'watch' ? '?watch=true' : ''}`,
+      path: `${root}${ofCollections.has(verb) ? '' : '/x'}${verb === 'watch' ? '?watch=true&timeoutSeconds=1' : ''}`,
     })),
     ...subresources.flatMap(({ name, verbs: own }) =>
       own.map((verb) => ({ method: methods[verb] ?? '', path: `${root}/x/${name}` })),
@@ -123,13 +138,15 @@ function requestsFor({ apiVersion, group, plural, subresources, verbs }: Kind, p
   ];
 }
 
-function answers(asked: readonly Asked[]): Promise<readonly string[]> {
-  return Promise.all(
-    asked.map(async ({ method, path }) => {
-      const body = method === 'GET' || method === 'DELETE' ? {} : { body: {} };
-      return `${method} ${path} ${(await jane.send(path, { method, ...body })).status}`;
-    }),
-  );
+/** Asks with the team's certificate and with its token: one line for a request, or two where they are answered differently. */
+async function answers(asked: readonly Asked[]): Promise<readonly string[]> {
+  const headers = { authorization: `Bearer ${token}` };
+  const lines = asked.flatMap(({ method, path }) => {
+    const request = method === 'GET' || method === 'DELETE' ? { method } : { method, body: {} };
+    const both = [jane.send(path, request), stranger.send(path, { ...request, headers })];
+    return both.map(async (answer) => `${method} ${path} ${(await answer).status}`);
+  });
+  return [...new Set(await Promise.all(lines))];
 }
 
 describe('what is open', () => {
@@ -189,7 +206,10 @@ describe('a team with the role admin in its namespace', () => {
     const everywhere = kinds.flatMap((kind) =>
       requestsFor(kind, '').filter(({ path }) => !kind.namespaced || !path.includes('/x')),
     );
-    expect((await answers(everywhere)).filter((answer) => !answer.endsWith(' 403'))).toEqual([]);
+    // As in Kubernetes, every service account may read the bundles that its pods could mount.
+    const bundles = 'GET /apis/certificates.k8s.io/v1/clustertrustbundles';
+    const open = (await answers(everywhere)).filter((answer) => !answer.endsWith(' 403'));
+    expect(open).toEqual([`${bundles}/x 404`, `${bundles} 200`, `${bundles}?watch=true&timeoutSeconds=1 200`]);
   });
 
   test('may ask on no path of its own but who and what is there', async () => {
@@ -200,6 +220,7 @@ describe('a team with the role admin in its namespace', () => {
     expect(open.toSorted()).toMatchInlineSnapshot(`
       [
         "DELETE /berth/v1/session 204",
+        "GET /.well-known/openid-configuration 200",
         "GET /api 200",
         "GET /api/x 404",
         "GET /apis 200",
@@ -218,9 +239,11 @@ describe('a team with the role admin in its namespace', () => {
         "GET /openapi/v2 200",
         "GET /openapi/v3 200",
         "GET /openapi/v3/x 404",
+        "GET /openid/v1/jwks 200",
         "GET /readyz 200",
         "GET /version 200",
         "POST /berth/v1/certificates/renew 400",
+        "POST /berth/v1/certificates/renew 401",
         "POST /berth/v1/join 400",
         "POST /berth/v1/session/links 201",
       ]
@@ -229,7 +252,13 @@ describe('a team with the role admin in its namespace', () => {
 
   test('works in its own namespace', async () => {
     expect((await jane.get('/api/v1/namespaces/team')).status).toBe(200);
-    expect((await jane.get('/api/v1/namespaces/team/pods')).status).toBe(200);
+    const path = '/api/v1/namespaces/team/pods';
+    expect(
+      await answers([
+        { method: 'GET', path },
+        { method: 'DELETE', path },
+      ]),
+    ).toEqual([`GET ${path} 200`, `DELETE ${path} 200`]);
     const body = { metadata: { name: 'a' }, stringData: { word: 'x' } };
     expect((await jane.send('/api/v1/namespaces/team/secrets', { method: 'POST', body })).status).toBe(201);
     expect((await jane.send('/api/v1/namespaces/team/secrets/a', { method: 'DELETE' })).status).toBe(200);
