@@ -3,16 +3,11 @@ import type { ClusterTrustBundle, Pod, PodCertificateRequest } from '@berth/api'
 import type { agentV1 } from '@berth/wire';
 import type { ServiceError } from '@grpc/grpc-js';
 import { BasicConstraintsExtension, Pkcs10CertificateRequestGenerator, X509CertificateGenerator } from '@peculiar/x509';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { joinCluster } from '../../src/security/join-client.ts';
-import type { Server } from '../../src/server.ts';
-import { objectOf, ScriptedAgent } from '../gateway/scripted-agent.ts';
-import { type Answer, ApiClient, freePorts, inMemory, startTestServer, temporaryFolder } from './running-server.ts';
+import { afterAll, describe, expect, test } from 'vitest';
+import { objectOf } from '../gateway/scripted-agent.ts';
+import type { Answer } from './running-server.ts';
+import { startServerWithNode } from './server-with-node.ts';
 
-let folder: Awaited<ReturnType<typeof temporaryFolder>>;
-let server: Server;
-let admin: ApiClient;
-let agent: ScriptedAgent;
 const core = '/api/v1/namespaces/default';
 const certificates = '/apis/certificates.k8s.io/v1';
 const requests = `${certificates}/namespaces/default/podcertificaterequests`;
@@ -20,30 +15,9 @@ const signerName = 'example.com/mesh';
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
 const keys = await crypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
 
-beforeAll(async () => {
-  folder = await temporaryFolder();
-  const ports = await freePorts(3);
-  server = await startTestServer({ name: 's1', dataDir: folder.path, ports, openStore: inMemory().openStore });
-  await server.ready();
-  admin = await ApiClient.admin(server);
-  await admin.until(`${core}/serviceaccounts/default`, ({ status }) => status === 200);
-  const { body } = await admin.send('/berth/v1/tokens', { method: 'POST', body: { role: 'agent' } });
-  agent = new ScriptedAgent(
-    `127.0.0.1:${ports[1]}`,
-    'n1',
-    await joinCluster({ url: server.url, token: body.token, name: 'n1' }),
-  );
-  const capacity = { cpu: '4', memory: '8Gi', pods: '110' };
-  const addresses = [{ type: 'InternalIP', address: '127.0.0.1' }];
-  agent.hello({}, { status: { capacity, allocatable: capacity, addresses } });
-  agent.keepAlive();
-  await admin.until('/api/v1/nodes/n1', ({ status }) => status === 200);
-});
-afterAll(async () => {
-  agent[Symbol.dispose]();
-  await server[Symbol.asyncDispose]();
-  await folder[Symbol.asyncDispose]();
-});
+const running = await startServerWithNode();
+const { admin, agent } = running;
+afterAll(() => running[Symbol.asyncDispose]());
 
 async function create<T = Answer['body']>(path: string, body: object): Promise<T> {
   const answer = await admin.send(path, { method: 'POST', body });

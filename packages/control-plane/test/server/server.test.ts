@@ -4,6 +4,7 @@ import { joinCluster } from '../../src/security/join-client.ts';
 import type { Server } from '../../src/server.ts';
 import { objectOf, ScriptedAgent } from '../gateway/scripted-agent.ts';
 import { type Answer, ApiClient, freePorts, inMemory, startTestServer, temporaryFolder } from './running-server.ts';
+import { joinScriptedNode } from './server-with-node.ts';
 
 // Whole servers, with threads and processes of their own, on a machine that may have other things to do.
 
@@ -30,14 +31,8 @@ async function newToken(role: 'agent' | 'server'): Promise<string> {
   return body.token;
 }
 
-async function joinedAgent(name: string): Promise<ScriptedAgent> {
-  const identity = await joinCluster({ url: server.url, token: await newToken('agent'), name });
-  const agent = new ScriptedAgent(`127.0.0.1:${ports[1]}`, name, identity);
-  const addresses = [{ type: 'InternalIP', address: '127.0.0.1' }];
-  const capacity = { cpu: '4', memory: '8Gi', pods: '110' };
-  agent.hello({}, { status: { capacity, allocatable: capacity, addresses } });
-  agent.keepAlive();
-  return agent;
+function joinedAgent(name: string): Promise<ScriptedAgent> {
+  return joinScriptedNode({ server, admin, ports }, name);
 }
 
 describe('the API', () => {

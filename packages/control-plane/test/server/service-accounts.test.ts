@@ -6,39 +6,15 @@ import type { ServiceError } from '@grpc/grpc-js';
 import { type ApiException, CoreV1Api, KubeConfig, makeInformer, type V1ConfigMap } from '@kubernetes/client-node';
 import { createLocalJWKSet, type JSONWebKeySet, jwtVerify } from 'jose';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { joinCluster } from '../../src/security/join-client.ts';
-import type { Server } from '../../src/server.ts';
-import { ScriptedAgent } from '../gateway/scripted-agent.ts';
-import { type Answer, ApiClient, freePorts, inMemory, startTestServer, temporaryFolder } from './running-server.ts';
+import { type Answer, ApiClient } from './running-server.ts';
+import { startServerWithNode } from './server-with-node.ts';
 
-let folder: Awaited<ReturnType<typeof temporaryFolder>>;
-let server: Server;
-let admin: ApiClient;
-let agent: ScriptedAgent;
 const core = '/api/v1/namespaces/default';
 const rbac = '/apis/rbac.authorization.k8s.io/v1/namespaces/default';
 
-beforeAll(async () => {
-  folder = await temporaryFolder();
-  const ports = await freePorts(3);
-  server = await startTestServer({ name: 's1', dataDir: folder.path, ports, openStore: inMemory().openStore });
-  await server.ready();
-  admin = await ApiClient.admin(server);
-  await admin.until(`${core}/serviceaccounts/default`, ({ status }) => status === 200);
-  const { body } = await admin.send('/berth/v1/tokens', { method: 'POST', body: { role: 'agent' } });
-  const identity = await joinCluster({ url: server.url, token: body.token, name: 'n1' });
-  agent = new ScriptedAgent(`127.0.0.1:${ports[1]}`, 'n1', identity);
-  const capacity = { cpu: '4', memory: '8Gi', pods: '110' };
-  const addresses = [{ type: 'InternalIP', address: '127.0.0.1' }];
-  agent.hello({}, { status: { capacity, allocatable: capacity, addresses } });
-  agent.keepAlive();
-  await admin.until('/api/v1/nodes/n1', ({ status }) => status === 200);
-});
-afterAll(async () => {
-  agent[Symbol.dispose]();
-  await server[Symbol.asyncDispose]();
-  await folder[Symbol.asyncDispose]();
-});
+const running = await startServerWithNode();
+const { admin, agent, dataDir, server } = running;
+afterAll(() => running[Symbol.asyncDispose]());
 
 function create(path: string, body: object): Promise<Answer> {
   return admin.send(path, { method: 'POST', body });
@@ -227,7 +203,7 @@ describe('an operator with the official client', () => {
     await create(`${core}/serviceaccounts`, { metadata: { name: 'operator' } });
     const pod = await podOnNode('operator', { serviceAccountName: 'operator' });
     const token = await askAsNode({ podUid: pod.metadata.uid ?? '' });
-    const caData = Buffer.from(await readFile(join(folder.path, 'pki', 'ca.crt'))).toString('base64');
+    const caData = Buffer.from(await readFile(join(dataDir, 'pki', 'ca.crt'))).toString('base64');
     config = new KubeConfig();
     config.loadFromClusterAndUser(
       { name: 'in', server: server.url, caData, skipTLSVerify: false },
