@@ -1,7 +1,7 @@
 import { FaultList } from '../errors/fault-list.ts';
 import type { AppliedFaults } from '../kind/object-form.ts';
 import { isJsonObject, type JsonObject } from '../patch/patch-error.ts';
-import { type CustomSchema, valuesOf } from './custom-schema.ts';
+import { type CustomSchema, fieldOf } from './custom-schema.ts';
 import { checkType } from './value-validation.ts';
 
 /**
@@ -39,9 +39,8 @@ function visit(walk: Walk, step: string | number, schema: CustomSchema, value: u
 }
 
 function visitFields(walk: Walk, schema: CustomSchema, object: JsonObject): void {
-  const values = valuesOf(schema);
   for (const [name, value] of Object.entries(object)) {
-    const part = Object.hasOwn(schema.properties ?? {}, name) ? schema.properties?.[name] : values;
+    const part = fieldOf(schema, name);
     if (part !== undefined) visit(walk, name, part, value);
   }
 }

@@ -1,5 +1,5 @@
 import { isJsonObject, type JsonObject } from '../patch/patch-error.ts';
-import { type CustomSchema, valuesOf } from './custom-schema.ts';
+import { type CustomSchema, fieldOf } from './custom-schema.ts';
 
 /**
  * A value with the defaults of its schema where a field is missing, and without null where the schema does not allow it. What needs no change stays
@@ -32,11 +32,10 @@ function completedFields(schema: CustomSchema, object: JsonObject): JsonObject {
     const isMissing = !Object.hasOwn(object, name) || object[name] === undefined || isBareNull(property, object[name]);
     if (initial !== undefined && isMissing) change()[name] = structuredClone(initial);
   }
-  const values = valuesOf(schema);
   for (const [name, given] of Object.entries(next ?? object)) {
-    const part = Object.hasOwn(properties, name) ? properties[name] : values;
+    const part = fieldOf(schema, name);
     if (part === undefined) continue;
-    const value = isBareNull(part, given) ? structuredClone(part.default) : given;
+    const value = isBareNull(part, given) ? structuredClone(part.default ?? undefined) : given;
     const completed = completedValue(part, value);
     if (completed === undefined) delete change()[name];
     else if (completed !== given) change()[name] = completed;

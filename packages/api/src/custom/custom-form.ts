@@ -1,17 +1,16 @@
 import { schemaRules } from '../cel/schema/schema-rules.ts';
 import type { FaultList } from '../errors/fault-list.ts';
 import type { ObjectForm } from '../kind/object-form.ts';
-import { type ObjectMeta, objectMeta } from '../meta/v1/object-meta.ts';
-import { checkCustomMeta } from '../meta/v1/object-meta-validation.ts';
+import { customMeta, type ObjectMeta, objectMeta } from '../meta/v1/object-meta.ts';
 import { isJsonObject, type JsonObject } from '../patch/patch-error.ts';
 import { canonicalOrder } from '../schema/canonical-order.ts';
 import { validateFields } from '../schema/field-validation.ts';
-import type { Message } from '../schema/message.ts';
 import { reference } from '../schema/openapi-schema.ts';
 import { appliedFaults } from './applied-fault.ts';
 import { completedValue } from './completed-value.ts';
 import { customMergeType } from './custom-merge-type.ts';
 import type { CustomSchema } from './custom-schema.ts';
+import { checkDistinctItems } from './distinct-items.ts';
 import { prunedObject } from './pruned-value.ts';
 import { publishedSchema } from './published-schema.ts';
 import { checkValue } from './value-validation.ts';
@@ -19,14 +18,13 @@ import { checkValue } from './value-validation.ts';
 /** Of the garbage collector. */
 const ownFinalizers: ReadonlySet<string> = new Set(['foregroundDeletion', 'orphan']);
 
-const customMeta: Message<ObjectMeta> = { ...objectMeta, check: checkCustomMeta };
-
 /** How objects look that follow the schema of a custom resource. `definitionName`: of the schema in published documents. */
 export function customForm(schema: CustomSchema, definitionName: string): ObjectForm {
   const rules = schemaRules(schema, true);
   const checkParts = (object: JsonObject, old: JsonObject | undefined, faults: FaultList): void => {
     faults.within('metadata', () => validateFields(customMeta, metadataOf(object), faults));
     checkValue(schema, object, old, faults);
+    checkDistinctItems(schema, object, old, faults);
     // Rules suppose that the object has the types that its schema says.
     if (faults.faults.length === 0) rules?.check(object, old, faults);
   };

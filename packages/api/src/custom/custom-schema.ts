@@ -34,6 +34,12 @@ export function valuesOf({ additionalProperties }: CustomSchema): CustomSchema |
   return typeof additionalProperties === 'object' ? additionalProperties : undefined;
 }
 
+/** The schema of a field of an object, or of an entry of a map. */
+export function fieldOf(schema: CustomSchema, name: string): CustomSchema | undefined {
+  const { properties } = schema;
+  return properties !== undefined && Object.hasOwn(properties, name) ? properties[name] : valuesOf(schema);
+}
+
 /** What a field of a schema holds. `schema`: one, `schemas`: a list of them, `named`: one by name. */
 type Content =
   | 'text'

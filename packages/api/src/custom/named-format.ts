@@ -1,5 +1,6 @@
+import { parseWordedDuration } from '../cel/value/moment-text.ts';
 import { base64Fault } from '../schema/base64.ts';
-import { isIpv4, isIpv6 } from '../text/ip-address.ts';
+import { checkCidr, isIpAddress, isIpv6 } from '../text/ip-address.ts';
 import { checkDnsLabel, checkDnsSubdomain } from '../text/name-format.ts';
 import { parseTime } from '../text/time.ts';
 
@@ -15,21 +16,27 @@ const isDateTime: Test = (text) => {
   const [date = '', time = ''] = text.split(/t/i);
   return isDate(date) && /^\d{2}:\d{2}:\d{2}(?:\.\d+)?(?:z|[-+]\d{2}:\d{2})$/i.test(time);
 };
-const duration =
-  /^(?:\d+(?:\.\d+)?\s*(?:ns|nano\w*|us|µs|μs|micro\w*|ms|milli\w*|s|sec\w*|m|min\w*|h|hrs?|hour\w*|d|days?|w|wks?|weeks?)\s*)+$/i;
-/** One label, or several of which the last has two letters at least; letters of any script. */
+/** One label, or several of which the last has two letters at least; letters of any script. Kubernetes also takes `a-`. */
 const hostname =
-  /^(?=.{1,253}$)(?:(?!-)[a-z0-9\-\p{S}\p{L}]{1,63}(?<!-)|(?:(?!-)[a-z0-9\-\p{S}\p{L}]{1,63}(?<!-)\.)+[a-z\p{L}]{2,63})$/iu;
+  /^(?=.{1,255}$)(?:[a-z0-9\p{S}\p{L}]-|(?!-)[a-z0-9\-\p{S}\p{L}]{1,63}(?<!-)|(?:(?!-)[a-z0-9\-\p{S}\p{L}]{1,63}(?<!-)\.)+[a-z\p{L}]{2,63})$/iu;
 const uuid = (version: string): Test =>
   like(new RegExp(`^[0-9a-f]{8}-?[0-9a-f]{4}-?${version}[0-9a-f]{3}-?[0-9a-f]{4}-?[0-9a-f]{12}$`, 'i'));
 
-const isCidr: Test = (text) => {
-  const [address = '', prefix = '', ...rest] = text.split('/');
-  if (rest.length > 0 || !/^(?:0|[1-9]\d{0,2})$/.test(prefix)) return false;
-  return (isIpv4(address) && Number(prefix) <= 32) || (isIpv6(address) && Number(prefix) <= 128);
+/** Formats are older than the rule against leading zeros in addresses. */
+const withoutLeadingZeros = (text: string): string => text.replaceAll(/\b0+(?=[0-9a-f])/gi, '');
+
+const isUri: Test = (text) => {
+  if (text === '*') return true;
+  // Spaces are let pass, but not in the host; of that only the shape is asked.
+  const shape = /^(?:\/|[a-z][a-z0-9+.-]*:(?!\/\/)|[a-z][a-z0-9+.-]*:\/\/[\w.-]*(?::\d*)?(?:[/?]|$))/i;
+  return !/[^\S ]/.test(text) && (shape.test(text) || (!text.includes(' ') && URL.canParse(text)));
 };
 
-const isUri: Test = (text) => !/\s/.test(text) && (text.startsWith('/') || URL.canParse(text));
+/** With or without a name: `Support <help@example.com>`. */
+const isEmail: Test = (text) => {
+  const address = /^(?:"[^"]*" *|[^<>@,;:"]*)<([^<>]*)>$/.exec(text.trim())?.[1] ?? text.trim();
+  return /^(?:"[^"\r\n]+"|[^\s@<>()[\]\\,;:"]+)@[^\s@<>()[\]\\,;:"]+$/.test(address);
+};
 
 const isCreditCard: Test = (text) => {
   const digits = text.replaceAll(/[^0-9]/g, '');
@@ -61,13 +68,13 @@ const isIsbn13: Test = (text) => {
 const formats: Readonly<Record<string, Test>> = {
   bsonobjectid: like(/^[0-9a-f]{24}$/i),
   uri: isUri,
-  email: like(/^[^\s@<>()[\]\\,;:"]+@[^\s@<>()[\]\\,;:"]+$/),
+  email: isEmail,
   hostname: like(hostname),
-  ipv4: isIpv4,
+  ipv4: (text) => text.includes('.') && isIpAddress(withoutLeadingZeros(text)),
   ipv6: isIpv6,
-  cidr: isCidr,
+  cidr: (text) => checkCidr(withoutLeadingZeros(text)) === undefined,
   mac: like(
-    /^(?:[0-9a-f]{2}([:-])(?:[0-9a-f]{2}\1){4}(?:[0-9a-f]{2}\1[0-9a-f]{2}\1)?[0-9a-f]{2}|(?:[0-9a-f]{4}\.){2,3}[0-9a-f]{4})$/i,
+    /^(?:[0-9a-f]{2}([:-])(?:[0-9a-f]{2}\1){4}(?:[0-9a-f]{2}\1[0-9a-f]{2}\1)?[0-9a-f]{2}|(?:[0-9a-f]{4}\.){2,3}[0-9a-f]{4}|[0-9a-f]{12}|[0-9a-f]{16})$/i,
   ),
   uuid: uuid('[0-9a-f]'),
   uuid3: uuid('3'),
@@ -83,7 +90,7 @@ const formats: Readonly<Record<string, Test>> = {
   byte: (text) => text !== '' && base64Fault(text) === undefined,
   date: isDate,
   datetime: isDateTime,
-  duration: like(duration),
+  duration: (text) => parseWordedDuration(text) !== undefined,
   k8sshortname: (text) => checkDnsLabel(text) === undefined,
   k8slongname: (text) => checkDnsSubdomain(text) === undefined,
 };

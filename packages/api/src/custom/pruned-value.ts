@@ -68,8 +68,8 @@ class PruneWalk {
     return value;
   }
 
-  #metadata(given: unknown, place: Place): ObjectMeta | undefined {
-    if (given === null) return undefined;
+  #metadata(given: unknown, place: Place): ObjectMeta {
+    if (given === null) return {};
     const { value, unknownFields, typeFaults } = structuralDecode(objectMeta, given);
     const prefix = joinPath(place);
     this.unknownMetadata.push(...unknownFields.map((path) => `${prefix}.${path}`));

@@ -25,9 +25,12 @@ export function checkSchema(schema: CustomSchema, faults: FaultList): void {
     faults.invalid('type', schema.type, 'must be object at the root');
     return;
   }
-  new SchemaCheck(faults).object(schema);
+  new SchemaCheck(faults).root(schema);
   if (faults.faults.length === before) checkRuleDefinitions(schema, faults);
 }
+
+/** Where a schema lies. `metadata` is that of the whole object; `map`: anywhere below `additionalProperties`. */
+type Place = 'root' | 'metadata' | 'map' | 'field';
 
 class SchemaCheck {
   readonly #faults: FaultList;
@@ -36,8 +39,7 @@ class SchemaCheck {
     this.#faults = faults;
   }
 
-  /** The root, or an object with kind and metadata within it. */
-  object(schema: CustomSchema): void {
+  root(schema: CustomSchema): void {
     const metadata = schema.properties?.['metadata'];
     if (metadata !== undefined) {
       const isMore = Object.keys(metadata).some((fact) => !['type', 'properties', 'description'].includes(fact));
@@ -47,11 +49,11 @@ class SchemaCheck {
           this.#faults.forbidden('[metadata]', 'must not specify anything other than name and generateName'),
         );
     }
-    this.#parts(schema, { isObject: true, isMetadata: false });
-    this.#facts(schema, false);
+    this.#parts(schema, 'root');
+    this.#facts(schema, 'root');
   }
 
-  #value(schema: CustomSchema, isMetadata: boolean): void {
+  #value(schema: CustomSchema, place: Place): void {
     const faults = this.#faults;
     if ((schema.$ref ?? '') !== '') {
       faults.forbidden('$ref', '$ref is not supported');
@@ -72,33 +74,32 @@ class SchemaCheck {
           'properties',
           'must not be empty if x-kubernetes-embedded-resource is true without x-kubernetes-preserve-unknown-fields',
         );
-      this.object(schema);
-      return;
     }
-    this.#parts(schema, { isObject: false, isMetadata });
-    this.#facts(schema, isMetadata);
+    this.#parts(schema, place);
+    this.#facts(schema, place);
   }
 
-  #parts(
-    schema: CustomSchema,
-    { isMetadata, isObject }: { readonly isObject: boolean; readonly isMetadata: boolean },
-  ): void {
+  #parts(schema: CustomSchema, place: Place): void {
     const faults = this.#faults;
     const { additionalProperties, items, properties } = schema;
+    const below = place === 'root' ? 'field' : place;
     if (Array.isArray(items)) faults.forbidden('items', 'items must be a schema object and not an array');
-    else if (items !== undefined) faults.within('items', () => this.#value(items, false));
+    else if (items !== undefined) faults.within('items', () => this.#value(items, below));
     else if (schema.type === 'array') faults.required('items', 'must be specified');
     for (const [name, property] of Object.entries(properties ?? {}))
       faults.within('properties', () =>
-        faults.within(`[${name}]`, () => this.#value(property, isMetadata || (isObject && name === 'metadata'))),
+        faults.within(`[${name}]`, () =>
+          this.#value(property, place === 'root' && name === 'metadata' ? 'metadata' : below),
+        ),
       );
     const values = valuesOf(schema);
-    if (properties !== undefined && Object.keys(properties).length > 0 && (additionalProperties ?? false) !== false)
+    const isMap = values !== undefined || (place === 'root' && additionalProperties === true);
+    if (isMap && Object.keys(properties ?? {}).length > 0)
       faults.forbidden('additionalProperties', 'additionalProperties and properties are mutual exclusive');
-    else if (values !== undefined) faults.within('additionalProperties', () => this.#value(values, false));
+    else if (values !== undefined) faults.within('additionalProperties', () => this.#value(values, 'map'));
   }
 
-  #facts(schema: CustomSchema, isMetadata: boolean): void {
+  #facts(schema: CustomSchema, place: Place): void {
     const faults = this.#faults;
     if (schema.uniqueItems === true)
       faults.forbidden(
@@ -114,15 +115,16 @@ class SchemaCheck {
       faults.invalid('x-kubernetes-preserve-unknown-fields', false, 'must be true or undefined');
     checkListType(schema, faults);
     checkMapType(schema, faults);
-    this.#default(schema, isMetadata);
+    this.#default(schema, place);
     this.#conditions(schema, (within) => isIntOrString(schema, within));
   }
 
-  #default(schema: CustomSchema, isMetadata: boolean): void {
+  #default(schema: CustomSchema, place: Place): void {
     const given = schema.default;
-    if (given === undefined || given === null) return;
+    // Kubernetes does not look at defaults within maps, so definitions with unfit ones are about.
+    if (given === undefined || given === null || place === 'map') return;
     const faults = this.#faults;
-    if (isMetadata) {
+    if (place === 'metadata') {
       faults.forbidden('default', 'must not be set in metadata');
       return;
     }
@@ -133,6 +135,10 @@ class SchemaCheck {
         return;
       }
     }
+    // It may fit as it is written, or with the defaults of its parts.
+    const asWritten = faults.sibling();
+    checkValue(schema, given, undefined, asWritten);
+    if (asWritten.faults.length === 0) return;
     faults.within('default', () => checkValue(schema, completedValue(schema, given), undefined, faults));
   }
 

@@ -1,15 +1,16 @@
 import type { FaultList } from '../errors/fault-list.ts';
-import { objectMeta } from '../meta/v1/object-meta.ts';
+import { customMeta } from '../meta/v1/object-meta.ts';
 import { isJsonObject, type JsonObject } from '../patch/patch-error.ts';
 import { deepEqual } from '../schema/deep-equal.ts';
 import { validateFields } from '../schema/field-validation.ts';
 import { linearPattern } from '../text/linear-pattern.ts';
 import { checkDns1035Label } from '../text/name-format.ts';
-import { type CustomSchema, valuesOf } from './custom-schema.ts';
+import { type CustomSchema, fieldOf } from './custom-schema.ts';
+import { itemIdentity, listKeys } from './distinct-items.ts';
 import { hasFormat } from './named-format.ts';
 
 /**
- * Holds a value of a custom resource against its schema, rules in CEL apart. What is as it was in `before` refuses nothing: a schema may become stricter
+ * Holds a value of a custom resource against its schema, rules in CEL and repeated items apart. What is as it was in `before` refuses nothing: a schema may become stricter
  * than objects that are there.
  */
 export function checkValue(schema: CustomSchema, value: unknown, before: unknown, faults: FaultList): void {
@@ -19,7 +20,7 @@ export function checkValue(schema: CustomSchema, value: unknown, before: unknown
   if (value !== null) checkCombinations(schema, value, faults);
   if (typeof value === 'string') checkText(schema, value, faults);
   if (typeof value === 'number') checkNumber(schema, value, faults);
-  if (schema.enum !== undefined && !schema.enum.some((allowed) => deepEqual(allowed, value)))
+  if (schema.enum !== undefined && schema.enum.length > 0 && !schema.enum.some((allowed) => deepEqual(allowed, value)))
     faults.unsupported(
       '',
       value,
@@ -45,11 +46,8 @@ function typeOf(value: unknown): string {
 export function checkType(schema: CustomSchema, value: unknown, faults: FaultList): void {
   const wanted = typeNames(schema);
   const found = typeOf(value);
-  if (found === 'null' && schema.nullable === true) return;
-  const fits =
-    wanted.length === 0
-      ? found !== 'null'
-      : wanted.includes(found) || (found === 'integer' && wanted.includes('number'));
+  if (wanted.length === 0 || (found === 'null' && schema.nullable === true)) return;
+  const fits = wanted.includes(found) || (found === 'integer' && wanted.includes('number'));
   if (!fits) faults.mistyped('', found, `must be of type ${wanted.join(',')}`);
 }
 
@@ -149,7 +147,7 @@ function checkNumber(schema: CustomSchema, value: number, faults: FaultList): vo
   if (multipleOf !== undefined && multipleOf > 0 && !Number.isInteger(Number((value / multipleOf).toPrecision(15))))
     faults.invalid('', value, `should be a multiple of ${multipleOf}`);
   const isInt32 = value >= -(2 ** 31) && value < 2 ** 31;
-  if (format === 'int32' && Number.isInteger(value) && !isInt32)
+  if (schema.type === 'integer' && format === 'int32' && Number.isInteger(value) && !isInt32)
     faults.general(`${JSON.stringify(faults.place)} must be a valid int32: ${value}`);
 }
 
@@ -160,40 +158,30 @@ function checkItems(
   faults: FaultList,
 ): void {
   const { maxItems, minItems, uniqueItems } = schema;
-  const listType = schema['x-kubernetes-list-type'];
   if (maxItems !== undefined && items.length > maxItems) faults.tooMany('', items.length, maxItems);
   if (minItems !== undefined && items.length < minItems)
     faults.invalid('', items.length, `should have at least ${minItems} items`);
   if (uniqueItems === true && new Set(items.map((item) => JSON.stringify(item))).size < items.length)
     faults.invalid('', items.length, "shouldn't contain duplicates");
-  const keys = listType === 'map' ? (schema['x-kubernetes-list-map-keys'] ?? []) : [];
-  const identity = (item: unknown): string =>
-    JSON.stringify(isJsonObject(item) && keys.length > 0 ? keys.map((key) => item[key] ?? null) : item);
-  const old = new Map(keys.length === 0 ? [] : before.map((item) => [identity(item), item]));
+  const keys = listKeys(schema);
+  const old = new Map(keys.length === 0 ? [] : before.map((item) => [itemIdentity(keys, item), item]));
+  const earlier = (item: unknown): unknown => (old.size === 0 ? undefined : old.get(itemIdentity(keys, item)));
   const part = schema.items;
   if (part !== undefined)
     for (const [index, item] of items.entries())
-      faults.within(index, () => checkValue(part, item, old.get(identity(item)), faults));
-  if (listType !== 'map' && listType !== 'set') return;
-  const seen = new Set<string>();
-  for (const [index, item] of items.entries()) {
-    const known = identity(item);
-    if (seen.has(known)) faults.duplicate(`[${index}]`, JSON.parse(known));
-    seen.add(known);
-  }
+      faults.within(index, () => checkValue(part, item, earlier(item), faults));
 }
 
 function checkFields(schema: CustomSchema, object: JsonObject, before: JsonObject, faults: FaultList): void {
-  const { maxProperties, minProperties, properties = {}, required = [] } = schema;
+  const { maxProperties, minProperties, required = [] } = schema;
   const names = Object.keys(object);
   if (maxProperties !== undefined && names.length > maxProperties) faults.tooMany('', names.length, maxProperties);
   if (minProperties !== undefined && names.length < minProperties)
     faults.invalid('', names.length, `should have at least ${minProperties} properties`);
   for (const name of required) if (!Object.hasOwn(object, name)) faults.required(name);
   if (schema['x-kubernetes-embedded-resource'] === true) checkEmbedded(object, faults);
-  const values = valuesOf(schema);
   for (const name of names) {
-    const part = Object.hasOwn(properties, name) ? properties[name] : values;
+    const part = fieldOf(schema, name);
     if (part !== undefined) faults.within(name, () => checkValue(part, object[name], before[name], faults));
   }
 }
@@ -208,5 +196,5 @@ function checkEmbedded({ apiVersion, kind, metadata }: JsonObject, faults: Fault
     const fault = typeof kind === 'string' ? checkDns1035Label(kind.toLowerCase()) : 'must be a text';
     if (fault !== undefined) faults.invalid('kind', kind, `may have mixed case, but should otherwise match: ${fault}`);
   }
-  if (isJsonObject(metadata)) faults.within('metadata', () => validateFields(objectMeta, metadata, faults));
+  if (isJsonObject(metadata)) faults.within('metadata', () => validateFields(customMeta, metadata, faults));
 }

@@ -1,7 +1,7 @@
 import { base64Decode, base64Encode, base64Fault } from '../../schema/base64.ts';
 import type { DataType } from '../check/data-type.ts';
 import { type CelValue, Duration, Failure, ListValue, MapValue, Timestamp, Uint } from './cel-value.ts';
-import { durationText, parseDuration, parseTimestamp, timestampText } from './moment-text.ts';
+import { durationText, parseTimestamp, parseWordedDuration, timestampText } from './moment-text.ts';
 import { identityText } from './value-order.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -49,7 +49,7 @@ function textValue(text: string, { type: { kind } }: DataType): CelValue {
         parseTimestamp(/^[0-9-]{10}$/.test(text) ? `${text}T00:00:00Z` : text) ?? new Failure(`invalid time: ${text}`)
       );
     case 'duration':
-      return parseDuration(text) ?? new Failure(`invalid duration: ${text}`);
+      return parseWordedDuration(text) ?? new Failure(`invalid duration: ${text}`);
     default:
       return text;
   }

@@ -33,6 +33,29 @@ export function parseDuration(text: string): Duration | undefined {
   return nanos > durationMax ? undefined : new Duration(parts[1] === '-' ? -nanos : nanos);
 }
 
+const unitWords: readonly (readonly [RegExp, bigint])[] = [
+  [/^(?:ns$|nano)/i, 1n],
+  [/^(?:[uµ]s$|micro)/i, 1000n],
+  [/^(?:ms$|milli)/i, 1_000_000n],
+  [/^(?:s$|sec)/i, second],
+  [/^(?:m$|min)/i, 60n * second],
+  [/^(?:h$|hrs?$|hour)/i, 3600n * second],
+  [/^(?:d$|day)/i, 86_400n * second],
+  [/^(?:w$|wks?$|week)/i, 604_800n * second],
+];
+
+/** The format `duration` of schemas: also `3 days` and `P1D`, where each whole number before a unit counts and the rest is passed over. */
+export function parseWordedDuration(text: string): Duration | undefined {
+  const exact = parseDuration(text);
+  if (exact !== undefined) return exact;
+  let nanos: bigint | undefined;
+  for (const [, count = '', word = ''] of text.matchAll(/(?<!\d)(\d+)\s*([a-zµ]+)/gi)) {
+    const scale = unitWords.find(([words]) => words.test(word))?.[1];
+    if (scale !== undefined) nanos = (nanos ?? 0n) + BigInt(Math.min(Number(count), Number(durationMax))) * scale;
+  }
+  return nanos === undefined ? undefined : new Duration(nanos > durationMax ? durationMax : nanos);
+}
+
 /** RFC 3339; undefined when it is none. */
 export function parseTimestamp(text: string): Timestamp | undefined {
   const parts = /^([^.,]*)(?:[.,]([0-9]{1,9})[0-9]*)?([Zz]|[+-][0-9:]{5})$/.exec(text);

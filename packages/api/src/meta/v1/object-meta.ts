@@ -2,7 +2,7 @@ import { required } from '../../schema/field.ts';
 import { flag, int64, json, list, text, textMap, texts, time } from '../../schema/field-builder.ts';
 import { atomicList, mergedBy } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
-import { checkObjectMeta } from './object-meta-validation.ts';
+import { checkCustomMeta, checkObjectMeta } from './object-meta-validation.ts';
 
 export interface OwnerReference {
   readonly kind: string;
@@ -120,3 +120,6 @@ export const objectMeta: Message<ObjectMeta> = message({
   },
   check: checkObjectMeta,
 });
+
+/** Of custom resources, and of objects within them. */
+export const customMeta: Message<ObjectMeta> = { ...objectMeta, check: checkCustomMeta };
