@@ -41,7 +41,7 @@ export { frontProxyName } from './apiregistration/v1/api-service.ts';
 export { type Application, type Applied, applyObject } from './apply/applied-object.ts';
 export { applyConflict } from './apply/apply-conflict.ts';
 export { UnmergeableError } from './apply/item-identity.ts';
-export { mergeTypeOf } from './apply/merge-type.ts';
+export { type MergeType, mergeTypeOf } from './apply/merge-type.ts';
 export { managedFieldsAfterUpdate } from './apply/tracked-update.ts';
 export { fieldsBeside } from './apply/written-part.ts';
 export { monitorSeconds } from './apps/v1/auto-rollback.ts';

@@ -93,7 +93,7 @@ export function createRegistry(options: RegistryOptions): Registry {
       ),
     scale: (kind, name, make, context) => refusing('write', () => changeScale(parts, kind, name, make, context)),
     bind: (binding, context) => refusing('write', () => bindPod(parts, binding, context)),
-    evict: (name, request, context) => refusing('write', () => evictPod(parts, name, request, context)),
+    evict: (name, eviction, context) => refusing('write', () => evictPod(parts, name, eviction, context)),
     confirmConnection: (request, context) =>
       refusing('write', () => confirmRequest(parts, { ...request, operation: 'CONNECT', context })),
     finalizeNamespace: (name, value, context) =>

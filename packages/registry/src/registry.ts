@@ -1,4 +1,4 @@
-import type { ApiObject, Disruption, Kind, Scale, Stored } from '@berth/api';
+import type { ApiObject, Disruption, Eviction, Kind, Scale, Stored } from '@berth/api';
 import type { Consistency, Fence } from '@berth/store';
 import type { Past } from './history/past.ts';
 import type { KindDirectory } from './kind-directory.ts';
@@ -181,7 +181,7 @@ export interface Registry {
   /** Sets `spec.nodeName` of an unassigned pod and its PodScheduled condition, as POST …/pods/NAME/binding does. */
   bind(binding: PodBinding, context: WriteContext): Promise<void>;
   /** Deletes a pod unless a disruption budget forbids it. */
-  evict(pod: ObjectName, request: DeleteRequest, context: WriteContext): Promise<void>;
+  evict(pod: ObjectName, eviction: Partial<Eviction>, context: WriteContext): Promise<void>;
   /** Asks webhooks and policies whether a client may be connected, as for `exec`: nothing is written. Rejects when one is against it. */
   confirmConnection(request: Omit<PostedRequest, 'context' | 'operation'>, context: WriteContext): Promise<void>;
   /** Replaces the finalizers of a namespace's spec; a marked namespace that loses the last one is gone. */

@@ -4,7 +4,6 @@ import {
   forbidden,
   type MutatingAdmissionPolicy,
   mayMatch,
-  mergeTypeOf,
   mutatedByPolicy,
   policyOutcome,
   policyUses,
@@ -58,7 +57,8 @@ export async function changeByPolicy(
     const kind = scene.kindOf(use.version);
     const { subject } = scene;
     if (object === null || subject.replace === undefined) continue;
-    const result = mutatedByPolicy(policy, use, object, await scene.values(use.version), mergeTypeOf(kind.message));
+    const mergeType = subject.mergeType ?? kind.form.mergeType;
+    const result = mutatedByPolicy(policy, use, object, await scene.values(use.version), mergeType);
     if (result instanceof Failure) throw policyRefusal(scene, result.message, 'Invalid');
     if (result === object) continue;
     await subject.replace(kind, result);

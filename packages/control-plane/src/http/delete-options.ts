@@ -1,9 +1,16 @@
-import { type ApiError, type DeleteOptions, deleteOptionsMessage, FaultList, invalid } from '@berth/api';
-import type { DeleteRequest } from '@berth/registry';
-import { type Query, queryFlag, queryInteger, queryText } from '@berth/registry';
+import { type DeleteOptions, deleteOptionsMessage } from '@berth/api';
+import {
+  type BodyKind,
+  type DeleteRequest,
+  deleteRequestOf,
+  type Query,
+  queryFlag,
+  queryInteger,
+  queryText,
+  readValue,
+} from '@berth/registry';
 import type { ApiCall } from './api-call.ts';
 import { bodyBytes, parsedBody } from './request-body.ts';
-import { type BodyKind, readValue } from './sub-resource-body.ts';
 
 const optionsKind: BodyKind<DeleteOptions> = {
   group: '',
@@ -18,32 +25,6 @@ export function deleteOptions(call: ApiCall): { readonly request: DeleteRequest;
     bodyBytes(call).length > 0 ? withoutVersion(parsedBody(call, optionsKind).value) : fromQuery(call.query);
   const options = readValue(optionsKind, value, { fieldValidation: 'Ignore' });
   return { request: deleteRequestOf(options), dryRun: options.dryRun ?? [] };
-}
-
-export function deleteRequestOf(options: DeleteOptions): DeleteRequest {
-  const { gracePeriodSeconds, preconditions } = options;
-  const propagation = propagationOf(options);
-  return {
-    ...(gracePeriodSeconds === undefined ? {} : { gracePeriodSeconds }),
-    ...(propagation === undefined ? {} : { propagation }),
-    ...(preconditions === undefined ? {} : { preconditions }),
-  };
-}
-
-/** `orphanDependents` is the older word for two of the three policies. */
-function propagationOf({ orphanDependents, propagationPolicy }: DeleteOptions): DeleteRequest['propagation'] {
-  if (propagationPolicy === undefined) {
-    if (orphanDependents === undefined) return undefined;
-    return orphanDependents ? 'Orphan' : 'Background';
-  }
-  if (orphanDependents !== undefined) throw bothPolicies(propagationPolicy);
-  return propagationPolicy as DeleteRequest['propagation'];
-}
-
-function bothPolicies(policy: string): ApiError {
-  const faults = new FaultList();
-  faults.invalid('propagationPolicy', policy, 'orphanDependents and deletionPropagation cannot be both set');
-  return invalid({ group: '', kind: 'DeleteOptions' }, '', faults.faults);
 }
 
 /** Clients send delete options under the version of whatever they delete. */

@@ -1,17 +1,15 @@
 import { type Scale, scaleMessage } from '@berth/api';
-import { applyPatch, scaleOf } from '@berth/registry';
+import { applyPatch, readValue, scaleKind, scaleOf } from '@berth/registry';
 import type { Answer } from './answer.ts';
 import { type ApiCall, plainEncodingOf } from './api-call.ts';
 import { valueAnswer } from './object-answer.ts';
 import { objectNameOf } from './object-handlers.ts';
 import { patchOf } from './patch-body.ts';
 import { getConsistency } from './read-consistency.ts';
-import { type BodyKind, readBody, readValue } from './sub-resource-body.ts';
+import { readBody } from './sub-resource-body.ts';
 import { writeContext } from './write-context.ts';
 
 /** `…/scale`: the number of replicas of any workload in one common form. */
-
-const scaleKind: BodyKind<Scale> = { group: 'autoscaling', version: 'v1', kind: 'Scale', message: scaleMessage };
 
 export async function getScale(call: ApiCall): Promise<Answer> {
   const { kind, query, server } = call;

@@ -1,55 +1,9 @@
-import {
-  type ApiError,
-  applyDefaults,
-  badRequest,
-  FaultList,
-  invalid,
-  type Message,
-  structuralDecode,
-  validateFields,
-} from '@berth/api';
-import { checkFieldProblems, type WriteContext } from '@berth/registry';
+import { type BodyKind, readValue, type Strictness } from '@berth/registry';
 import type { ApiCall } from './api-call.ts';
 import { parsedBody } from './request-body.ts';
-
-/** A kind that travels in bodies without being stored: Scale, Binding, Eviction, DeleteOptions. */
-export interface BodyKind<T extends object> {
-  readonly group: string;
-  readonly version: string;
-  readonly kind: string;
-  readonly message: Message<T>;
-  /** What is left out gets the defaults of its field. */
-  readonly defaulted?: true;
-}
-
-type Strictness = Pick<WriteContext, 'fieldValidation' | 'repeatedKeys' | 'warn'>;
 
 /** The body as such a kind, checked. */
 export function readBody<T extends object>(call: ApiCall, kind: BodyKind<T>, context: Strictness): T {
   const { repeatedKeys, value } = parsedBody(call, kind);
   return readValue(kind, value, { ...context, repeatedKeys });
-}
-
-/** Plain values as such a kind, checked. */
-export function readValue<T extends object>(kind: BodyKind<T>, body: unknown, context: Strictness): T {
-  const sentKind = (body as { readonly kind?: unknown } | null)?.kind ?? '';
-  if (sentKind !== '' && sentKind !== kind.kind) throw unreadable(kind, `the object sent is a ${String(sentKind)}`);
-  const { value, unknownFields, typeFaults } = structuralDecode(kind.message, body);
-  const [typeFault] = typeFaults;
-  if (typeFault !== undefined) throw unreadable(kind, typeFault.message);
-  const unknown = unknownFields.map((path) => `unknown field ${JSON.stringify(path)}`);
-  checkFieldProblems(unknown, context, (all) => unreadable(kind, `strict decoding error: ${all.join(', ')}`));
-  if (kind.defaulted === true) applyDefaults(kind.message, value);
-  const faults = new FaultList();
-  validateFields(kind.message, value, faults);
-  if (faults.faults.length > 0) throw invalid(kind, nameOf(value), faults.faults);
-  return value;
-}
-
-function unreadable({ kind, version }: Pick<BodyKind<object>, 'kind' | 'version'>, why: string): ApiError {
-  return badRequest(`${kind} in version "${version}" cannot be handled as a ${kind}: ${why}`);
-}
-
-function nameOf(value: object): string {
-  return (value as { readonly metadata?: { readonly name?: string } }).metadata?.name ?? '';
 }

@@ -10,12 +10,13 @@ import {
   type TokenRequest,
   tokenRequestMessage,
 } from '@berth/api';
+import type { BodyKind } from '@berth/registry';
 import type { AccountClaims, NamedObject } from '../security/service-account-tokens.ts';
 import type { Answer } from './answer.ts';
 import { type ApiCall, plainEncodingOf } from './api-call.ts';
 import { valueAnswer } from './object-answer.ts';
 import { objectNameOf } from './object-handlers.ts';
-import { type BodyKind, readBody } from './sub-resource-body.ts';
+import { readBody } from './sub-resource-body.ts';
 import { writeContext } from './write-context.ts';
 
 const tokenRequestKind: BodyKind<TokenRequest> = {

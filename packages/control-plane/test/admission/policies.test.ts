@@ -1,4 +1,6 @@
+import { customKinds } from '@berth/api';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { draftOf } from '../../../api/test/custom/definitions.ts';
 import { type GuardedCluster, openGuardedCluster } from './guarded-cluster.ts';
 
 const group = 'admissionregistration.k8s.io';
@@ -68,6 +70,38 @@ test('a policy changes what is stored', async () => {
   });
   expect(await create('x', { a: '1', b: '2' })).toMatchObject({ data: { b: '2', by: 'ann' } });
   await expect(create('y', { b: '2' })).rejects.toThrow(/MutatingAdmissionPolicy 'stamp' with binding 'all' denied/);
+});
+
+test('a policy merges into the lists of a custom resource by the keys of its schema', async () => {
+  const items = { type: 'object', required: ['name'], properties: { name: { type: 'string' } } };
+  const parts = { type: 'array', items, 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['name'] };
+  const schema = { openAPIV3Schema: { type: 'object', properties: { parts } } };
+  const versions = [{ name: 'v1', served: true, storage: true, schema }];
+  const names = { plural: 'things', kind: 'Thing' };
+  const definition = {
+    metadata: { name: 'things.example.com' },
+    spec: { group: 'example.com', scope: 'Namespaced', names, versions },
+  };
+  await cluster.put('customresourcedefinitions.apiextensions.k8s.io', definition);
+  cluster.registry.kinds.replace([], customKinds(draftOf(definition)));
+  await cluster.put(`mutatingadmissionpolicies.${group}`, {
+    metadata: { name: 'more' },
+    spec: {
+      matchConstraints: { resourceRules: [{ ...rule, apiGroups: ['example.com'], resources: ['things'] }] },
+      reinvocationPolicy: 'Never',
+      mutations: [
+        { patchType: 'ApplyConfiguration', applyConfiguration: { expression: 'Object{parts: [{"name": "b"}]}' } },
+      ],
+    },
+  });
+  await cluster.put(`mutatingadmissionpolicybindings.${group}`, {
+    metadata: { name: 'all' },
+    spec: { policyName: 'more' },
+  });
+  const thing = { metadata: { name: 'x' }, parts: [{ name: 'a' }] };
+  expect(await cluster.objects.create('things.example.com', 'default', thing, cluster.context)).toMatchObject({
+    parts: [{ name: 'a' }, { name: 'b' }],
+  });
 });
 
 test('a namespace keeps pods out that may do too much, and tells what workloads will run into', async () => {

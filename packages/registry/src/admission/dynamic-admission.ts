@@ -1,4 +1,4 @@
-import type { AdmissionAttributes, AdmissionOperation, Kind } from '@berth/api';
+import type { AdmissionAttributes, AdmissionOperation, Kind, MergeType } from '@berth/api';
 import type { ObjectName, WriteContext } from '../registry.ts';
 
 /** A request as those see it who are asked about it. */
@@ -10,6 +10,8 @@ export interface AdmissionSubject {
   readonly subresource: string;
   readonly name: ObjectName;
   readonly context: WriteContext;
+  /** How changes are merged into what is shown, where that has a form of its own, such as a Scale. */
+  readonly mergeType?: MergeType | undefined;
   /** What is shown of the request, in a version of the resource. */
   attributes(version: Kind): Promise<AdmissionAttributes>;
   /** Puts another object of that version in the place of the one that was sent. Absent where nothing can be changed. */

@@ -4,6 +4,7 @@ import {
   encodeObject,
   type GroupVersionKind,
   type Kind,
+  type MergeType,
 } from '@berth/api';
 import type { Revision } from '@berth/store';
 import type { AdmissionSubject } from '../admission/dynamic-admission.ts';
@@ -30,7 +31,11 @@ export interface AskedChange {
 
 export interface SubresourceForm {
   readonly kind: GroupVersionKind;
-  of(object: StoredObject): object;
+  readonly mergeType: MergeType;
+  /** `object` is in `version`. */
+  of(version: Kind, object: StoredObject): object;
+  /** The object with what somebody has made of its form. */
+  into(version: Kind, object: StoredObject, changed: object): object;
 }
 
 /** What others are told of a request, without the objects. */
@@ -61,6 +66,7 @@ export class ObjectSubject implements AdmissionSubject {
   readonly subresource: string;
   readonly name: ObjectName;
   readonly context: WriteContext;
+  readonly mergeType: MergeType | undefined;
   readonly replace?: (version: Kind, object: object) => Promise<void>;
   /** In the version that is stored; undefined when the object is to go. */
   draft: ObjectDraft | undefined;
@@ -76,24 +82,34 @@ export class ObjectSubject implements AdmissionSubject {
     this.draft = draft;
     this.#asked = asked;
     this.#before = before;
-    if (draft !== undefined && asked.form === undefined)
-      this.replace = async (version, object) => {
+    const { form } = asked;
+    this.mergeType = form?.mergeType;
+    if (draft !== undefined)
+      this.replace = async (version, changed) => {
+        const object =
+          form?.into(version, decodeStored(await showOne(version, this.#encoded(this.draft ?? draft))), changed) ??
+          changed;
         this.draft = await this.#decoded(version, object, draft);
       };
   }
 
   async attributes(version: Kind): Promise<AdmissionAttributes> {
-    const modRevision = this.#before?.modRevision ?? (0 as Revision);
-    const now =
-      this.draft === undefined ? undefined : { value: encodeObject(storage(this.kind), this.draft), modRevision };
+    const now = this.draft === undefined ? undefined : this.#encoded(this.draft);
     const [object, oldObject] = [await this.#shown(version, now), await this.#shown(version, this.#before)];
     return attributesOf(this.#asked, version, { object, oldObject });
+  }
+
+  #encoded(draft: ObjectDraft): StoredBytes {
+    return {
+      value: encodeObject(storage(this.kind), draft),
+      modRevision: this.#before?.modRevision ?? (0 as Revision),
+    };
   }
 
   async #shown(version: Kind, bytes: StoredBytes | undefined): Promise<Fields | null> {
     if (bytes === undefined) return null;
     const object = decodeStored(await showOne(version, bytes));
-    return (this.#asked.form?.of(object) as Fields | undefined) ?? object;
+    return (this.#asked.form?.of(version, object) as Fields | undefined) ?? object;
   }
 
   /** What others made of the object. What the path and the server say of it stays. */

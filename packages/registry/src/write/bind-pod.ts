@@ -1,5 +1,7 @@
 import {
+  type Binding,
   badRequest,
+  bindingMessage,
   conflict,
   formatTime,
   notFound,
@@ -11,28 +13,25 @@ import {
 } from '@berth/api';
 import type { PodBinding, StoredObject, WriteContext } from '../registry.ts';
 import { decodeStored } from '../stored/stored-object.ts';
+import type { BodyKind } from '../versions/body-kind.ts';
 import { guardedWrite } from './guarded-write.ts';
 import { draftFrom, type ObjectDraft, storing } from './object-draft.ts';
-import { confirmRequest, type PostedRequest } from './request-hearing.ts';
+import { admittedBody, checkPodName } from './request-hearing.ts';
 import { groupResource, type WriteParts } from './write-parts.ts';
+
+export const bindingKind: BodyKind<Binding> = { group: '', version: 'v1', kind: 'Binding', message: bindingMessage };
 
 const bindings = { group: '', resource: 'pods/binding' };
 
 /** Puts an unassigned pod on a node, for good: a pod never moves. Whether it fits there is for a step of admission to say. */
-export async function bindPod(parts: WriteParts, binding: PodBinding, context: WriteContext): Promise<void> {
+export async function bindPod(parts: WriteParts, wanted: PodBinding, context: WriteContext): Promise<void> {
   const { admission, world } = parts;
   const kind = resources.pods;
-  const { namespace, pod, nodeName } = binding;
+  const { namespace, pod, nodeName } = wanted;
   if (nodeName === '') throw badRequest('target.name: a node must be named');
   const name = { namespace, name: pod };
-  await confirmRequest(parts, {
-    operation: 'CREATE',
-    kind,
-    subresource: 'binding',
-    name,
-    context,
-    posted: posted(binding),
-  });
+  const asked = { operation: 'CREATE', kind, subresource: 'binding', name, context } as const;
+  const binding = podBindingOf(await admittedBody(parts, asked, bindingKind, posted(wanted)), wanted);
   await guardedWrite(parts, {
     kind,
     name,
@@ -59,7 +58,23 @@ export async function bindPod(parts: WriteParts, binding: PodBinding, context: W
   });
 }
 
-function posted({ annotations, namespace, nodeName, pod, uid }: PodBinding): PostedRequest['posted'] {
+/** What a Binding asks for the pod at which it was posted. */
+export function podBindingOf(
+  { metadata, target }: Binding,
+  { namespace, pod }: Pick<PodBinding, 'namespace' | 'pod'>,
+): PodBinding {
+  const { annotations, name, uid } = metadata ?? {};
+  checkPodName('binding', name, pod);
+  return {
+    namespace,
+    pod,
+    nodeName: target.name ?? '',
+    ...(uid === undefined ? {} : { uid }),
+    ...(annotations === undefined ? {} : { annotations }),
+  };
+}
+
+function posted({ annotations, namespace, nodeName, pod, uid }: PodBinding): Binding {
   const metadata = {
     name: pod,
     namespace,

@@ -1,5 +1,7 @@
 import {
   disruptionBudgetExceeded,
+  type Eviction,
+  evictionMessage,
   formatTime,
   internalError,
   isFinalPhase,
@@ -12,33 +14,46 @@ import {
   resources,
   type Stored,
 } from '@berth/api';
-import type { DeleteRequest, ObjectName, WriteContext } from '../registry.ts';
+import type { ObjectName, WriteContext } from '../registry.ts';
 import { storageKey, storageRange } from '../stored/resource-key.ts';
 import { decodeStored } from '../stored/stored-object.ts';
+import type { BodyKind } from '../versions/body-kind.ts';
 import { changeObject } from './change-object.ts';
 import { deleteObject } from './delete-object.ts';
-import { confirmRequest } from './request-hearing.ts';
+import { deleteRequestOf } from './delete-request.ts';
+import { admittedBody, checkPodName } from './request-hearing.ts';
 import { StateReader } from './state-reader.ts';
 import { groupResource, type WriteParts } from './write-parts.ts';
 
 const { podDisruptionBudgets, pods } = resources;
 
+export const evictionKind: BodyKind<Eviction> = {
+  group: 'policy',
+  version: 'v1',
+  kind: 'Eviction',
+  message: evictionMessage,
+};
+
 /** Deletes a pod unless a disruption budget forbids it. Pods that do not run yet or have ended are in nobody's budget. */
 export async function evictPod(
   parts: WriteParts,
   name: ObjectName,
-  request: DeleteRequest,
-  context: WriteContext,
+  sent: Partial<Eviction>,
+  sentContext: WriteContext,
 ): Promise<void> {
-  const posted = { kind: 'Eviction', apiVersion: 'policy/v1', metadata: { ...name } };
-  await confirmRequest(parts, {
+  checkPodName('eviction', sent.metadata?.name, name.name);
+  const posted = { ...sent, kind: 'Eviction', apiVersion: 'policy/v1', metadata: { ...sent.metadata, ...name } };
+  const asked = {
     operation: 'CREATE',
     kind: pods as Kind,
     subresource: 'eviction',
     name,
-    context,
-    posted,
-  });
+    context: contextOf(sent, sentContext),
+  } as const;
+  const eviction = await admittedBody(parts, asked, evictionKind, posted);
+  checkPodName('eviction', eviction.metadata?.name, name.name);
+  const request = deleteRequestOf(eviction.deleteOptions ?? {});
+  const context = contextOf(eviction, asked.context);
   const reader = new StateReader(parts.store, { kind: 'linearizable' });
   const kv = await reader.get(storageKey(pods, name));
   if (kv === undefined) throw notFound(groupResource(pods), name.name);
@@ -56,6 +71,11 @@ export async function evictPod(
     { ...request, preconditions, disruption },
     context,
   );
+}
+
+/** An eviction may ask for a dry run in its body. */
+function contextOf({ deleteOptions }: Partial<Eviction>, context: WriteContext): WriteContext {
+  return (deleteOptions?.dryRun?.length ?? 0) > 0 ? { ...context, dryRun: true } : context;
 }
 
 function countsForBudgets({ metadata, status }: Stored<Pod>): boolean {

@@ -4,7 +4,8 @@ import { decodeStored } from '../stored/stored-object.ts';
 import { draftOf } from '../versions/sent-object.ts';
 import { checkPreconditions } from './change-object.ts';
 import { guardedWrite } from './guarded-write.ts';
-import { draftFrom, storing } from './object-draft.ts';
+import { Hearing } from './hearing.ts';
+import { draftFrom, type ObjectDraft, storing } from './object-draft.ts';
 import { groupResource, type WriteParts } from './write-parts.ts';
 
 /**
@@ -18,6 +19,8 @@ export function finalizeNamespace(
   context: WriteContext,
 ): Promise<Outcome> {
   const kind = resources.namespaces;
+  const asked = { operation: 'UPDATE', kind, subresource: 'finalize', name: { name }, context } as const;
+  const hearing = new Hearing(parts.dynamicAdmission, asked);
   return guardedWrite(parts, {
     kind,
     name: { name },
@@ -28,13 +31,17 @@ export function finalizeNamespace(
       const before = decodeStored<Namespace>(kv);
       const wanted = await draftOf(kind, value, context);
       checkPreconditions(kind, { name }, wanted, before);
-      const { finalizers = [] } = (wanted as Partial<Namespace>).spec ?? {};
-      const draft = { ...draftFrom(before), spec: { ...before.spec, finalizers } };
+      const goOver = async (sent: ObjectDraft): Promise<ObjectDraft> => ({
+        ...draftFrom(before),
+        spec: { ...before.spec, finalizers: finalizersOf(sent) },
+      });
+      const draft = await hearing.changed(await goOver(wanted), kv, goOver);
+      await hearing.confirm(draft, kv);
       const { metadata } = draft;
       if (
         metadata.deletionTimestamp !== undefined &&
         (metadata.finalizers?.length ?? 0) === 0 &&
-        finalizers.length === 0
+        finalizersOf(draft).length === 0
       ) {
         parts.admission.release(kind, before, companions);
         return { kind: 'delete' };
@@ -42,4 +49,8 @@ export function finalizeNamespace(
       return deepEqual(draft, before) ? { kind: 'keep' } : storing(kind, draft);
     },
   });
+}
+
+function finalizersOf(draft: ObjectDraft): readonly string[] {
+  return (draft as Partial<Namespace>).spec?.finalizers ?? [];
 }

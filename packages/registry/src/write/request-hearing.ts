@@ -1,24 +1,68 @@
-import type { AskedChange } from './admission-subject.ts';
-import { attributesOf } from './admission-subject.ts';
+import { badRequest, mergeTypeOf } from '@berth/api';
+import type { AdmissionSubject } from '../admission/dynamic-admission.ts';
+import { type BodyKind, readValue } from '../versions/body-kind.ts';
+import { type AskedChange, attributesOf } from './admission-subject.ts';
 import type { WriteParts } from './write-parts.ts';
 
-/** A request that brings a form of its own, such as a Binding, and stores nothing by that name. */
-export interface PostedRequest extends Omit<AskedChange, 'form'> {
-  readonly posted: Readonly<Record<string, unknown>> & { readonly apiVersion: string; readonly kind: string };
+type Asked = Omit<AskedChange, 'form'>;
+
+interface Body {
+  readonly apiVersion: string;
+  readonly kind: string;
 }
 
-/** Resolves when no webhook or policy is against the request. */
+/** A request that brings a form of its own, such as the options of `exec`, and stores nothing by that name. */
+export interface PostedRequest extends Asked {
+  readonly posted: Readonly<Record<string, unknown>> & Body;
+}
+
+/** Resolves when no webhook or policy is against the request, which none of them can change. */
 export async function confirmRequest({ dynamicAdmission }: WriteParts, request: PostedRequest): Promise<void> {
   const { posted, ...asked } = request;
   const inquiry = dynamicAdmission?.inquiry(asked.kind, asked.operation, asked.subresource);
   if (inquiry === undefined) return;
-  const [formVersion = '', group = ''] = posted.apiVersion.split('/').toReversed();
-  const form = { kind: { group, version: formVersion, kind: posted.kind }, of: () => posted };
-  const subject = {
-    ...asked,
-    attributes: async (version: typeof asked.kind) =>
-      attributesOf({ ...asked, form }, version, { object: posted, oldObject: null }),
-  };
+  const subject = subjectOf(asked, () => posted);
   await inquiry.mutate(subject);
   await inquiry.validate(subject);
+}
+
+/** A body that is not stored, such as a Binding, as webhooks and policies want it. Rejects when one is against it. */
+export async function admittedBody<T extends Body>(
+  { dynamicAdmission }: WriteParts,
+  asked: Asked,
+  kind: BodyKind<T>,
+  posted: T,
+): Promise<T> {
+  const inquiry = dynamicAdmission?.inquiry(asked.kind, asked.operation, asked.subresource);
+  if (inquiry === undefined) return posted;
+  let body = posted;
+  const subject: AdmissionSubject = {
+    ...subjectOf(asked, () => body),
+    mergeType: mergeTypeOf(kind.message),
+    async replace(_version, changed) {
+      body = { ...readValue(kind, changed, {}), kind: posted.kind, apiVersion: posted.apiVersion };
+    },
+  };
+  const again = await inquiry.mutate(subject);
+  await again?.();
+  await inquiry.validate(subject);
+  return body;
+}
+
+/** Neither a client nor a webhook may turn a body to another pod than the one that the request was allowed for. */
+export function checkPodName(body: 'binding' | 'eviction', named: string | undefined, pod: string): void {
+  if ((named ?? pod) !== pod)
+    throw badRequest(`the name of the ${body} (${named}) does not match the name of the pod on the URL (${pod})`);
+}
+
+function subjectOf(asked: Asked, current: () => Body): AdmissionSubject {
+  const { apiVersion, kind } = current();
+  const [version = '', group = ''] = apiVersion.split('/').toReversed();
+  return {
+    ...asked,
+    attributes: async (shownIn) => ({
+      ...attributesOf(asked, shownIn, { object: { ...current() }, oldObject: null }),
+      kind: { group, version, kind },
+    }),
+  };
 }

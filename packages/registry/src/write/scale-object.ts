@@ -3,6 +3,7 @@ import {
   FaultList,
   invalid,
   type Kind,
+  mergeTypeOf,
   notFound,
   objectModified,
   preconditionFailed,
@@ -11,9 +12,11 @@ import {
   type Scale,
   type ScalePlaces,
   type Stored,
+  scaleMessage,
 } from '@berth/api';
 import type { ObjectName, StoredObject, WriteContext } from '../registry.ts';
 import { decodeStored } from '../stored/stored-object.ts';
+import { type BodyKind, readValue } from '../versions/body-kind.ts';
 import { showOne } from '../versions/shown-objects.ts';
 import { changeObject } from './change-object.ts';
 import { groupResource, type WriteParts } from './write-parts.ts';
@@ -22,7 +25,9 @@ type Fields = Readonly<Record<string, unknown>>;
 
 const usualPlaces: ScalePlaces = { specReplicas: ['spec', 'replicas'], statusReplicas: ['status', 'replicas'] };
 
-const scaleKind = { group: 'autoscaling', version: 'v1', kind: 'Scale' };
+const scaleName = { group: 'autoscaling', version: 'v1', kind: 'Scale' };
+
+export const scaleKind: BodyKind<Scale> = { ...scaleName, message: scaleMessage };
 
 /** The one number of a workload as `autoscaling/v1 Scale`, the same for every kind that has replicas. */
 export function scaleOf<T extends ApiObject>(kind: Kind<T>, object: Stored<T>): Scale {
@@ -89,16 +94,22 @@ export async function changeScale<T extends ApiObject>(
     name,
     part: 'object',
     context,
-    through: { subresource: 'scale', kind: scaleKind, of: (object) => scaleOf(kind, object as Stored<T>) },
-    make(current) {
-      const scale = change(scaleOf(kind, current));
-      checkScale(kind, name, scale, current);
-      const { specReplicas } = kind.scale ?? usualPlaces;
-      return withValue(current, specReplicas, scale.spec.replicas ?? 0);
+    through: {
+      subresource: 'scale',
+      kind: scaleName,
+      mergeType: mergeTypeOf(scaleMessage),
+      of: scaleOf,
+      into: (version, object, changed) => scaled(version, name, readValue(scaleKind, changed, {}), object),
     },
+    make: (current) => scaled(kind, name, change(scaleOf(kind, current)), current),
   });
   if (outcome.kind === 'deleted') throw notFound(groupResource(kind), name.name);
   return scaleOf(kind, decodeStored<T>(await showOne(kind, outcome.written)));
+}
+
+function scaled(kind: Kind, name: ObjectName, scale: Scale, current: StoredObject): object {
+  checkScale(kind, name, scale, current);
+  return withValue(current, (kind.scale ?? usualPlaces).specReplicas, scale.spec.replicas ?? 0);
 }
 
 function checkScale(kind: Kind, { name }: ObjectName, { metadata, spec }: Scale, current: StoredObject): void {

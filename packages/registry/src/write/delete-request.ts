@@ -1,0 +1,28 @@
+import { type ApiError, type DeleteOptions, FaultList, invalid } from '@berth/api';
+import type { DeleteRequest } from '../registry.ts';
+
+export function deleteRequestOf(options: DeleteOptions): DeleteRequest {
+  const { gracePeriodSeconds, preconditions } = options;
+  const propagation = propagationOf(options);
+  return {
+    ...(gracePeriodSeconds === undefined ? {} : { gracePeriodSeconds }),
+    ...(propagation === undefined ? {} : { propagation }),
+    ...(preconditions === undefined ? {} : { preconditions }),
+  };
+}
+
+/** `orphanDependents` is the older word for two of the three policies. */
+function propagationOf({ orphanDependents, propagationPolicy }: DeleteOptions): DeleteRequest['propagation'] {
+  if (propagationPolicy === undefined) {
+    if (orphanDependents === undefined) return undefined;
+    return orphanDependents ? 'Orphan' : 'Background';
+  }
+  if (orphanDependents !== undefined) throw bothPolicies(propagationPolicy);
+  return propagationPolicy as DeleteRequest['propagation'];
+}
+
+function bothPolicies(policy: string): ApiError {
+  const faults = new FaultList();
+  faults.invalid('propagationPolicy', policy, 'orphanDependents and deletionPropagation cannot be both set');
+  return invalid({ group: '', kind: 'DeleteOptions' }, '', faults.faults);
+}
