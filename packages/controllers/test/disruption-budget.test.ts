@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from 'vitest';
 import { disruptionBudgetController } from '../src/disruption/disruption-budget-controller.ts';
 import { FakeCluster } from './fake-cluster.ts';
-import { makeReady, pod, replicaSet } from './fixtures.ts';
+import { deployment, makeReady, pod, replicaSet } from './fixtures.ts';
 import { Loops, runTwice } from './loops.ts';
 
 const resource = 'poddisruptionbudgets.policy';
@@ -51,4 +51,11 @@ test('an eviction under way counts until its pod is gone, or until it is given u
   loops.wakeAll(disruptionBudgetController, key);
   loops.settle();
   expect(cluster.at(resource, key).status).toMatchObject({ disruptionsAllowed: 2, currentHealthy: 3 });
+});
+
+test('the pods of a Deployment are as many as it wants, whatever a rollout has left of their ReplicaSet', () => {
+  const { uid } = cluster.create('deployments.apps', deployment(6)).metadata;
+  const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'Deployment', name: 'web', uid, controller: true }];
+  cluster.edit('replicasets.apps', key, ({ metadata }) => ({ metadata: { ...metadata, ownerReferences } }));
+  expect(allowed({ maxUnavailable: 2 })).toMatchObject({ expectedPods: 6, disruptionsAllowed: 0 });
 });

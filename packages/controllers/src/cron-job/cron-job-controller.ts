@@ -33,8 +33,7 @@ export const cronJobController: Controller = {
     const owned = view.of(jobs).ownedBy(cronJob.metadata.uid);
     const tidying = expired(cronJob, owned).map((job) => removal(cronJob, job));
     const due = cronJob.spec.suspend === true ? { kind: 'none' as const } : dueTime(cronJob, now);
-    const active = owned.filter((job) => endCondition(job) === undefined);
-    const start = due.kind === 'due' ? starting(cronJob, active, due.ms) : { writes: [], isStarted: false };
+    const start = due.kind === 'due' ? starting(cronJob, owned, due.ms) : { writes: [], isStarted: false };
     const status = statusOf(cronJob, owned, start.isStarted && due.kind === 'due' ? due.ms : undefined);
     const nextMs = cronJob.spec.suspend === true ? undefined : nextTime(cronJob, now.wallMs);
     return {
@@ -84,7 +83,10 @@ interface Start {
   readonly isStarted: boolean;
 }
 
-function starting(cronJob: Stored<CronJob>, active: readonly Stored<Job>[], ms: number): Start {
+function starting(cronJob: Stored<CronJob>, owned: readonly Stored<Job>[], ms: number): Start {
+  // The plan that made it broke off before the status was written.
+  if (owned.some(({ metadata }) => metadata.name === jobName(cronJob, ms))) return { writes: [], isStarted: true };
+  const active = owned.filter((job) => endCondition(job) === undefined);
   const { concurrencyPolicy = 'Allow' } = cronJob.spec;
   const tell = (event: Omit<EventDraft, 'about'>): Write => ({ kind: 'event', about: cronJob, ...event });
   if (active.length > 0 && concurrencyPolicy === 'Forbid') {
@@ -96,9 +98,13 @@ function starting(cronJob: Stored<CronJob>, active: readonly Stored<Job>[], ms: 
 }
 
 /** The name holds the time, so that no two servers ever make a Job for the same one. */
+function jobName({ metadata }: Stored<CronJob>, ms: number): string {
+  return `${metadata.name}-${Math.floor(ms / minuteMs)}`;
+}
+
 function creation(cronJob: Stored<CronJob>, ms: number): Write {
   const { jobTemplate } = cronJob.spec;
-  const { name, namespace = '' } = cronJob.metadata;
+  const { namespace = '' } = cronJob.metadata;
   const annotations = {
     ...jobTemplate.metadata?.annotations,
     'batch.kubernetes.io/cronjob-scheduled-timestamp': formatTime(ms),
@@ -108,7 +114,7 @@ function creation(cronJob: Stored<CronJob>, ms: number): Write {
     apiVersion: 'batch/v1',
     kind: 'Job',
     metadata: {
-      name: `${name}-${Math.floor(ms / minuteMs)}`,
+      name: jobName(cronJob, ms),
       namespace,
       ...(labels === undefined ? {} : { labels }),
       annotations,

@@ -3,6 +3,7 @@ import {
   formatTime,
   labelSelectorTerms,
   matchesLabels,
+  type OwnerReference,
   type Pod,
   type PodDisruptionBudget,
   type PodDisruptionBudgetStatus,
@@ -114,12 +115,21 @@ function expectedCount({ spec }: PodDisruptionBudget, chosen: readonly Stored<Po
   const workloads = new Map<string, number>();
   let without = 0;
   for (const pod of chosen) {
-    const owner = controllerOf(pod);
+    const owner = scaledOwner(pod, view);
     const wanted = owner === undefined ? undefined : replicasOf(owner, pod.metadata.namespace, view);
     if (owner === undefined || wanted === undefined) without += 1;
     else workloads.set(owner.uid, wanted);
   }
   return without + [...workloads.values()].reduce((sum, count) => sum + count, 0);
+}
+
+/** During a rollout the ReplicaSets of a Deployment want more or fewer pods than it does. */
+function scaledOwner(pod: Stored<Pod>, view: View): OwnerReference | undefined {
+  const owner = controllerOf(pod);
+  if (owner?.kind !== 'ReplicaSet') return owner;
+  const replicaSet = view.of(resources.replicaSets).get(keyOf(pod.metadata.namespace, owner.name));
+  const above = replicaSet === undefined ? undefined : controllerOf(replicaSet);
+  return above?.kind === 'Deployment' ? above : owner;
 }
 
 function replicasOf(

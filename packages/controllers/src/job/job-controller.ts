@@ -129,15 +129,9 @@ interface Steps {
 
 function nextSteps(job: Stored<Job>, tally: JobTally, now: Now): Steps {
   const { active } = tally;
-  if (job.spec.suspend === true) return { writes: active.slice(0, burst).map((pod) => deletion(job, pod)) };
+  if (job.spec.suspend === true) return dismissal(job, active);
   const surplus = active.length - wantedCount(job, tally);
-  if (surplus > 0)
-    return {
-      writes: active
-        .slice(-surplus)
-        .slice(0, burst)
-        .map((pod) => deletion(job, pod)),
-    };
+  if (surplus > 0) return dismissal(job, active.slice(-surplus));
   const missing = job.spec.podReplacementPolicy === 'Failed' ? -surplus - tally.terminatingCount : -surplus;
   if (missing <= 0) return { writes: [] };
   const isEachForItself = job.spec.backoffLimitPerIndex !== undefined;
@@ -156,6 +150,12 @@ function nextSteps(job: Stored<Job>, tally: JobTally, now: Now): Steps {
     writes: ready.map(({ count, index }) => creation(job, index, count)),
     ...(Number.isFinite(soonestMs) ? { waitMs: soonestMs } : {}),
   };
+}
+
+/** Pods that the Job itself sends away have not failed: they lose their finalizer first, and are not counted. */
+function dismissal(job: Stored<Job>, surplus: readonly Stored<Pod>[]): Steps {
+  const going = surplus.slice(0, burst);
+  return { writes: [...going.filter(isTracked).map(untracked), ...going.map((pod) => deletion(job, pod))] };
 }
 
 /** Pods that are to work now. */
