@@ -1,3 +1,4 @@
+import { cpus, loadavg } from 'node:os';
 import { join } from 'node:path';
 import type { World } from '@berth/world';
 import type { AgentOptions } from './agent-options.ts';
@@ -26,6 +27,7 @@ import { ReportQueue } from './session/report-queue.ts';
 import { StatusReports } from './session/status-reports.ts';
 import { DiskGuard } from './usage/disk-guard.ts';
 import { diskUse } from './usage/disk-use.ts';
+import { ProbeTiming } from './usage/probe-timing.ts';
 import { type AddressedPod, fetchText, SeriesReader } from './usage/series-reader.ts';
 import { UsageMeter } from './usage/usage-meter.ts';
 import { GroupUsage } from './usage/usage-source.ts';
@@ -139,6 +141,12 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
     source: new GroupUsage(machine.commands),
     containers: () => containers.existing(),
     series: () => reader.read(),
+    probes: new ProbeTiming({
+      answersOf: (uid, containerId) => prober.answersOf(uid, containerId),
+      processors: cpus().length,
+      load: () => loadavg()[0] ?? 0,
+      clock: world.clock,
+    }),
     world,
     log,
     onUsage: (usage) => reports.usage(usage),

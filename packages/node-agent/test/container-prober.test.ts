@@ -49,6 +49,20 @@ function proberOf(container: Partial<Container>, known: { startup?: boolean; rea
   return { world, reports, checks, prober, set };
 }
 
+test.each(['readinessProbe', 'livenessProbe'])(
+  'the last five good answers to a %s are kept with their times',
+  async (kind) => {
+    const { world, prober, set } = proberOf({ livenessProbe: any, [kind]: any });
+    using _prober = prober;
+    await world.advance(55 * second);
+    set(world.timers.sleep(5_300).then(() => ({ ok: true })));
+    await world.advance(10 * second);
+    set(false);
+    await world.advance(10 * second);
+    expect(prober.answers.map(({ tookMs }) => tookMs)).toEqual([0, 0, 0, 0, 300]);
+  },
+);
+
 test('a probe waits for its initial delay, then asks every period', async () => {
   const { world, checks, prober } = proberOf({ readinessProbe: { ...any, initialDelaySeconds: 5, periodSeconds: 3 } });
   await world.advance(15 * second);

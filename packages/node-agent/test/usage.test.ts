@@ -5,6 +5,7 @@ import type { agentV1 } from '@berth/wire';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { silentLog } from '../src/logging/log.ts';
 import type { ObservedContainer } from '../src/pod/observed-container.ts';
+import { ProbeTiming } from '../src/usage/probe-timing.ts';
 import { UsageMeter } from '../src/usage/usage-meter.ts';
 import { GroupUsage, machineReading, type UsageReading, type UsageSource } from '../src/usage/usage-source.ts';
 import { FakeWorld } from './support/fake-world.ts';
@@ -103,6 +104,40 @@ describe('averages between two looks', () => {
     await world.advance(5_000);
     expect(told.at(-1)?.pods.map(({ uid }) => uid)).toEqual(['a', 'b', 'c']);
     expect(told.at(-1)?.pods[0]?.containers[0]?.usage?.cpuNanocores).toBe(1_000_000_000);
+  });
+
+  test.each([
+    { cpu: 1.8, load: 0 },
+    { cpu: 0, load: 3 },
+  ])('the times of probes are told, and whether the machine was busy since the first: %j', async (strain) => {
+    containers = [running('web', 'a', 3_600_000)];
+    readings.set('a-web', { cpuNanos: 0, memoryBytes: 1_000 });
+    const askedMs = world.clock.monotonicMs() + 1;
+    const answers = [7, 2.5, 40].map((tookMs) => ({ askedMs, tookMs }));
+    const machine = { cpuNanos: 0, memoryBytes: 0, load: 0 };
+    using _meter = new UsageMeter({
+      series: () => Promise.resolve([]),
+      probes: new ProbeTiming({
+        answersOf: () => answers,
+        processors: 2,
+        load: () => machine.load,
+        clock: world.clock,
+      }),
+      source: { ...source, machine: async () => machine },
+      containers: () => containers,
+      world,
+      log: silentLog,
+      onUsage: (usage) => told.push(usage),
+    });
+    const after = async ({ cpu, load }: typeof strain) => {
+      await world.advance(0);
+      Object.assign(machine, { cpuNanos: machine.cpuNanos + cpu * 5e9, load });
+      await world.advance(5_000);
+      return told.at(-1)?.pods[0]?.containers[0]?.probe;
+    };
+    expect(await after({ cpu: 1, load: 1 })).toEqual({ answers: 3, fastestMs: 3, slowestMs: 40, nodeWasBusy: false });
+    await after(strain);
+    expect(await after({ cpu: 0, load: 0 })).toMatchObject({ nodeWasBusy: true });
   });
 
   test('a pod that answers late with its own metrics holds up no other figure', async () => {

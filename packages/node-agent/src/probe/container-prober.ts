@@ -25,6 +25,15 @@ export interface ContainerProberOptions {
 /** Until a container is ready for the first time it is asked again soon, and then after twice as long each time, up to the period. */
 const firstPauseMs = 250;
 
+/** A probe that succeeded. */
+export interface ProbeAnswer {
+  /** On the monotonic clock. */
+  readonly askedMs: number;
+  readonly tookMs: number;
+}
+
+const answersKept = 5;
+
 interface Streak {
   ok: boolean | undefined;
   count: number;
@@ -38,6 +47,8 @@ export class ContainerProber implements Disposable {
   readonly #options: ContainerProberOptions;
   readonly #timers = new Map<ProbeKind, Disposable>();
   readonly #streaks = new Map<ProbeKind, Streak>();
+  readonly #timed: ProbeKind;
+  readonly #answers: ProbeAnswer[] = [];
   /** Before the next question about readiness; undefined once the container was ready. */
   #eagerMs: number | undefined;
   #started: boolean;
@@ -46,6 +57,7 @@ export class ContainerProber implements Disposable {
 
   constructor(options: ContainerProberOptions) {
     this.#options = options;
+    this.#timed = options.probes.some(({ kind }) => kind === 'readiness') ? 'readiness' : 'liveness';
     const hasStartup = options.probes.some(({ kind }) => kind === 'startup');
     this.#started = !hasStartup || options.known.startup === true;
     this.#eagerMs = options.known.readiness === true ? undefined : firstPauseMs;
@@ -56,6 +68,11 @@ export class ContainerProber implements Disposable {
   [Symbol.dispose](): void {
     this.#closed = true;
     for (const timer of this.#timers.values()) timer[Symbol.dispose]();
+  }
+
+  /** The last ones to the readiness probe, or without one to the liveness probe; oldest first. */
+  get answers(): readonly ProbeAnswer[] {
+    return this.#answers;
   }
 
   /** The pod is being deleted: it may lose its readiness, but is no longer restarted. */
@@ -86,6 +103,10 @@ export class ContainerProber implements Disposable {
     const verdict = await checker.check(probe.probe, target, probe.timeoutMs);
     if (this.#closed) return;
     this.#options.onOutcome(probe.kind, verdict.ok);
+    if (verdict.ok && probe.kind === this.#timed) {
+      this.#answers.push({ askedMs: beganMs, tookMs: clock.monotonicMs() - beganMs });
+      if (this.#answers.length > answersKept) this.#answers.shift();
+    }
     if (!this.#take(probe, verdict)) return;
     const pauseMs = this.#pauseMs(probe, verdict);
     this.#schedule(probe, Math.max(0, beganMs + pauseMs - clock.monotonicMs()));

@@ -8,7 +8,7 @@ import {
   type SpecifiedContainer,
   specifiedContainers,
 } from '../pod/pod-situation.ts';
-import { ContainerProber, type ProbeReport } from './container-prober.ts';
+import { ContainerProber, type ProbeAnswer, type ProbeReport } from './container-prober.ts';
 import type { HealthChecker } from './health-check.ts';
 import { type ProbeKind, probesOf } from './probe-settings.ts';
 
@@ -67,6 +67,12 @@ export class NodeProber implements Disposable {
     }
     if (probers.size > 0) this.#probers.set(uid, probers);
     else this.#probers.delete(uid);
+  }
+
+  answersOf(uid: string, containerId: string): readonly ProbeAnswer[] {
+    for (const [run, prober] of this.#probers.get(uid) ?? [])
+      if (run.startsWith(`${containerId} `)) return prober.answers;
+    return [];
   }
 
   forget(uid: string): void {

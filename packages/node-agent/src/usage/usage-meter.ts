@@ -2,6 +2,7 @@ import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
 import { isMember, isRunningMember, type ObservedContainer } from '../pod/observed-container.ts';
+import type { ProbeTiming } from './probe-timing.ts';
 import type { UsageReading, UsageSource } from './usage-source.ts';
 
 /** From one measurement to the next, and so the age of what `kubectl top` shows. A higher load is known after two: one may have begun before it. */
@@ -16,6 +17,7 @@ export interface UsageMeterOptions {
   readonly containers: () => readonly ObservedContainer[];
   /** What pods tell of themselves. */
   readonly series: () => Promise<readonly agentV1.PodSeries[]>;
+  readonly probes?: ProbeTiming;
   readonly world: World;
   readonly log: Log;
   readonly onUsage: (usage: agentV1.NodeUsage) => void;
@@ -67,11 +69,12 @@ export class UsageMeter implements Disposable {
   }
 
   async #look(): Promise<void> {
-    const { containers, source, world } = this.#options;
+    const { containers, probes, source, world } = this.#options;
     const running = containers().filter(isMember).filter(isRunningMember);
     source.retainOnly(new Set(running.map(({ id }) => id)));
     const points = new Map<string, Point>();
     const node = this.#usage(wholeMachine, await source.machine(), undefined, points);
+    probes?.noteMachine(node);
     const measured = await Promise.all(
       running.map(async (container) => {
         const reading = await source.container(container.id, container.state.pid);
@@ -81,7 +84,7 @@ export class UsageMeter implements Disposable {
     this.#points = points;
     const pods = [...Map.groupBy(measured, ({ container }) => container.identity.uid)].flatMap(([uid, members]) => {
       const known = members.flatMap(({ container, usage }) =>
-        usage === undefined ? [] : [{ name: container.identity.container, usage }],
+        usage === undefined ? [] : [{ name: container.identity.container, usage, probe: probes?.of(container) }],
       );
       // The sum of some would look like the sum of all.
       return known.length < members.length ? [] : [{ uid, containers: known }];

@@ -168,7 +168,20 @@ export interface PodUsage {
 
 export interface ContainerUsage {
   name: string;
-  usage?: Usage | undefined;
+  usage?:
+    | Usage
+    | undefined;
+  /** Absent before the first good answer, and from agents of earlier versions: no release is then judged by it. */
+  probe?: ProbeTimes | undefined;
+}
+
+/** The last good answers, at most 5, of this run of a container to its readiness probe, or without one to its liveness probe. */
+export interface ProbeTimes {
+  answers: number;
+  fastestMs: number;
+  slowestMs: number;
+  /** At some time since the first of them the machine was short of processors, or waited for its disks. */
+  nodeWasBusy: boolean;
 }
 
 export interface Usage {
@@ -1625,7 +1638,7 @@ export const PodUsage: MessageFns<PodUsage> = {
 };
 
 function createBaseContainerUsage(): ContainerUsage {
-  return { name: "", usage: undefined };
+  return { name: "", usage: undefined, probe: undefined };
 }
 
 export const ContainerUsage: MessageFns<ContainerUsage> = {
@@ -1635,6 +1648,9 @@ export const ContainerUsage: MessageFns<ContainerUsage> = {
     }
     if (message.usage !== undefined) {
       Usage.encode(message.usage, writer.uint32(18).fork()).join();
+    }
+    if (message.probe !== undefined) {
+      ProbeTimes.encode(message.probe, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -1666,6 +1682,93 @@ export const ContainerUsage: MessageFns<ContainerUsage> = {
             }
 
             message.usage = Usage.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.probe = ProbeTimes.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseProbeTimes(): ProbeTimes {
+  return { answers: 0, fastestMs: 0, slowestMs: 0, nodeWasBusy: false };
+}
+
+export const ProbeTimes: MessageFns<ProbeTimes> = {
+  encode(message: ProbeTimes, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.answers !== 0) {
+      writer.uint32(8).uint32(message.answers);
+    }
+    if (message.fastestMs !== 0) {
+      writer.uint32(16).uint32(message.fastestMs);
+    }
+    if (message.slowestMs !== 0) {
+      writer.uint32(24).uint32(message.slowestMs);
+    }
+    if (message.nodeWasBusy !== false) {
+      writer.uint32(32).bool(message.nodeWasBusy);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ProbeTimes {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseProbeTimes();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.answers = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.fastestMs = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.slowestMs = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.nodeWasBusy = reader.bool();
             continue;
           }
         }
