@@ -147,8 +147,11 @@ export { type Amounts, parsed as parsedAmounts, podAmounts, sumOf as sumOfAmount
 export { type PodClaim, podClaims } from './core/v1/pod-claims.ts';
 export {
   dependencyGate,
+  dependencyName,
+  dependentKeys,
   type PodDependency,
   podDependencies,
+  readableDependencies,
   schedulingGated,
   waitsForWorkloads,
 } from './core/v1/pod-dependencies.ts';

@@ -12,12 +12,13 @@ test.each(['Deployment', 'StatefulSet', 'DaemonSet'])('the domains of a %s are t
     template,
     ...(name === 'StatefulSet' && { serviceName: '' }),
   };
-  const faults = (label: string) =>
+  const faults = (value: string, annotation = 'berth.dev/upgrade-domains') =>
     createFaults(kind, {
-      metadata: { name: 'web', namespace: 'default', annotations: { 'berth.dev/upgrade-domains': label } },
+      metadata: { name: 'web', namespace: 'default', annotations: { [annotation]: value } },
       spec,
     });
   expect(faults('topology.kubernetes.io/zone')).toEqual([]);
+  expect(faults('yes', 'berth.dev/auto-rollback').join()).toContain('must be "true", "false", or a time');
   expect(faults('my zone').join('\n')).toMatch(
     /^metadata\.annotations\[berth\.dev\/upgrade-domains\]: .*"my zone": must be a label of nodes, e\.g\./,
   );

@@ -10,7 +10,7 @@ const healthy: ClusterReport = {
   unreadyServers: new Set(),
   nodes: [],
   pods: [],
-  deployments: [],
+  workloads: [],
 };
 const podWith = (status: Pod['status'], name = 'web'): Pod =>
   ({ metadata: { name, namespace: 'default' }, spec: { containers: [] }, status }) as unknown as Pod;
@@ -100,19 +100,20 @@ test('pods are counted as kubectl shows them: those of a lost node do not count 
 });
 
 test('a rollout tells what it waits for, and a release that was undone is a trouble', () => {
-  const deploymentWith = (name: string, type: string, message: string): Deployment =>
+  const workloadWith = (kind: string, name: string, type: string, message: string): Deployment =>
     ({
+      kind,
       metadata: { name, namespace: 'default' },
       status: { conditions: [{ type, status: 'True', message }] },
     }) as unknown as Deployment;
-  const deployments = [
-    deploymentWith('web', 'Waiting', 'for 2 new copies to become ready, since 09:00'),
-    deploymentWith('db', 'RolledBack', 'Crash: revision 2 is undone'),
+  const workloads = [
+    workloadWith('Deployment', 'web', 'Waiting', 'for 2 new copies to become ready, since 09:00'),
+    workloadWith('StatefulSet', 'db', 'RolledBack', 'Crash: revision 2 is undone'),
   ];
-  expect(rolloutsUnderWay({ deployments })).toEqual([
+  expect(rolloutsUnderWay({ workloads })).toEqual([
     'deployment default/web waits for 2 new copies to become ready, since 09:00',
   ]);
-  expect(problemsOf({ ...healthy, deployments })).toEqual([
-    'the release of deployment default/db was undone: Crash: revision 2 is undone',
+  expect(problemsOf({ ...healthy, workloads })).toEqual([
+    'the release of statefulset default/db was undone: Crash: revision 2 is undone',
   ]);
 });

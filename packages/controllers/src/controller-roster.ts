@@ -22,7 +22,7 @@ import { namespaceController } from './namespace/namespace-controller.ts';
 import { rootCaController, serviceAccountController } from './namespace/namespace-furniture.ts';
 import { systemNamespacesController } from './namespace/system-namespaces.ts';
 import { nodeLifecycleController } from './node-lifecycle/node-lifecycle-controller.ts';
-import { podDependencyController } from './pod-dependency.ts';
+import { podDependencyController } from './order/pod-dependency.ts';
 import { podGarbageCollector } from './pod-garbage-collector.ts';
 import { policyStatusController } from './policy-status.ts';
 import { replicationControllerOwner } from './replica-set/replica-owner.ts';

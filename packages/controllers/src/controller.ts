@@ -31,7 +31,7 @@ export interface KindView<T extends ApiObject> {
   ownedBy(uid: string): readonly Stored<T>[];
   /** Objects of a namespace that carry all these labels; cheaper than filtering `list`. All of them when `labels` is empty. */
   labelled(namespace: string, labels: Readonly<Record<string, string>>): readonly Stored<T>[];
-  /** Pods by the node they are bound to, by a volume claim that they use (its key), or, while they wait for workloads, by their namespace (`dependent`). */
+  /** Pods by the node they are bound to, by a volume claim that they use (its key), or by their `dependentKeys`. */
   by(index: 'claim' | 'dependent' | 'node', value: string): readonly Stored<T>[];
 }
 
@@ -80,6 +80,17 @@ export interface ContainerUsage {
   readonly cpuNanocores: number;
   /** Working set. */
   readonly memoryBytes: number;
+  /** Absent without a probe, and with agents of earlier releases. */
+  readonly probe?: ProbeTimes;
+}
+
+/** Of the last few good answers of a container to its readiness probe, or without one to its liveness probe. */
+export interface ProbeTimes {
+  readonly answers: number;
+  readonly fastestMs: number;
+  readonly slowestMs: number;
+  /** At any time since the first of them. */
+  readonly nodeWasBusy: boolean;
 }
 
 export interface Dependent {

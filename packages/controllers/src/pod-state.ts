@@ -38,9 +38,3 @@ export function availableInMs(pod: Stored<Pod>, minReadySeconds: number, now: No
   const since = parseTime(ready.lastTransitionTime ?? '') ?? now.wallMs;
   return Math.max(0, since + minReadySeconds * 1000 - now.wallMs);
 }
-
-/** When the next pod counts as available by the mere passing of time; undefined: none does. */
-export function soonestAvailable(pods: readonly Stored<Pod>[], minReadySeconds: number, now: Now): number | undefined {
-  const waits = pods.map((pod) => availableInMs(pod, minReadySeconds, now) ?? 0).filter((ms) => ms > 0);
-  return waits.length === 0 ? undefined : Math.min(...waits);
-}

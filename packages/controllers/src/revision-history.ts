@@ -1,22 +1,36 @@
 import {
   type ControllerRevision,
   deepEqual,
+  type LabelSelector,
+  type Pod,
   type PodTemplateSpec,
   podTemplateHash,
   resources,
   type Stored,
 } from '@berth/api';
+import { claimDependents } from './claim.ts';
 import type { AnyObject, NewObject, View, Write } from './controller.ts';
 import { objectKey } from './object-key.ts';
-import { controllerReference } from './ownership.ts';
+import { controllerOf, controllerReference } from './ownership.ts';
 
 const { controllerRevisions } = resources;
 
 /** On pods and revisions: the state that a pod was made from. */
 export const revisionLabel = 'controller-revision-hash';
 
+/** What `kubectl rollout history` shows beside a revision. */
+const causeAnnotation = 'kubernetes.io/change-cause';
+
+export function revisionOfPod({ metadata }: Stored<Pod>): string {
+  return metadata.labels?.[revisionLabel] ?? '';
+}
+
 interface Workload extends AnyObject {
-  readonly spec: { readonly template: PodTemplateSpec; readonly revisionHistoryLimit?: number };
+  readonly spec: {
+    readonly selector: LabelSelector;
+    readonly template: PodTemplateSpec;
+    readonly revisionHistoryLimit?: number;
+  };
 }
 
 /** The states of a workload that are kept, and what is to be written so that the present one is among them. */
@@ -25,6 +39,8 @@ export interface RevisionHistory {
   readonly updateRevision: string;
   /** What its pods carry as `revisionLabel`. */
   readonly updateLabel: string;
+  /** Undefined until it is stored. */
+  readonly present: Stored<ControllerRevision> | undefined;
   /** Oldest first, without the present one when it is new. */
   readonly known: readonly Stored<ControllerRevision>[];
   readonly writes: readonly Write[];
@@ -70,8 +86,10 @@ export function revisionHistory(workload: Workload, view: View, live: ReadonlySe
   const updateLabel = same === undefined ? (workload.kind === 'DaemonSet' ? hash : name) : labelOf(same);
   const number = (newest?.revision ?? 0) + 1;
   const keeping: Write[] = [];
-  if (same === undefined) keeping.push(creation(workload, { name, label: updateLabel }, data, number));
-  else if (same !== newest) {
+  if (same === undefined) {
+    const adopted = adoptions(workload, view);
+    keeping.push(...(adopted.length > 0 ? adopted : [creation(workload, { name, label: updateLabel }, data, number)]));
+  } else if (same !== newest) {
     const object: Stored<ControllerRevision> = { ...same, revision: number };
     keeping.push({ kind: 'update', resource: controllerRevisions.resource, object });
   }
@@ -80,6 +98,7 @@ export function revisionHistory(workload: Workload, view: View, live: ReadonlySe
   return {
     updateRevision: name,
     updateLabel,
+    present: same,
     known,
     writes: [
       ...keeping,
@@ -91,7 +110,20 @@ export function revisionHistory(workload: Workload, view: View, live: ReadonlySe
   };
 }
 
-function labelOf({ metadata }: Stored<ControllerRevision>): string {
+/** A workload that was deleted with `--cascade=orphan` and made again goes on with its history: the names are taken. */
+function adoptions(workload: Workload, view: View): readonly Write[] {
+  const suits = ({ metadata: { name } }: AnyObject): boolean =>
+    name.slice(0, name.lastIndexOf('-')) === workload.metadata.name;
+  return claimDependents(
+    view,
+    workload,
+    controllerRevisions,
+    workload.spec.selector,
+    (revision) => controllerOf(revision) !== undefined || suits(revision),
+  ).writes;
+}
+
+export function labelOf({ metadata }: Stored<ControllerRevision>): string {
   return metadata.labels?.[revisionLabel] ?? metadata.name;
 }
 
@@ -102,6 +134,7 @@ function creation(
   revision: number,
 ): Write {
   const labels = { ...workload.spec.template.metadata?.labels, [revisionLabel]: label };
+  const cause = workload.metadata.annotations?.[causeAnnotation];
   const object: NewObject & Pick<ControllerRevision, 'revision'> & { readonly data: object } = {
     apiVersion: controllerRevisions.apiVersion,
     kind: controllerRevisions.kind,
@@ -109,6 +142,7 @@ function creation(
       name,
       namespace: workload.metadata.namespace ?? '',
       labels,
+      ...(cause === undefined ? {} : { annotations: { [causeAnnotation]: cause } }),
       ownerReferences: [controllerReference(workload)],
     },
     data,

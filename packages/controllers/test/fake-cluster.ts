@@ -2,6 +2,7 @@ import {
   type ApiObject,
   type DeploymentSpec,
   type DeploymentStatus,
+  dependentKeys,
   formatTime,
   type Kind,
   kinds,
@@ -14,7 +15,6 @@ import {
   podClaims,
   type ReplicaSetStatus,
   type Stored,
-  waitsForWorkloads,
 } from '@berth/api';
 import type {
   AnyObject,
@@ -62,6 +62,8 @@ const graceful = 'pods';
  */
 export class FakeCluster implements View {
   readonly #objects = new Map<Resource, Map<string, AnyObject>>();
+  /** By resource, until one of its objects changes. */
+  readonly #sorted = new Map<Resource, readonly AnyObject[]>();
   readonly #sessions = new Map<string, NodeSession>();
   readonly #listeners = new Set<(resource: Resource, before?: AnyObject, after?: AnyObject) => void>();
   readonly events: EventDraft[] = [];
@@ -92,7 +94,8 @@ export class FakeCluster implements View {
         ),
       by(index, value) {
         if (index === 'node') return list().filter((pod) => (pod as AnyObject as Loose).spec?.nodeName === value);
-        if (index === 'dependent') return list(value).filter((pod) => waitsForWorkloads(pod as AnyObject as Pod));
+        if (index === 'dependent')
+          return list().filter((pod) => dependentKeys(pod as AnyObject as Pod).includes(value));
         const [namespace, claim] = value.split('/');
         return list(namespace).filter((pod) => podClaims(pod as AnyObject as Pod).some(({ name }) => name === claim));
       },
@@ -108,10 +111,13 @@ export class FakeCluster implements View {
   }
 
   list<T extends AnyObject>(resource: Resource, namespace?: string): readonly T[] {
-    const all = [...(this.#objects.get(resource) ?? [])].sort(([left], [right]) => compareText(left, right));
-    return all
-      .map(([, object]) => object as T)
-      .filter(({ metadata }) => namespace === undefined || metadata.namespace === namespace);
+    const all =
+      this.#sorted.get(resource) ??
+      [...(this.#objects.get(resource) ?? [])]
+        .sort(([left], [right]) => compareText(left, right))
+        .map(([, object]) => object);
+    this.#sorted.set(resource, all);
+    return all.filter(({ metadata }) => namespace === undefined || metadata.namespace === namespace) as T[];
   }
 
   dependents(uid: string): readonly Dependent[] {
@@ -328,6 +334,7 @@ export class FakeCluster implements View {
     this.#objects.set(resource, objects);
     const before = objects.get(objectKey(after));
     objects.set(objectKey(after), after);
+    this.#sorted.delete(resource);
     for (const listener of this.#listeners) listener(resource, before, after);
     return after;
   }
@@ -335,6 +342,7 @@ export class FakeCluster implements View {
   #remove(resource: Resource, object: AnyObject): void {
     this.#revision += 1;
     this.#objects.get(resource)?.delete(objectKey(object));
+    this.#sorted.delete(resource);
     for (const listener of this.#listeners) listener(resource, object, undefined);
   }
 
@@ -356,6 +364,7 @@ function jsonOf(value: unknown): unknown {
 }
 
 function deepFreeze(value: object): object {
+  if (Object.isFrozen(value)) return value;
   for (const field of Object.values(value)) if (typeof field === 'object' && field !== null) deepFreeze(field);
   return Object.freeze(value);
 }

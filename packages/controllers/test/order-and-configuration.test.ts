@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { configFollowingController } from '../src/config-following.ts';
-import { podDependencyController } from '../src/pod-dependency.ts';
+import { podDependencyController } from '../src/order/pod-dependency.ts';
 import { FakeCluster, type Loose } from './fake-cluster.ts';
 import { deployment, pod } from './fixtures.ts';
 import { Loops } from './loops.ts';

@@ -80,3 +80,14 @@ test('a paused rollout waits for its owner', () => {
   rollout.settle();
   expect(waitOf(rollout)).toContain('for `kubectl rollout resume`');
 });
+
+test('copies that fail long after the end of a rollout are not given its deadline', () => {
+  const rollout = new Rollout(1);
+  rollout.complete();
+  rollout.cluster.advance(3_600_000);
+  rollout.cluster.editStatus('pods', `default/${rollout.pods[0]?.metadata.name}`, { conditions: [] });
+  rollout.settle();
+  expect(waitOf(rollout)).toBe(
+    `for 1 new copy to become ready, since ${formatTime(rollout.cluster.now.wallMs)}; there is no deadline`,
+  );
+});

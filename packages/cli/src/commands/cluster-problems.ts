@@ -1,4 +1,4 @@
-import type { Deployment, Node, Pod } from '@berth/api';
+import type { DaemonSet, Deployment, Node, Pod, StatefulSet } from '@berth/api';
 
 /** A server as `GET /berth/v1/servers` tells of it. */
 export interface ServerEntry {
@@ -20,8 +20,10 @@ export interface ClusterReport {
   readonly unreadyServers: ReadonlySet<string>;
   readonly nodes: readonly Node[];
   readonly pods: readonly Pod[];
-  readonly deployments: readonly Deployment[];
+  readonly workloads: readonly Workload[];
 }
+
+export type Workload = DaemonSet | Deployment | StatefulSet;
 
 /** Problems of one kind are counted beyond so many. */
 const namedMax = 5;
@@ -31,7 +33,7 @@ export function problemsOf(report: ClusterReport): readonly string[] {
   return [
     ...serverProblems(report),
     ...limited(report.nodes.flatMap(nodeProblem), 'nodes'),
-    ...limited(report.deployments.flatMap(undoneRelease), 'releases'),
+    ...limited(report.workloads.flatMap(undoneRelease), 'releases'),
     ...limited(report.pods.flatMap(podProblem), 'pods'),
   ];
 }
@@ -73,26 +75,26 @@ function podProblem({ metadata, status }: Pod): readonly string[] {
   return [];
 }
 
-function undoneRelease(deployment: Deployment): readonly string[] {
-  const undone = conditionOf(deployment, 'RolledBack');
-  return undone === undefined ? [] : [`the release of ${nameOf(deployment)} was undone: ${undone}`];
+function undoneRelease(workload: Workload): readonly string[] {
+  const undone = conditionOf(workload, 'RolledBack');
+  return undone === undefined ? [] : [`the release of ${nameOf(workload)} was undone: ${undone}`];
 }
 
 /** What each rollout that is not at its end waits for, since when, until when, and what happens then. */
-export function rolloutsUnderWay({ deployments }: Pick<ClusterReport, 'deployments'>): readonly string[] {
-  const waits = deployments.flatMap((deployment) => {
-    const wait = conditionOf(deployment, 'Waiting');
-    return wait === undefined ? [] : [`${nameOf(deployment)} waits ${wait}`];
+export function rolloutsUnderWay({ workloads }: Pick<ClusterReport, 'workloads'>): readonly string[] {
+  const waits = workloads.flatMap((workload) => {
+    const wait = conditionOf(workload, 'Waiting');
+    return wait === undefined ? [] : [`${nameOf(workload)} waits ${wait}`];
   });
   return limited(waits, 'rollouts');
 }
 
-function conditionOf({ status }: Deployment, type: string): string | undefined {
+function conditionOf({ status }: Workload, type: string): string | undefined {
   return status?.conditions?.find((condition) => condition.type === type && condition.status === 'True')?.message;
 }
 
-function nameOf({ metadata }: Deployment): string {
-  return `deployment ${metadata.namespace}/${metadata.name}`;
+function nameOf({ kind, metadata }: Workload): string {
+  return `${kind.toLowerCase()} ${metadata.namespace}/${metadata.name}`;
 }
 
 /** `4 Running, 2 Unknown`: by phase, but as kubectl's STATUS has it where the phase says what is no longer known or true. */

@@ -1,8 +1,15 @@
-import type { Deployment, Node, Pod } from '@berth/api';
-import type { ApiClient } from '../client/api-client.ts';
+import type { Node, Pod } from '@berth/api';
+import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { type ClusterReport, podCounts, problemsOf, rolloutsUnderWay, type ServerEntry } from './cluster-problems.ts';
+import {
+  type ClusterReport,
+  podCounts,
+  problemsOf,
+  rolloutsUnderWay,
+  type ServerEntry,
+  type Workload,
+} from './cluster-problems.ts';
 
 interface ServerList {
   readonly clusterId: string;
@@ -55,10 +62,10 @@ export async function status(client: ApiClient, terminal: Terminal): Promise<num
 /** Without a quorum nodes and pods are read from this server's own state, which may be old. */
 async function readReport(client: ApiClient, servers: ServerList): Promise<ClusterReport> {
   const query = servers.leader === '' ? { resourceVersion: '0' } : {};
-  const [nodes, pods, deployments, unready] = await Promise.all([
+  const [nodes, pods, workloads, unready] = await Promise.all([
     client.json<{ readonly items: readonly Node[] }>({ path: '/api/v1/nodes', query }),
     client.json<{ readonly items: readonly Pod[] }>({ path: '/api/v1/pods', query }),
-    client.json<{ readonly items: readonly Deployment[] }>({ path: '/apis/apps/v1/deployments', query }),
+    Promise.all(['Deployment', 'StatefulSet', 'DaemonSet'].map((kind) => readWorkloads(client, kind, query))),
     Promise.all(servers.items.map((server) => isReady(client, server).then((ok) => (ok ? [] : [server.name])))),
   ]);
   return {
@@ -68,8 +75,26 @@ async function readReport(client: ApiClient, servers: ServerList): Promise<Clust
     unreadyServers: new Set(unready.flat()),
     nodes: nodes.items,
     pods: pods.items,
-    deployments: deployments.items,
+    workloads: workloads.flat(),
   };
+}
+
+/** Who may not list a kind is told the rest. */
+async function readWorkloads(
+  client: ApiClient,
+  kind: string,
+  query: Readonly<Record<string, string>>,
+): Promise<readonly Workload[]> {
+  try {
+    const { items } = await client.json<{ readonly items: readonly Workload[] }>({
+      path: `/apis/apps/v1/${kind.toLowerCase()}s`,
+      query,
+    });
+    return items.map((item) => ({ ...item, kind }));
+  } catch (error) {
+    if (error instanceof ApiFailure && error.code === 403) return [];
+    throw error;
+  }
 }
 
 async function isReady(client: ApiClient, { apiAddress }: ServerEntry): Promise<boolean> {

@@ -8,6 +8,8 @@ const similarWindowMs = 600_000;
 const burst = 25;
 const refillMs = 300_000;
 const remembered = 4_096;
+/** Counted by themselves: the events about the many pods of a rollout must not silence what becomes of it. */
+const countedApart: ReadonlySet<string> = new Set(['RolledBack', 'RolloutWaiting']);
 
 interface Similar {
   readonly messages: Set<string>;
@@ -35,7 +37,10 @@ export class EventFilter {
   /** The event to write, perhaps with a message that stands for many; undefined when it is one too many. */
   admit(report: EventReport): EventReport | undefined {
     const combined = this.#combine(report);
-    return this.#takeToken(sourceOf(report)) ? combined : undefined;
+    const source = sourceOf(report);
+    return this.#takeToken(countedApart.has(report.reason) ? `${source} ${report.reason}` : source)
+      ? combined
+      : undefined;
   }
 
   #combine(report: EventReport): EventReport {

@@ -22,10 +22,11 @@ export function usageOfPod({ metadata, spec }: Stored<Pod>, directory: Directory
   return {
     takenAtMs: known.takenAtMs,
     windowMs: Math.min(...containers.map(({ usage }) => usage?.windowMs ?? 0)),
-    containers: containers.map(({ name, usage }) => ({
+    containers: containers.map(({ name, probe, usage }) => ({
       name,
       cpuNanocores: usage?.cpuNanocores ?? 0,
       memoryBytes: usage?.memoryBytes ?? 0,
+      ...(probe === undefined ? {} : { probe }),
     })),
   };
 }

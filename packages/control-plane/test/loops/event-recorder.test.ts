@@ -105,6 +105,13 @@ test('whoever reports too much about one object is cut off, and heard again late
   expect((await cluster.metrics.eventsDropped.get()).values).toMatchObject([{ value: 75, labels: { cause: 'spam' } }]);
 });
 
+test('that a release was undone is told however much was said about its pods', async () => {
+  await using cluster = await clusterWithDefault();
+  for (let count = 0; count < 30; count++) cluster.events.record(report());
+  cluster.events.record(report({ reason: 'RolledBack' }));
+  expect(await eventsOf(cluster)).toContainEqual(expect.objectContaining({ reason: 'RolledBack' }));
+});
+
 test('a refused event is dropped, one that the store cannot take now is tried again', async () => {
   await using cluster = await clusterWithDefault();
   cluster.memory.elect({ leaderless: 'no quorum' });

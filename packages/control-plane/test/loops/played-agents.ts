@@ -1,5 +1,7 @@
 import { ApiError, formatTime, type Pod, type Stored } from '@berth/api';
+import type { PodUsage } from '@berth/controllers';
 import type { StoredObject } from '@berth/registry';
+import { usageOfPod } from '../../src/usage/usage-objects.ts';
 import { admin, type LoopCluster } from './loop-cluster.ts';
 
 /** What an image does when it is run. */
@@ -8,6 +10,8 @@ export interface ImageLife {
   readonly readyAfterMs?: number;
   /** How long the program runs; absent: for ever. */
   readonly runsMs?: number;
+  /** What it takes to answer a probe, without noise; default: 3 ms. */
+  readonly probeMs?: number;
   /** It is never started, for this reason. */
   readonly held?: string;
 }
@@ -16,6 +20,8 @@ interface PlayedPod {
   readonly nodeName: string;
   readonly startedMs: number;
   told: string;
+  /** What its last probes took. */
+  probesMs: readonly number[];
   ready: boolean;
   readyChangedMs: number;
 }
@@ -42,6 +48,8 @@ function runAt(ageMs: number, runsMs: number): Run {
 
 /** Nodes with agents that place pods, run images as told, and report what a kubelet would. */
 export class PlayedAgents {
+  /** Everything on it answers late. */
+  busyNode: string | undefined;
   readonly #cluster: LoopCluster;
   readonly #lives: Readonly<Record<string, ImageLife>>;
   readonly #connected = new Set<string>();
@@ -62,6 +70,21 @@ export class PlayedAgents {
   lose(nodeName: string): void {
     this.#connected.delete(nodeName);
     this.#cluster.sessions.set(nodeName, false);
+  }
+
+  usageOf(pod: Stored<Pod>): PodUsage | undefined {
+    const { nodeName, probesMs = [] } = this.#pods.get(pod.metadata.uid) ?? {};
+    if (probesMs.length === 0) return undefined;
+    const probe = {
+      answers: probesMs.length,
+      fastestMs: Math.min(...probesMs),
+      slowestMs: Math.max(...probesMs),
+      nodeWasBusy: nodeName === this.busyNode,
+    };
+    const pods = new Map([
+      [pod.metadata.uid, pod.spec.containers.map(({ name }) => ({ name, usage: undefined, probe }))],
+    ]);
+    return usageOfPod(pod, { get: () => ({ takenAtMs: 0, node: undefined, pods, series: new Map() }) });
   }
 
   /** What has happened up to now is reported, and so much time passes. */
@@ -85,7 +108,7 @@ export class PlayedAgents {
       const nodeName = nodes[world.random.integer(nodes.length)];
       if (nodeName === undefined) return;
       const startedMs = world.clock.wallMs();
-      this.#pods.set(uid, { nodeName, startedMs, told: '', ready: false, readyChangedMs: startedMs });
+      this.#pods.set(uid, { nodeName, startedMs, told: '', probesMs: [], ready: false, readyChangedMs: startedMs });
       await registry.bind('default', name, uid, nodeName, admin);
       return;
     }
@@ -94,6 +117,7 @@ export class PlayedAgents {
 
   async #report(pod: Stored<Pod>, played: PlayedPod): Promise<void> {
     const status = this.#statusOf(pod, played);
+    this.#probe(pod, played);
     const told = JSON.stringify(status);
     if (told === played.told) return;
     played.told = told;
@@ -104,6 +128,16 @@ export class PlayedAgents {
       return { ...object, status: { ...before, ...status, conditions: [...others, ...status.conditions] } };
     };
     await this.#cluster.registry.modify(ref, 'status', merged, admin);
+  }
+
+  /** Every ten seconds. The first answer is late, and so is one of ten. */
+  #probe({ spec }: Stored<Pod>, played: PlayedPod): void {
+    const { clock, random } = this.#cluster.world;
+    if (!played.ready || (clock.wallMs() - played.readyChangedMs) % 10_000 >= 1_000) return;
+    const { probeMs = 3 } = this.#lives[spec.containers[0]?.image ?? ''] ?? {};
+    const noiseMs = played.probesMs.length === 0 || random.integer(10) === 0 ? 200 : random.integer(20);
+    const strainMs = played.nodeName === this.busyNode ? 700 : 0;
+    played.probesMs = [...played.probesMs, probeMs + noiseMs + strainMs].slice(-5);
   }
 
   #statusOf({ spec }: Stored<Pod>, played: PlayedPod) {

@@ -6,7 +6,8 @@ import { type ImageLife, PlayedAgents } from './played-agents.ts';
 const bad = {
   'crash loop': { runsMs: 1_000 },
   'never ready': {},
-  slow: { readyAfterMs: 400_000 },
+  'slow to start': { readyAfterMs: 400_000 },
+  'slow to answer': { readyAfterMs: 2_000, probeMs: 700 },
   'fails after 20 s': { readyAfterMs: 2_000, runsMs: 20_000 },
   'wrong image': { held: 'ImagePullBackOff' },
   'bad config': { held: 'CreateContainerConfigError' },
@@ -16,7 +17,8 @@ const badNames = Object.keys(bad);
 const signals: Readonly<Record<string, string>> = {
   'crash loop': 'Crash',
   'never ready': 'NeverReady',
-  slow: 'NeverReady',
+  'slow to start': 'NeverReady',
+  'slow to answer': 'ProbeLatency',
   'fails after 20 s': 'Crash',
   'wrong image': 'ImagePull',
   'bad config': 'Configuration',
@@ -33,11 +35,12 @@ const seeds = Array.from({ length: 40 }, (_, at) => at + 1);
 const stepMs = 1_000;
 
 /** A Deployment of some copies of `good`, all ready, whose releases are undone when they fail. */
-async function serving(seed: number) {
-  const cluster = new LoopCluster({ seed });
+async function serving(seed: number, busyNode?: string) {
+  const cluster: LoopCluster = new LoopCluster({ seed, podUsage: (pod) => agents.usageOf(pod) });
   cluster.start();
   await cluster.settle();
   const agents = new PlayedAgents(cluster, lives);
+  agents.busyNode = busyNode;
   for (const name of nodes) {
     await cluster.create('nodes', undefined, node(name));
     agents.connect(name);
@@ -92,7 +95,7 @@ test('40 bad releases are undone, with the signal that decided, and the old vers
   for (const seed of seeds) {
     const { agents, cluster, replicas } = await serving(seed);
     await using _cluster = cluster;
-    const image = badNames[seed % badNames.length] ?? '';
+    const image = badNames[Math.floor(seed / 6) % badNames.length] ?? '';
     const allowed = replicas - Math.floor(replicas / 4);
     await cluster.setImage(image);
     await until(
@@ -107,9 +110,9 @@ test('40 bad releases are undone, with the signal that decided, and the old vers
   }
 });
 
-test('40 good releases come to their end, though a node is lost on the way', async () => {
+test('40 good releases come to their end, though a node is lost on the way and another is busy', async () => {
   for (const seed of seeds) {
-    const { agents, cluster, replicas } = await serving(seed);
+    const { agents, cluster, replicas } = await serving(seed, nodes[(seed + 1) % nodes.length]);
     await using _cluster = cluster;
     const lost = nodes[seed % nodes.length] ?? '';
     const lostAt = (seed * 7) % 45;

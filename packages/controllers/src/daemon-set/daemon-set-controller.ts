@@ -3,8 +3,10 @@ import { claimDependents } from '../claim.ts';
 import type { AnyObject, Controller, NewObject, Now, ObjectKey, Plan, View, Write } from '../controller.ts';
 import { compareAge, keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, controllerReference, isDeleting } from '../ownership.ts';
-import { availableInMs, isFinished, isReady, restAfterEndMs, soonestAvailable } from '../pod-state.ts';
-import { revisionHistory, revisionLabel } from '../revision-history.ts';
+import { availableInMs, isFinished, isReady, restAfterEndMs } from '../pod-state.ts';
+import { progressOf } from '../release/set-progress.ts';
+import { readySecondsOf, releaseOf, revisionWatch, revisionWrites, type SetRelease } from '../release/set-release.ts';
+import { revisionLabel, revisionOfPod } from '../revision-history.ts';
 import { positiveCounts, statusWrites } from '../status-write.ts';
 import { copiesInTurn, type DomainOf, upgradeDomains } from '../upgrade-domains.ts';
 import { boundTo, nodeFit, targetNode } from './daemon-nodes.ts';
@@ -38,34 +40,56 @@ export const daemonSetController: Controller = {
     { resource: daemonSets.resource, keys: (object) => [objectKey(object)] },
     { resource: pods.resource, keys: daemonSetOfPod },
     { resource: nodes.resource, keys: (_node, view) => view.of(daemonSets).list().map(objectKey) },
+    revisionWatch('DaemonSet'),
   ],
   reconcile(view, key, now): Plan {
     const daemonSet = view.of(daemonSets).get(key);
-    if (daemonSet === undefined || isDeleting(daemonSet)) return { writes: [] };
-    const { owned, writes: claims } = claimDependents(view, daemonSet, pods, daemonSet.spec.selector);
-    const live = new Set(owned.map(({ metadata }) => metadata.labels?.[revisionLabel] ?? ''));
-    const history = revisionHistory(daemonSet, view, live);
-    const places = placesOf(daemonSet, owned, view, history.updateLabel, now);
-    const steps = [
-      ...superfluous(owned, view, now).map((pod) => deletion(daemonSet, pod)),
-      ...places.flatMap((place) => placeWrites(daemonSet, place, history.updateLabel)),
-      ...updates(daemonSet, places, history.updateLabel, upgradeDomains(daemonSet, view)),
-    ];
-    const waits = [
-      soonestAvailable(owned, daemonSet.spec.minReadySeconds ?? 0, now) ?? 0,
-      ...owned.map((pod) => restAfterEndMs(pod, now)),
-    ].filter((ms) => ms > 0);
-    return {
-      writes: [
-        ...claims,
-        ...history.writes,
-        ...steps.slice(0, burst),
-        ...statusWrites(daemonSets, daemonSet, statusOf(daemonSet, places)),
-      ],
-      ...(waits.length === 0 ? {} : { requeueAfterMs: Math.min(...waits) }),
+    return daemonSet === undefined || isDeleting(daemonSet) ? { writes: [] } : planOf(daemonSet, view, now);
+  },
+  refused(view, key, now, { message, write }): Plan {
+    const about = view.of(daemonSets).get(key);
+    if (about === undefined || write.kind !== 'create') return { writes: [] };
+    const event: Write = {
+      kind: 'event',
+      about,
+      type: 'Warning',
+      reason: 'FailedCreate',
+      message: `Error creating: ${message}`,
     };
+    return { writes: [event, ...planOf(about, view, now, message).writes] };
   },
 };
+
+/** After a `refusal` only the status is written. */
+function planOf(set: Stored<DaemonSet>, view: View, now: Now, refusal?: string): Plan {
+  const { owned, writes: claims } = claimDependents(view, set, pods, set.spec.selector);
+  const release = releaseOf(set, owned, view, now);
+  if (release.state.kind === 'failed') return { writes: [release.state.write] };
+  // The template says which nodes get a pod, too.
+  const daemonSet = { ...set, spec: { ...set.spec, template: release.template } };
+  const places = placesOf(daemonSet, owned, view, release, now);
+  const due = places.filter(({ shouldRun }) => shouldRun).map((place) => place.pods);
+  const isComplete = due.every(
+    (present) => present.length === 1 && present.every(({ isAvailable, isUpdated }) => isAvailable && isUpdated),
+  );
+  const spared =
+    set.spec.updateStrategy?.type === 'OnDelete' ? due.flat().filter(({ isUpdated }) => !isUpdated).length : 0;
+  const progress = progressOf(
+    { set, release, pods: owned, wanted: due.length, isComplete, spared, refusal },
+    view,
+    now,
+  );
+  const status = { ...statusOf(set, places, release.history.updateLabel), ...progress.status };
+  const told = [...statusWrites(daemonSets, set, status), ...progress.events];
+  if (refusal !== undefined) return { writes: told };
+  const steps = [
+    ...superfluous(owned, view, now).map((pod) => deletion(daemonSet, pod)),
+    ...places.flatMap((place) => placeWrites(daemonSet, place, release)),
+    ...(release.state.kind === 'suspect' ? [] : updates(daemonSet, places, release.label, upgradeDomains(set, view))),
+  ];
+  const revisions = revisionWrites(set, release, { isComplete: isComplete && due.length > 0 });
+  return { writes: [...claims, ...revisions, ...steps.slice(0, burst), ...told], ...progress.requeue };
+}
 
 function daemonSetOfPod(pod: AnyObject): readonly ObjectKey[] {
   const controller = controllerOf(pod);
@@ -87,10 +111,9 @@ function placesOf(
   daemonSet: Stored<DaemonSet>,
   owned: readonly Stored<Pod>[],
   view: View,
-  revision: string,
+  release: SetRelease,
   now: Now,
 ): readonly NodePods[] {
-  const minReadySeconds = daemonSet.spec.minReadySeconds ?? 0;
   const living = owned.filter((pod) => !isFinished(pod) && !isDeleting(pod)).toSorted(compareAge);
   const byNode = Map.groupBy(living, targetNode);
   const left = new Set(owned.filter((pod) => isFinished(pod) !== isDeleting(pod)).map(targetNode));
@@ -103,8 +126,8 @@ function placesOf(
       isLeft: left.has(node.metadata.name),
       pods: (byNode.get(node.metadata.name) ?? []).map((pod) => ({
         pod,
-        isUpdated: pod.metadata.labels?.[revisionLabel] === revision,
-        isAvailable: availableInMs(pod, minReadySeconds, now) === 0,
+        isUpdated: revisionOfPod(pod) === release.label,
+        isAvailable: availableInMs(pod, readySecondsOf(daemonSet, release, pod), now) === 0,
       })),
     }));
 }
@@ -113,15 +136,16 @@ function placesOf(
  * One pod where one belongs, none where none may be. Two are there only while an update has a new one started beside the old one: else the next waits until
  * the last is gone, since both may need the same port or file of the node.
  */
-function placeWrites(daemonSet: Stored<DaemonSet>, place: NodePods, revision: string): readonly Write[] {
+function placeWrites(daemonSet: Stored<DaemonSet>, place: NodePods, { label, state }: SetRelease): readonly Write[] {
   const { isLeft, mayStay, name, pods: present, shouldRun } = place;
   const surges = surgeOf(daemonSet, 1) > 0;
   if (!mayStay) return present.map(({ pod }) => deletion(daemonSet, pod));
-  if (present.length === 0) return shouldRun && (surges || !isLeft) ? [creation(daemonSet, name, revision)] : [];
+  if (present.length === 0) return shouldRun && (surges || !isLeft) ? [creation(daemonSet, name, label)] : [];
   const old = present.filter(({ isUpdated }) => !isUpdated);
   const updated = present.filter(({ isUpdated }) => isUpdated);
   if (surges && old.length === 1 && updated.length === 1) {
-    const isOver = updated[0]?.isAvailable === true || !old.some(({ pod }) => isReady(pod));
+    const isOver =
+      (updated[0]?.isAvailable === true && state.kind !== 'suspect') || !old.some(({ pod }) => isReady(pod));
     return isOver ? old.map(({ pod }) => deletion(daemonSet, pod)) : [];
   }
   return present.slice(1).map(({ pod }) => deletion(daemonSet, pod));
@@ -203,12 +227,12 @@ function deletion(daemonSet: Stored<DaemonSet>, pod: Stored<Pod>): Write {
   return { kind: 'delete', resource: pods.resource, key: objectKey(pod), uid, event };
 }
 
-function statusOf(daemonSet: Stored<DaemonSet>, places: readonly NodePods[]): DaemonSetStatus {
+function statusOf(daemonSet: Stored<DaemonSet>, places: readonly NodePods[], revision: string): DaemonSetStatus {
   const wanted = places.filter(({ shouldRun }) => shouldRun);
   const countWith = (test: (pod: DaemonPod) => boolean): number =>
     wanted.filter(({ pods: present }) => present.some(test)).length;
   const available = countWith(({ isAvailable }) => isAvailable);
-  const updated = countWith(({ isUpdated }) => isUpdated);
+  const updated = countWith(({ pod }) => revisionOfPod(pod) === revision);
   return {
     currentNumberScheduled: countWith(() => true),
     numberMisscheduled: places.filter(({ pods: present, shouldRun }) => !shouldRun && present.length > 0).length,

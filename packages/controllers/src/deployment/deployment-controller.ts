@@ -11,7 +11,10 @@ import {
 import type { AnyObject, Controller, Now, ObjectKey, Plan, Refusal, View, Write } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
-import { looksTroubled } from './copy-trouble.ts';
+import { copyLimits, looksTroubled } from '../release/copy-trouble.ts';
+import { waitEvents } from '../release/copy-wait.ts';
+import { isProven } from '../release/release-marks.ts';
+import { judge, notJudged, type Verdict } from '../release/release-verdict.ts';
 import { revisionOf } from './deployment-annotations.ts';
 import {
   deadlineInMs,
@@ -30,13 +33,12 @@ import { domainTurn } from './domain-turn.ts';
 import { type ClaimedFamily, type Family, gatherFamily, specSize } from './family.ts';
 import { isScalingEvent, proportionalSizes } from './proportional-scaling.ts';
 import { recreationSizes } from './recreation.ts';
-import { judge, type Verdict } from './release-verdict.ts';
 import { creationWrite, currentHash, nextRevision, updateWrites } from './replica-set-writes.ts';
 import { cleanupWrites } from './revision-history.ts';
 import { rollingSizes, type Sizing } from './rolling-update.ts';
 import { isRollingUpdate } from './rollout-bounds.ts';
-import { holdsUp, isWaiting, noteWait, waitEvents } from './rollout-wait.ts';
-import { type Course, courseOf, isProven, lastGood, markWrites, sizesOf, undoWrites } from './undone-release.ts';
+import { holdsUp, inPassing, isWaiting, noteWait } from './rollout-wait.ts';
+import { type Course, courseOf, lastGood, markWrites, sizesOf, undoWrites } from './undone-release.ts';
 
 const { deployments } = resources;
 const { replicaSets } = resources;
@@ -78,7 +80,9 @@ function withoutRollout(
   const reckoned = deploymentStatus(family, notePause(family, before?.conditions ?? [], now), now);
   const { conditions = [] } = reckoned;
   const isPaused = spec.paused === true;
-  const waits = isPaused ? noteWait(family, conditions, isComplete(family, reckoned), view, now) : conditions;
+  const waits = isPaused
+    ? noteWait(family, conditions, { isComplete: isComplete(family, reckoned) }, view, now)
+    : conditions;
   const status = { ...reckoned, conditions: waits };
   return {
     writes: [
@@ -96,8 +100,9 @@ function rollout(family: ClaimedFamily, view: View, now: Now): Plan {
   const verdict = verdictOn(family, course, view, now);
   if (verdict.kind === 'failed') return { writes: [...family.claims, ...undoWrites(family, verdict)] };
   const isRolling = isRollingUpdate(deployment);
+  const isSuspect = verdict.kind === 'suspect';
   const sizing = isRolling
-    ? rollingSizes(course.family, domainTurn(course.family, view))
+    ? rollingSizes(course.family, isSuspect ? new Map() : domainTurn(course.family, view))
     : recreationSizes(course.family, view);
   // While a recreation waits for old pods to end, the current set keeps its size, and is not made if it does not exist.
   const kept: Sizing = { current: specSize(course.family.current), old: new Map() };
@@ -112,7 +117,7 @@ function rollout(family: ClaimedFamily, view: View, now: Now): Plan {
     course.undone === undefined
       ? withoutUndone(noteProgress(family, status, now))
       : noteUndone(status.conditions ?? [], course.undone, now);
-  const waits = noteWait(course.family, progress, isDone, view, now);
+  const waits = noteWait(course.family, progress, { isComplete: isDone, isSuspect }, view, now);
   const finished: DeploymentStatus = {
     ...status,
     updatedReplicas: current?.status?.replicas ?? 0,
@@ -129,7 +134,7 @@ function rollout(family: ClaimedFamily, view: View, now: Now): Plan {
       ...(sized.length === 0 ? markWrites(family, isDone && course.undone === undefined) : []),
       ...(isComplete(family, deployment.status ?? {}) ? cleanupWrites(family) : []),
       ...statusWrites(family, finished, created || current !== undefined ? currentRevision(family) : undefined),
-      ...waitEvents(family, waits),
+      ...waitEvents(deployment, waits, inPassing),
     ],
     // Times have whole seconds: one more, so that the deadline has passed when we look again.
     ...(lookAgainMs === undefined ? {} : { requeueAfterMs: Math.max(0, lookAgainMs) + 1_000 }),
@@ -146,8 +151,10 @@ function verdictOn(family: Family, { undone }: Course, view: View, now: Now): Ve
   const { current, deployment } = family;
   const isOnItsWay = !isComplete(family, deployment.status ?? {}) && undone === undefined;
   const isJudged = isOnItsWay && current !== undefined && !isProven(current) && lastGood(family) !== undefined;
-  if (monitorSeconds(deployment.metadata) === undefined || !isJudged) return { kind: 'open', lookAgainMs: undefined };
-  return judge(family, isOverdue(family, now), view, now);
+  if (monitorSeconds(deployment.metadata) === undefined || !isJudged) return notJudged;
+  const podsOf = ({ metadata }: AnyObject) => view.of(resources.pods).ownedBy(metadata.uid);
+  const copies = { fresh: podsOf(current), old: family.old.flatMap(podsOf) };
+  return judge({ ...copies, limits: copyLimits(deployment), isOverdue: isOverdue(family, now) }, view, now);
 }
 
 function currentRevision(family: Family): bigint {

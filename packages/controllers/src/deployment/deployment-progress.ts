@@ -1,8 +1,9 @@
 import { type DeploymentCondition, type DeploymentStatus, formatTime, parseTime } from '@berth/api';
 import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
 import type { Now } from '../controller.ts';
+import { copyLimits } from '../release/copy-trouble.ts';
+import { rolledBack, type Undone } from '../release/release-marks.ts';
 import { type Family, wantedReplicas } from './family.ts';
-import type { Undone } from './undone-release.ts';
 
 type Conditions = readonly DeploymentCondition[];
 
@@ -79,8 +80,6 @@ export function isOverdue(family: Family, now: Now): boolean {
   return isNoted || (deadlineInMs(family, conditions, now) ?? 1) <= 0;
 }
 
-const rolledBack = 'RolledBack';
-
 /** `kubectl rollout status` fails by the word `ProgressDeadlineExceeded` alone: whoever waits for the release learns that it will not come. */
 export function noteUndone(conditions: Conditions, { signal, why }: Undone, now: Now): Conditions {
   const message = `${signal}: ${why}`;
@@ -116,7 +115,7 @@ export function deadlineInMs({ deployment }: Family, conditions: Conditions, now
   ];
   if (!hasDeadline(deployment) || before === undefined || over.includes(before.reason)) return undefined;
   const since = parseTime(before.lastUpdateTime ?? '') ?? now.wallMs;
-  return since + (deployment.spec.progressDeadlineSeconds ?? 0) * 1000 - now.wallMs;
+  return since + copyLimits(deployment).deadlineMs - now.wallMs;
 }
 
 export function hasDeadline({ spec }: Family['deployment']): boolean {

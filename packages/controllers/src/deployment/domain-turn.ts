@@ -1,9 +1,9 @@
 import { resources } from '@berth/api';
 import type { View } from '../controller.ts';
 import { isActive } from '../pod-state.ts';
+import { fitsNowhere } from '../release/copy-wait.ts';
 import { ofFirstDomain, upgradeDomains } from '../upgrade-domains.ts';
 import { allSets, type Family, specSize, surelyAvailable, total, wantedReplicas } from './family.ts';
-import { fitsNowhere } from './rollout-wait.ts';
 
 /**
  * How many copies of each old set may go now, where a Deployment is updated domain by domain: those of the first domain that has any, and none while a new copy

@@ -1,14 +1,8 @@
-import {
-  type Deployment,
-  monitorSeconds,
-  type PodTemplateSpec,
-  type ReplicaSet,
-  resources,
-  type Stored,
-} from '@berth/api';
+import { type Deployment, type PodTemplateSpec, type ReplicaSet, resources, type Stored } from '@berth/api';
 import { type Claims, claimDependents } from '../claim.ts';
 import type { View, Write } from '../controller.ts';
 import { compareAge } from '../object-key.ts';
+import { copyLimits } from '../release/copy-trouble.ts';
 import { sameValue } from '../sameness.ts';
 
 export const templateHashLabel = 'pod-template-hash';
@@ -58,8 +52,8 @@ export function wantedReplicas(deployment: Stored<Deployment>): number {
 }
 
 /** How long a copy has to be ready before it counts. A release that may be undone proves itself first, while the old copies are still there. */
-export function readySeconds({ metadata, spec }: Stored<Deployment>): number {
-  return Math.max(spec.minReadySeconds ?? 0, monitorSeconds(metadata) ?? 0);
+export function readySeconds(deployment: Stored<Deployment>): number {
+  return copyLimits(deployment).minReadySeconds;
 }
 
 export function specSize(replicaSet: Stored<ReplicaSet> | undefined): number {

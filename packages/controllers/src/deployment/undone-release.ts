@@ -1,21 +1,18 @@
 import { monitorSeconds, type ReplicaSet, resources, type Stored } from '@berth/api';
 import type { Write } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';
+import {
+  isProven,
+  provenAnnotation,
+  type Undone,
+  undoneAnnotation,
+  undoneEvent,
+  undoneOf,
+} from '../release/release-marks.ts';
+import type { Failure } from '../release/release-verdict.ts';
 import { revisionOf } from './deployment-annotations.ts';
 import { type Family, specSize, surelyAvailable } from './family.ts';
-import type { Verdict } from './release-verdict.ts';
 import type { Sizing } from './rolling-update.ts';
-
-/** On the ReplicaSet of a release that was undone: `SIGNAL: why`. */
-const undoneAnnotation = 'berth.dev/undone';
-/** On the ReplicaSet of a release that was rolled out to its end. */
-const provenAnnotation = 'berth.dev/proven';
-
-export interface Undone {
-  /** The signal that decided, e.g. `Crash`. */
-  readonly signal: string;
-  readonly why: string;
-}
 
 /** Which revision the pods are to be of. */
 export interface Course {
@@ -31,14 +28,13 @@ export interface Course {
  */
 export function courseOf(family: Family): Course {
   const { current, deployment, old } = family;
-  const undone = current?.metadata.annotations?.[undoneAnnotation];
+  const undone = undoneOf(current);
   const good = undone === undefined ? undefined : lastGood(family);
   if (current === undefined || undone === undefined || good === undefined) return { family, undone: undefined };
   if (monitorSeconds(deployment.metadata) === undefined) return { family, undone: undefined };
-  const [signal = '', ...why] = undone.split(': ');
   return {
     family: { deployment, current: good, old: [...old.filter((set) => set !== good), current] },
-    undone: { signal, why: why.join(': ') },
+    undone,
   };
 }
 
@@ -50,11 +46,6 @@ export function lastGood({ old }: Family): Stored<ReplicaSet> | undefined {
     .filter((set) => surelyAvailable(set) > 0)
     .toSorted((left, right) => surelyAvailable(right) - surelyAvailable(left));
   return proven[0] ?? serving[0];
-}
-
-/** What has been rolled out to its end once is good: whatever befalls it later is no fault of the release. */
-export function isProven({ metadata }: Stored<ReplicaSet>): boolean {
-  return metadata.annotations?.[provenAnnotation] !== undefined;
 }
 
 /** Sizes that were found for the course, told of the Deployment's own family. */
@@ -69,17 +60,12 @@ export function sizesOf(own: Family, { family, undone }: Course, sizing: Sizing)
 }
 
 /** The release is given up; the next look at the Deployment leads its pods back. */
-export function undoWrites(family: Family, { signal, why }: Extract<Verdict, { kind: 'failed' }>): readonly Write[] {
+export function undoWrites(family: Family, failure: Failure): readonly Write[] {
   const { current, deployment } = family;
   const good = lastGood(family);
   if (current === undefined || good === undefined) return [];
-  const message = `revision ${revisionOf(current)} is undone: ${why}; revision ${revisionOf(good)} goes on`;
-  return [
-    {
-      ...annotated(current, { ...current.metadata.annotations, [undoneAnnotation]: `${signal}: ${message}` }),
-      event: { about: deployment, type: 'Warning', reason: 'RolledBack', message: `${signal}: ${message}` },
-    },
-  ];
+  const event = undoneEvent(deployment, failure, { failed: revisionOf(current), good: revisionOf(good) });
+  return [{ ...annotated(current, { ...current.metadata.annotations, [undoneAnnotation]: event.message }), event }];
 }
 
 /** Notes that a release came to its end, and forgets about those that failed once another one is wanted: they may be tried again. */

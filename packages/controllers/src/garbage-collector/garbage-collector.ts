@@ -1,4 +1,4 @@
-import type { Kind } from '@berth/api';
+import type { Kind, Pod, Stored } from '@berth/api';
 import {
   type AnyObject,
   type Controller,
@@ -10,6 +10,7 @@ import {
   type Write,
 } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
+import { endLookAgainMs, postponedEnd } from '../order/end-order.ts';
 import { isDeleting, withFinalizers, withOwners, withoutOwners } from '../ownership.ts';
 import {
   foregroundFinalizer,
@@ -30,9 +31,13 @@ export const garbageCollector: Controller = {
   watches: [
     { resource: everyKind, keys: (object, view, resource) => concerned({ resource, object }, view, ownersIn(view)) },
   ],
-  reconcile(view, key): Plan {
+  reconcile(view, key, now): Plan {
     const item = itemOf(key, view);
-    return { writes: item === undefined ? [] : collect(item, view, ownersIn(view)) };
+    if (item === undefined) return { writes: [] };
+    const writes = collect(item, view, ownersIn(view));
+    const endsPod = item.resource === 'pods' && writes.at(-1)?.kind === 'delete';
+    const instead = endsPod ? postponedEnd(item.object as Stored<Pod>, view, now) : undefined;
+    return instead === undefined ? { writes } : { writes: instead, requeueAfterMs: endLookAgainMs };
   },
 };
 

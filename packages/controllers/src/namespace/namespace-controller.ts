@@ -1,18 +1,20 @@
-import { type Namespace, type NamespaceStatus, resources, type Stored } from '@berth/api';
+import { type Namespace, type NamespaceStatus, type Pod, resources, type Stored } from '@berth/api';
 import {
   type AnyObject,
   type Controller,
   everyKind,
+  type Now,
   type Plan,
   type ReconcileKey,
   type View,
   type Write,
 } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
+import { endLookAgainMs, postponedEnd } from '../order/end-order.ts';
 import { isDeleting } from '../ownership.ts';
 import { statusWrites } from '../status-write.ts';
 import { deletionConditions } from './namespace-conditions.ts';
-import { contentOf, deletable } from './namespace-content.ts';
+import { contentOf, deletable, type Remainder } from './namespace-content.ts';
 
 /** In `spec.finalizers` of every namespace: its content goes first. */
 const finalizer = 'kubernetes';
@@ -31,9 +33,7 @@ export const namespaceController: Controller = {
     const namespace = view.of(resources.namespaces).get(key);
     if (namespace === undefined || !isDeleting(namespace)) return { writes: [] };
     const remaining = contentOf(key, view);
-    const deletions = deletable(remaining).flatMap(({ kind, objects }) =>
-      objects.map((object) => deletion(kind.resource, object)),
-    );
+    const { isPutOff, writes } = deletions(remaining, view, now);
     const status: NamespaceStatus = {
       ...namespace.status,
       phase: 'Terminating',
@@ -41,9 +41,10 @@ export const namespaceController: Controller = {
     };
     return {
       writes: [
-        ...deletions.slice(0, batch),
+        ...writes,
         ...(remaining.length === 0 ? finalization(namespace) : statusWrites(resources.namespaces, namespace, status)),
       ],
+      ...(isPutOff ? { requeueAfterMs: endLookAgainMs } : {}),
     };
   },
 };
@@ -53,6 +54,24 @@ function terminatingNamespace({ metadata }: AnyObject, view: View): readonly Rec
   if (metadata.namespace === undefined) return [];
   const namespace = view.of(resources.namespaces).get(metadata.namespace);
   return namespace !== undefined && isDeleting(namespace) ? [namespace.metadata.name] : [];
+}
+
+/** `isPutOff`: some pods run on for those that depend on them. */
+function deletions(
+  remaining: readonly Remainder[],
+  view: View,
+  now: Now,
+): { readonly writes: readonly Write[]; readonly isPutOff: boolean } {
+  const writes: Write[] = [];
+  let isPutOff = false;
+  for (const { kind, objects } of deletable(remaining))
+    for (const object of objects) {
+      if (writes.length >= batch) break;
+      const instead = kind.resource === 'pods' ? postponedEnd(object as Stored<Pod>, view, now) : undefined;
+      isPutOff ||= instead !== undefined;
+      writes.push(...(instead ?? [deletion(kind.resource, object)]));
+    }
+  return { writes, isPutOff };
 }
 
 function deletion(resource: string, object: AnyObject): Write {

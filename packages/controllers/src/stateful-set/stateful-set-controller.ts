@@ -3,8 +3,10 @@ import { claimDependents } from '../claim.ts';
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
-import { availableInMs, isFinished, isReady, restAfterEndMs, soonestAvailable } from '../pod-state.ts';
-import { type RevisionHistory, revisionHistory, revisionLabel, templateOf } from '../revision-history.ts';
+import { availableInMs, isFinished, isReady, restAfterEndMs } from '../pod-state.ts';
+import { progressOf } from '../release/set-progress.ts';
+import { readySecondsOf, releaseOf, revisionWatch, revisionWrites, type SetRelease } from '../release/set-release.ts';
+import { revisionOfPod, templateOf } from '../revision-history.ts';
 import { positiveCounts, statusWrites } from '../status-write.ts';
 import { copiesInTurn, type DomainOf, upgradeDomains } from '../upgrade-domains.ts';
 import { claimName, claimOwners, missingClaims } from './stateful-claims.ts';
@@ -32,45 +34,55 @@ export const statefulSetController: Controller = {
     { resource: statefulSets.resource, keys: (object) => [objectKey(object)] },
     { resource: pods.resource, keys: statefulSetOfPod },
     { resource: persistentVolumeClaims.resource, keys: statefulSetOfClaim },
+    revisionWatch('StatefulSet'),
   ],
   reconcile(view, key, now): Plan {
     const statefulSet = view.of(statefulSets).get(key);
-    if (statefulSet === undefined || isDeleting(statefulSet)) return { writes: [] };
-    const { owned, writes: claims } = claimDependents(
-      view,
-      statefulSet,
-      pods,
-      statefulSet.spec.selector,
-      (pod) => ordinalOf(statefulSet, pod) !== undefined,
-    );
-    const live = new Set(owned.map(({ metadata }) => metadata.labels?.[revisionLabel] ?? ''));
-    live.add(statefulSet.status?.currentRevision ?? '');
-    const history = revisionHistory(statefulSet, view, live);
-    const replicas = replicasOf(statefulSet, owned, history.updateRevision, now);
-    const steps = nextSteps(statefulSet, replicas, history, view);
-    const waits = [
-      soonestAvailable(owned, statefulSet.spec.minReadySeconds ?? 0, now) ?? 0,
-      ...replicas.map(({ restMs }) => restMs),
-    ].filter((ms) => ms > 0);
-    return {
-      writes: [
-        ...claims,
-        ...history.writes,
-        ...claimWrites(statefulSet, replicas, view),
-        ...steps.slice(0, burst),
-        ...statusWrites(statefulSets, statefulSet, statusOf(statefulSet, replicas, history)),
-      ],
-      ...(waits.length === 0 ? {} : { requeueAfterMs: Math.min(...waits) }),
-    };
+    return statefulSet === undefined || isDeleting(statefulSet) ? { writes: [] } : planOf(statefulSet, view, now);
   },
-  refused(view, key, _now, { message, write }): Plan {
+  refused(view, key, now, { message, write }): Plan {
     const statefulSet = view.of(statefulSets).get(key);
     if (statefulSet === undefined || write.kind !== 'create') return { writes: [] };
     const name = write.object.metadata.name;
     const text = `create ${write.object.kind} ${name} in StatefulSet ${statefulSet.metadata.name} failed error: ${message}`;
-    return { writes: [{ kind: 'event', about: statefulSet, type: 'Warning', reason: 'FailedCreate', message: text }] };
+    const event: Write = { kind: 'event', about: statefulSet, type: 'Warning', reason: 'FailedCreate', message: text };
+    return { writes: [event, ...planOf(statefulSet, view, now, message).writes] };
   },
 };
+
+/** After a `refusal` only the status is written. */
+function planOf(statefulSet: Stored<StatefulSet>, view: View, now: Now, refusal?: string): Plan {
+  const { replicas: wanted = 1, selector, updateStrategy } = statefulSet.spec;
+  const isNumbered = (pod: Stored<Pod>): boolean => ordinalOf(statefulSet, pod) !== undefined;
+  const { owned, writes: claims } = claimDependents(view, statefulSet, pods, selector, isNumbered);
+  const release = releaseOf(statefulSet, owned, view, now, statefulSet.status?.currentRevision);
+  if (release.state.kind === 'failed') return { writes: [release.state.write] };
+  const replicas = replicasOf(statefulSet, owned, release, now);
+  const living = replicas.filter(({ pod }) => !isFinished(pod));
+  const isComplete = living.length === wanted && living.every(({ isAvailable, isUpdated }) => isAvailable && isUpdated);
+  const firstUpdated = updateStrategy?.type === 'OnDelete' ? Number.POSITIVE_INFINITY : partitionOf(statefulSet);
+  const spared = living.filter(
+    ({ isUpdated, ordinal, pod }) => !isUpdated && ordinal < firstUpdated && !isDeleting(pod),
+  ).length;
+  const progress = progressOf(
+    { set: statefulSet, release, pods: owned, wanted, isComplete, spared, refusal },
+    view,
+    now,
+  );
+  const status = { ...statusOf(statefulSet, living, release, { isComplete }), ...progress.status };
+  const told = [...statusWrites(statefulSets, statefulSet, status), ...progress.events];
+  if (refusal !== undefined) return { writes: told };
+  return {
+    writes: [
+      ...claims,
+      ...revisionWrites(statefulSet, release, { isComplete: isComplete && wanted > 0 }),
+      ...claimWrites(statefulSet, replicas, view),
+      ...nextSteps(statefulSet, replicas, release, view).slice(0, burst),
+      ...told,
+    ],
+    ...progress.requeue,
+  };
+}
 
 function statefulSetOfPod(pod: AnyObject): readonly ObjectKey[] {
   const controller = controllerOf(pod);
@@ -91,7 +103,7 @@ function statefulSetOfClaim({ metadata: { name, namespace } }: AnyObject, view: 
 function replicasOf(
   statefulSet: Stored<StatefulSet>,
   owned: readonly Stored<Pod>[],
-  revision: string,
+  release: SetRelease,
   now: Now,
 ): readonly Replica[] {
   return owned
@@ -99,8 +111,10 @@ function replicasOf(
       const ordinal = ordinalOf(statefulSet, pod);
       if (ordinal === undefined) return [];
       const isAvailable =
-        !isDeleting(pod) && !isFinished(pod) && availableInMs(pod, statefulSet.spec.minReadySeconds ?? 0, now) === 0;
-      const isUpdated = pod.metadata.labels?.[revisionLabel] === revision;
+        !isDeleting(pod) &&
+        !isFinished(pod) &&
+        availableInMs(pod, readySecondsOf(statefulSet, release, pod), now) === 0;
+      const isUpdated = revisionOfPod(pod) === release.label;
       return [{ ordinal, pod, isAvailable, isUpdated, restMs: restAfterEndMs(pod, now) }];
     })
     .toSorted((left, right) => left.ordinal - right.ordinal);
@@ -129,7 +143,7 @@ function claimWrites(statefulSet: Stored<StatefulSet>, replicas: readonly Replic
 function nextSteps(
   statefulSet: Stored<StatefulSet>,
   replicas: readonly Replica[],
-  history: RevisionHistory,
+  release: SetRelease,
   view: View,
 ): readonly Write[] {
   const isOrdered = statefulSet.spec.podManagementPolicy !== 'Parallel';
@@ -138,7 +152,7 @@ function nextSteps(
   const steps: Write[] = [];
   for (let ordinal = first; ordinal < end; ordinal += 1) {
     const replica = byOrdinal.get(ordinal);
-    if (replica === undefined) steps.push(...missingPod(statefulSet, ordinal, history, view));
+    if (replica === undefined) steps.push(...missingPod(statefulSet, ordinal, release, view));
     else if (isFinished(replica.pod) && !isDeleting(replica.pod))
       steps.push(...(replica.restMs > 0 ? [] : [podDeletion(statefulSet, replica.pod)]));
     else if (replica.isAvailable || !isOrdered) continue;
@@ -151,7 +165,7 @@ function nextSteps(
   if (over.length > 0) return [...steps, ...over.map(({ pod }) => podDeletion(statefulSet, pod))];
   const ending = isOrdered ? condemned.slice(0, 1).filter((last) => mayEnd(last, replicas)) : condemned;
   steps.push(...ending.filter(({ pod }) => !isDeleting(pod)).map(({ pod }) => podDeletion(statefulSet, pod)));
-  if (condemned.length > 0 && isOrdered) return steps;
+  if ((condemned.length > 0 && isOrdered) || release.state.kind === 'suspect') return steps;
   return [
     ...steps,
     ...updates(
@@ -171,19 +185,20 @@ function mayEnd(last: Replica, replicas: readonly Replica[]): boolean {
 function missingPod(
   statefulSet: Stored<StatefulSet>,
   ordinal: number,
-  { known, updateRevision }: RevisionHistory,
+  { history, label, template }: SetRelease,
   view: View,
 ): readonly Write[] {
-  const { spec, status } = statefulSet;
-  const current = known.find(({ metadata }) => metadata.name === status?.currentRevision);
+  const { status } = statefulSet;
+  const current = history.known.find(({ metadata }) => metadata.name === status?.currentRevision);
   const keepsOld = current !== undefined && ordinal < partitionOf(statefulSet);
   return keepsOld
     ? podCreation(statefulSet, ordinal, current.metadata.name, templateOf(current), view)
-    : podCreation(statefulSet, ordinal, updateRevision, spec.template, view);
+    : podCreation(statefulSet, ordinal, label, template, view);
 }
 
+/** The first ordinal that is updated: a partition counts from the first pod. */
 function partitionOf({ spec }: StatefulSet): number {
-  return spec.updateStrategy?.rollingUpdate?.partition ?? 0;
+  return (spec.ordinals?.start ?? 0) + (spec.updateStrategy?.rollingUpdate?.partition ?? 0);
 }
 
 /** A pod that does not become ready holds up all others; when the template was corrected since, there is nothing to wait for. */
@@ -221,27 +236,22 @@ function updates(
   return steps;
 }
 
+/** A release that was undone stays the `updateRevision`, so that nobody takes it for rolled out. */
 function statusOf(
-  statefulSet: Stored<StatefulSet>,
-  replicas: readonly Replica[],
-  { updateRevision }: RevisionHistory,
+  { metadata, status: before }: Stored<StatefulSet>,
+  living: readonly Replica[],
+  { history: { updateRevision }, label }: SetRelease,
+  { isComplete }: { readonly isComplete: boolean },
 ): StatefulSetStatus {
-  const { metadata, spec, status: before } = statefulSet;
-  const living = replicas.filter(({ pod }) => !isFinished(pod));
-  const updated = living.filter(({ isUpdated }) => isUpdated).length;
-  const known = before?.currentRevision ?? updateRevision;
-  const isComplete =
-    updated === living.length &&
-    living.length === (spec.replicas ?? 1) &&
-    living.every(({ isAvailable }) => isAvailable);
-  const currentRevision = isComplete ? updateRevision : known;
+  const countOf = (revision: string): number => living.filter(({ pod }) => revisionOfPod(pod) === revision).length;
+  const currentRevision = isComplete ? label : (before?.currentRevision ?? updateRevision);
   return {
     observedGeneration: metadata.generation ?? 0,
     replicas: living.length,
     ...positiveCounts({
       readyReplicas: living.filter(({ pod }) => isReady(pod) && !isDeleting(pod)).length,
-      currentReplicas: living.filter(({ pod }) => pod.metadata.labels?.[revisionLabel] === currentRevision).length,
-      updatedReplicas: updated,
+      currentReplicas: countOf(currentRevision),
+      updatedReplicas: countOf(updateRevision),
     }),
     currentRevision,
     updateRevision,

@@ -1,6 +1,7 @@
 import {
   type ApiObject,
   type ClusterRoleBinding,
+  dependentKeys,
   keysOfSubjects,
   type Pod,
   type PodCertificateRequest,
@@ -8,7 +9,6 @@ import {
   type RoleBinding,
   resources,
   type Stored,
-  waitsForWorkloads,
 } from '@berth/api';
 import type { StoredObject } from '../registry.ts';
 import { LabelIndex } from './label-index.ts';
@@ -17,7 +17,7 @@ import { OrderedObjects } from './ordered-objects.ts';
 /**
  * What objects of some kinds can be looked up by, besides namespace, owner and label. `node`: pods by the node they are bound to. `claim`: pods by the
  * volume claims that they use, as `NAMESPACE/NAME`. `pod`: requests for certificates by the uid of the pod that they are for. `dependent`: pods
- * that wait for workloads, by their namespace. `subject`: bindings of roles by whom they name, within a namespace as `NAMESPACE/SUBJECT`.
+ * that depend on workloads, by their `dependentKeys`. `subject`: bindings of roles by whom they name, within a namespace as `NAMESPACE/SUBJECT`.
  */
 export type IndexName = 'claim' | 'dependent' | 'node' | 'pod' | 'subject';
 
@@ -36,7 +36,7 @@ const fieldIndexes: Readonly<Record<IndexName, FieldIndex>> = {
     [resources.podCertificateRequests.resource]: (request) => [(request as PodCertificateRequest).spec.podUID],
   },
   dependent: {
-    [resources.pods.resource]: (pod) => (waitsForWorkloads(pod as Pod) ? [pod.metadata.namespace ?? ''] : []),
+    [resources.pods.resource]: (pod) => dependentKeys(pod as Pod),
   },
   subject: {
     [resources.clusterRoleBindings.resource]: (binding) => keysOfSubjects((binding as ClusterRoleBinding).subjects),

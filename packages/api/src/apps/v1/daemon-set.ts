@@ -8,8 +8,8 @@ import { int32, int64, intOrString, list, nested, text, time } from '../../schem
 import { mergedBy } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
+import { checkRolloutAnnotations } from './rollout-annotations.ts';
 import { templateColumns } from './template-columns.ts';
-import { checkUpgradeDomains } from './upgrade-domains.ts';
 import { fillDaemonSetStrategy } from './workload-defaults.ts';
 import { checkDaemonSetSpec, checkDaemonSetStrategy } from './workload-validation.ts';
 
@@ -166,8 +166,8 @@ export const daemonSet: Kind<DaemonSet> = kind({
     object.status = { ...noDaemons };
   },
   specChanged: specDiffers,
-  checkCreate: ({ metadata }, faults) => checkUpgradeDomains(metadata, faults),
-  checkUpdate: ({ metadata }, old, faults) => checkUpgradeDomains(metadata, faults, old.metadata),
+  checkCreate: ({ metadata }, faults) => checkRolloutAnnotations(metadata, faults),
+  checkUpdate: ({ metadata }, old, faults) => checkRolloutAnnotations(metadata, faults, old.metadata),
   columns: [
     nameColumn,
     numberColumn('Desired', 'Nodes that are to have a pod.', ({ status }) => status?.desiredNumberScheduled ?? 0),

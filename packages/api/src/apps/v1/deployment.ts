@@ -7,10 +7,9 @@ import { int32, int64, list, nested, text, time } from '../../schema/field-build
 import { mergedBy } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
-import { checkAutoRollback } from './auto-rollback.ts';
 import { type DeploymentSpec, deploymentSpec } from './deployment-spec.ts';
+import { checkRolloutAnnotations } from './rollout-annotations.ts';
 import { templateColumns } from './template-columns.ts';
-import { checkUpgradeDomains } from './upgrade-domains.ts';
 import { checkDeploymentStatus } from './workload-validation.ts';
 
 export interface DeploymentCondition {
@@ -96,12 +95,10 @@ export const deployment: Kind<Deployment> = kind({
     object.status = {};
   },
   checkCreate({ metadata }, faults) {
-    checkAutoRollback(metadata, faults);
-    checkUpgradeDomains(metadata, faults);
+    checkRolloutAnnotations(metadata, faults);
   },
   checkUpdate({ metadata }, old, faults) {
-    checkAutoRollback(metadata, faults, old.metadata);
-    checkUpgradeDomains(metadata, faults, old.metadata);
+    checkRolloutAnnotations(metadata, faults, old.metadata);
   },
   statusKeepsLabels: true,
   // Annotations count: they are copied to the ReplicaSets, so the controller has to look.

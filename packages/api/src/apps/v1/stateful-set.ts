@@ -8,9 +8,9 @@ import { int32, int64, list, nested, text, time } from '../../schema/field-build
 import { mergedBy } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
+import { checkRolloutAnnotations } from './rollout-annotations.ts';
 import { type StatefulSetSpec, statefulSetSpec } from './stateful-set-spec.ts';
 import { templateColumns } from './template-columns.ts';
-import { checkUpgradeDomains } from './upgrade-domains.ts';
 
 export interface StatefulSetCondition {
   readonly type: string;
@@ -94,10 +94,10 @@ export const statefulSet: Kind<StatefulSet> = kind({
     object.status = { replicas: 0, availableReplicas: 0 };
   },
   specChanged: specDiffers,
-  checkCreate: ({ metadata }, faults) => checkUpgradeDomains(metadata, faults),
+  checkCreate: ({ metadata }, faults) => checkRolloutAnnotations(metadata, faults),
   checkUpdate(object, old, faults) {
     checkStatefulSetUpdate(object, old, faults);
-    checkUpgradeDomains(object.metadata, faults, old.metadata);
+    checkRolloutAnnotations(object.metadata, faults, old.metadata);
   },
   columns: [
     nameColumn,

@@ -57,6 +57,29 @@ export function podDependencies({ annotations }: ObjectMeta): readonly PodDepend
   return parts.map(dependencyOf);
 }
 
+/** The annotation may have been changed since it was checked: what cannot be read keeps nobody waiting. */
+export function readableDependencies({ metadata = {} }: { readonly metadata?: ObjectMeta }): readonly PodDependency[] {
+  try {
+    return podDependencies(metadata);
+  } catch (error) {
+    if (error instanceof ApiError) return [];
+    throw error;
+  }
+}
+
+/** `deployment/db`. */
+export function dependencyName({ kind, name }: PodDependency): string {
+  return `${kind.toLowerCase()}/${name}`;
+}
+
+/** What a pod is found by: `NAMESPACE/deployment/db` for each workload that it depends on, and `NAMESPACE` while it waits for them. */
+export function dependentKeys(pod: Pod): readonly string[] {
+  const { annotations, namespace = '' } = pod.metadata;
+  const waits = waitsForWorkloads(pod) ? [namespace] : [];
+  if (annotations?.[dependsOnAnnotation] === undefined) return waits;
+  return [...waits, ...new Set(readableDependencies(pod).map((each) => `${namespace}/${dependencyName(each)}`))];
+}
+
 function dependencyOf(part: string): PodDependency {
   const [word = '', name = '', ...rest] = part.split('/');
   const kind = dependencyKinds.find((each) => each.toLowerCase() === word.toLowerCase());

@@ -144,7 +144,7 @@ function rolloutOf(
   const isPaused = 'paused' in object.spec && object.spec.paused === true;
   const conditions = object.status?.conditions ?? [];
   const told = conditions.find(({ status, type }) => type === 'Waiting' && status === 'True')?.message;
-  const isStuck = conditions.some(({ reason }) => reason === 'ProgressDeadlineExceeded');
+  const isStuck = conditions.some(({ reason, type }) => reason === 'ProgressDeadlineExceeded' || type === 'RolledBack');
   const state = isDone ? 'done' : isPaused ? 'paused' : isStuck ? 'stuck' : 'moving';
   const waitsFor = isDone ? [] : reasonsToWait({ current, earlier, isPaused, isSeen, told, wanted });
   return { kind, word, namespace, name, wanted, state, current, earlier, waitsFor };

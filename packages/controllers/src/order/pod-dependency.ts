@@ -1,29 +1,24 @@
 import {
-  ApiError,
   type ApiObject,
   dependencyGate,
+  dependencyName,
   type Pod,
   type PodCondition,
   type PodDependency,
   type PodTemplateSpec,
-  podDependencies,
+  readableDependencies,
   resources,
   type Stored,
   waitsForWorkloads,
 } from '@berth/api';
-import { findCondition, withCondition } from './conditions.ts';
-import type { AnyObject, Controller, Plan, View } from './controller.ts';
-import { keyOf, objectKey } from './object-key.ts';
-import { isDeleting } from './ownership.ts';
+import { findCondition, withCondition } from '../conditions.ts';
+import type { AnyObject, Controller, Plan, View } from '../controller.ts';
+import { objectKey } from '../object-key.ts';
+import { isDeleting } from '../ownership.ts';
+import { findWorkload, workloadOf, workloadResources } from './pod-workload.ts';
+import { copiesToReplace, isUpgrade } from './upgrade-order.ts';
 
-const { daemonSets, deployments, jobs, pods, statefulSets } = resources;
-
-const resourceOf: Readonly<Record<PodDependency['kind'], string>> = {
-  DaemonSet: daemonSets.resource,
-  Deployment: deployments.resource,
-  Job: jobs.resource,
-  StatefulSet: statefulSets.resource,
-};
+const { pods } = resources;
 
 /** On a pod that waits: what for. */
 export const dependenciesReady = 'berth.dev/DependenciesReady';
@@ -35,12 +30,15 @@ export const podDependencyController: Controller = {
   name: 'pod-dependency',
   watches: [
     { resource: pods.resource, keys: (pod) => (waitsForWorkloads(pod as Pod) ? [objectKey(pod)] : []) },
-    ...Object.values(resourceOf).map((resource) => ({ resource, keys: waitingPods })),
+    ...Object.values(workloadResources).map((resource) => ({ resource, keys: waitingPods })),
   ],
   reconcile(view, key): Plan {
     const pod = view.of(pods).get(key);
     if (pod === undefined || isDeleting(pod) || !waitsForWorkloads(pod)) return { writes: [] };
-    const missing = dependenciesOf(pod).flatMap((dependency) => missingOf(dependency, pod.metadata.namespace, view));
+    const missing = readableDependencies(pod).flatMap((dependency) => {
+      const faults = missingOf(dependency, pod.metadata.namespace, view);
+      return faults.length > 0 ? faults : upgradeAhead(dependency, pod, view);
+    });
     if (missing.length > 0) return { writes: waitWrites(pod, missing.join('; ')) };
     const schedulingGates = (pod.spec.schedulingGates ?? []).filter(({ name }) => name !== dependencyGate);
     const object: Stored<Pod> = { ...pod, spec: { ...pod.spec, schedulingGates } };
@@ -54,16 +52,6 @@ function waitingPods({ metadata }: AnyObject, view: View): readonly string[] {
     .of(pods)
     .by('dependent', metadata.namespace ?? '')
     .map(objectKey);
-}
-
-/** The annotation may have been changed since it was checked: what cannot be read keeps nobody waiting. */
-function dependenciesOf({ metadata = {} }: Pick<PodTemplateSpec, 'metadata'>): readonly PodDependency[] {
-  try {
-    return podDependencies(metadata);
-  } catch (error) {
-    if (error instanceof ApiError) return [];
-    throw error;
-  }
 }
 
 interface Counted extends Stored<ApiObject> {
@@ -89,30 +77,41 @@ function circleFrom(first: PodDependency, namespace: string | undefined, view: V
   const seen = new Set<string>();
   const wayBack = (at: PodDependency): readonly string[] => {
     if (faultOf(at, namespace, view).length === 0) return [];
-    for (const next of dependenciesOf(find(at, namespace, view)?.spec?.template ?? {})) {
-      if (calledOf(next) === calledOf(first)) return [calledOf(at), calledOf(next)];
-      if (seen.has(calledOf(next))) continue;
-      seen.add(calledOf(next));
+    for (const next of readableDependencies(find(at, namespace, view)?.spec?.template ?? {})) {
+      if (dependencyName(next) === dependencyName(first)) return [dependencyName(at), dependencyName(next)];
+      if (seen.has(dependencyName(next))) continue;
+      seen.add(dependencyName(next));
       const rest = wayBack(next);
-      if (rest.length > 0) return [calledOf(at), ...rest];
+      if (rest.length > 0) return [dependencyName(at), ...rest];
     }
     return [];
   };
   return wayBack(first);
 }
 
-function calledOf({ kind, name }: PodDependency): string {
-  return `${kind.toLowerCase()}/${name}`;
+/** Of two rollouts that of the dependency comes first, unless it depends on the other in turn. */
+function upgradeAhead(dependency: PodDependency, pod: Stored<Pod>, view: View): readonly string[] {
+  const { namespace } = pod.metadata;
+  const found = find(dependency, namespace, view);
+  const own = workloadOf(pod, view);
+  if (found === undefined || own === undefined || copiesToReplace(found) <= 0 || !isUpgrade(pod, view)) return [];
+  const needed = new Map([[dependencyName(dependency), dependency]]);
+  for (const at of needed.values())
+    for (const next of readableDependencies(find(at, namespace, view)?.spec?.template ?? {}))
+      needed.set(dependencyName(next), next);
+  return needed.has(dependencyName(own))
+    ? []
+    : [`${dependencyName(dependency)} has not rolled out its present template`];
 }
 
-function find({ kind, name }: PodDependency, namespace: string | undefined, view: View): Counted | undefined {
-  return view.of(resourceOf[kind]).get(keyOf(namespace, name)) as Counted | undefined;
+function find(dependency: PodDependency, namespace: string | undefined, view: View): Counted | undefined {
+  return findWorkload(dependency, namespace, view) as Counted | undefined;
 }
 
 /** One copy may be missing: a node that is lost shall not keep others from starting. */
 function faultOf(dependency: PodDependency, namespace: string | undefined, view: View): readonly string[] {
   const { kind } = dependency;
-  const called = calledOf(dependency);
+  const called = dependencyName(dependency);
   const found = find(dependency, namespace, view);
   if (found === undefined) return [`${called} does not exist`];
   const { metadata, spec, status = {} } = found;

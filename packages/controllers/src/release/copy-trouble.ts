@@ -1,12 +1,12 @@
-import type { ContainerStatus, Pod, Stored } from '@berth/api';
-import { parseTime } from '@berth/api';
+import type { ContainerStatus, ObjectMeta, Pod, Stored } from '@berth/api';
+import { monitorSeconds, parseTime } from '@berth/api';
 import { findCondition } from '../conditions.ts';
-import type { Now } from '../controller.ts';
+import type { Now, View } from '../controller.ts';
 import { disconnection } from '../pod-disconnection.ts';
 import { availableInMs, isActive, readyCondition } from '../pod-state.ts';
 
 /** What is wrong with a copy, by which a release can be told to be bad. */
-export type Signal = 'ImagePull' | 'Configuration' | 'Crash' | 'LostReadiness' | 'NeverReady';
+export type Signal = 'ImagePull' | 'Configuration' | 'Crash' | 'LostReadiness' | 'NeverReady' | 'ProbeLatency';
 
 export interface Trouble {
   readonly signal: Signal;
@@ -28,6 +28,23 @@ export interface CopyLimits {
   /** A copy has so long to become available. */
   readonly deadlineMs: number;
   readonly minReadySeconds: number;
+}
+
+/** Also that of the kinds that have no `progressDeadlineSeconds`. */
+const deadlineSecondsDefault = 600;
+
+interface Workload {
+  readonly metadata: ObjectMeta;
+  readonly spec: { readonly minReadySeconds?: number; readonly progressDeadlineSeconds?: number };
+}
+
+export function copyLimits({ metadata, spec }: Workload): CopyLimits {
+  const monitor = monitorSeconds(metadata) ?? 0;
+  const minReadySeconds = Math.max(spec.minReadySeconds ?? 0, monitor);
+  const deadline = spec.progressDeadlineSeconds ?? deadlineSecondsDefault;
+  // No copy could keep a deadline that ends before it has proven itself.
+  const deadlineMs = (minReadySeconds < deadline ? deadline : deadline + minReadySeconds) * 1_000;
+  return { monitorMs: monitor * 1_000, deadlineMs, minReadySeconds };
 }
 
 const signalByReason: Readonly<Record<string, Signal>> = {
@@ -52,7 +69,7 @@ export function looksTroubled({ status }: Stored<Pod>): boolean {
   );
 }
 
-export function copyState(pod: Stored<Pod>, limits: CopyLimits, now: Now): CopyState {
+export function copyState(pod: Stored<Pod>, limits: CopyLimits, view: View, now: Now): CopyState {
   const { name } = pod.metadata;
   const { status } = pod;
   const isDisrupted = findCondition(status?.conditions, 'DisruptionTarget')?.status === 'True';
@@ -62,6 +79,7 @@ export function copyState(pod: Stored<Pod>, limits: CopyLimits, now: Now): CopyS
     return troubled('Crash', `${name}: ${status.reason ?? status.message ?? 'it has failed'}`);
   if (!isActive(pod) || startedMs === undefined) return { kind: 'aside' };
   const ageMs = now.wallMs - startedMs;
+  const seenMs = watchedMs(pod, view, now);
   const statuses = statusesOf(status);
   const held = statuses.find(({ state }) => signalByReason[state?.waiting?.reason ?? ''] !== undefined);
   if (held !== undefined) {
@@ -73,15 +91,28 @@ export function copyState(pod: Stored<Pod>, limits: CopyLimits, now: Now): CopyS
   if (crashed !== undefined) return troubled('Crash', `${name}: ${lastEnd(crashed)}`);
   if (availableInMs(pod, limits.minReadySeconds, now) === 0) return { kind: 'fine' };
   const ready = readyCondition(pod);
-  const unreadySinceMs = parseTime(ready?.lastTransitionTime ?? '') ?? startedMs;
+  const changedMs = parseTime(ready?.lastTransitionTime ?? '') ?? startedMs;
+  // It became ready in time, and only has to stay so.
+  if (ready?.status === 'True' && changedMs - startedMs < limits.deadlineMs) return { kind: 'fine' };
   // Whoever was ready once needs less patience: it has shown that it can be.
-  if (ready?.status === 'False' && unreadySinceMs - startedMs > limits.monitorMs)
+  if (ready?.status === 'False' && changedMs - startedMs > limits.monitorMs)
     return after(
-      unreadySinceMs + limits.monitorMs - now.wallMs,
+      limits.monitorMs - Math.min(now.wallMs - changedMs, seenMs),
       'LostReadiness',
       `${name}: it was ready, and is not any more`,
     );
-  return after(limits.deadlineMs - ageMs, 'NeverReady', `${name}: ${ready?.message ?? 'it does not stay ready'}`);
+  return after(
+    limits.deadlineMs - Math.min(ageMs, seenMs),
+    'NeverReady',
+    `${name}: ${ready?.message ?? 'it does not stay ready'}`,
+  );
+}
+
+/** The time in which its node was lost, or the cluster off, is not held against a copy. */
+function watchedMs({ spec }: Stored<Pod>, view: View, now: Now): number {
+  const session = view.nodeSession(spec.nodeName ?? '');
+  if (session?.connected === false) return 0;
+  return now.monotonicMs - (session?.sinceMonotonicMs ?? now.hearingSinceMonotonicMs);
 }
 
 function statusesOf(status: Pod['status']): readonly ContainerStatus[] {

@@ -1,0 +1,103 @@
+import {
+  dependencyName,
+  formatTime,
+  type Pod,
+  type PodDependency,
+  parseTime,
+  resources,
+  type Stored,
+} from '@berth/api';
+import { findCondition, withCondition } from '../conditions.ts';
+import type { Now, Plan, View } from '../controller.ts';
+import { keyOf } from '../object-key.ts';
+import { isDeleting } from '../ownership.ts';
+import { disconnection } from '../pod-disconnection.ts';
+import { isFinished } from '../pod-state.ts';
+import { findWorkload, workloadOf } from './pod-workload.ts';
+
+const { namespaces, pods } = resources;
+
+/** On a pod that runs on for the sake of others; its time is the start of the wait. */
+const dependentsEnded = 'berth.dev/DependentsEnded';
+
+/** `kubectl delete -f` and Helm delete one workload after the other: for so long dependents may yet follow. */
+const followMs = 5_000;
+/** After this a pod is deleted whoever still needs it. */
+const endWaitMsMax = 600_000;
+/** To be woken by the dependents, every change of every pod would have to be looked at. */
+export const endLookAgainMs = 1_000;
+
+/**
+ * A pod whose workload or namespace is deleted runs on until those pods have ended that depend on it and go as well. Answers what to write instead of its
+ * deletion; undefined when it may be deleted now.
+ */
+export function postponedEnd(pod: Stored<Pod>, view: View, now: Now): Plan['writes'] | undefined {
+  const { namespace = '' } = pod.metadata;
+  const workload = workloadOf(pod, view);
+  if (workload === undefined) return undefined;
+  const dependents = dependentsOf(workload, namespace, view);
+  if (dependents.length === 0 || !runs(pod) || !goes(pod, view)) return undefined;
+  const sinceMs = parseTime(findCondition(pod.status?.conditions, dependentsEnded)?.lastTransitionTime ?? '');
+  const waitedMs = now.wallMs - (sinceMs ?? now.wallMs);
+  if (waitedMs >= endWaitMsMax) return undefined;
+  const isInCircle = circleTest(workload, namespace, view);
+  const isNeeded = dependents.some(
+    (other) => runs(other) && (waitedMs < followMs || goes(other, view)) && !isInCircle(other),
+  );
+  if (!isNeeded) return undefined;
+  if (sinceMs !== undefined) return [];
+  const message = `ends after the pods that depend on ${dependencyName(workload)} and are deleted too, at ${formatTime(now.wallMs + endWaitMsMax)} at the latest`;
+  const conditions = withCondition(pod.status?.conditions, {
+    type: dependentsEnded,
+    status: 'False',
+    reason: 'Waiting',
+    message,
+    lastTransitionTime: formatTime(now.wallMs),
+  });
+  const object: Stored<Pod> = { ...pod, status: { ...pod.status, conditions } };
+  const event = { about: pod, type: 'Normal', reason: 'WaitingForDependents', message } as const;
+  return [{ kind: 'updateStatus', resource: pods.resource, object, event }];
+}
+
+function dependentsOf(workload: PodDependency, namespace: string, view: View): readonly Stored<Pod>[] {
+  return view.of(pods).by('dependent', keyOf(namespace, dependencyName(workload)));
+}
+
+/** Nobody waits for a pod on a lost node, or for one that only a finalizer keeps. */
+function runs(pod: Stored<Pod>): boolean {
+  const isOver = isFinished(pod) || pod.metadata.deletionGracePeriodSeconds === 0;
+  return !isOver && (pod.spec.nodeName ?? '') !== '' && disconnection(pod) === undefined;
+}
+
+/** A workload that was made anew under its name does not go: it may need the names of the old pods. */
+function goes(pod: Stored<Pod>, view: View): boolean {
+  const { namespace = '' } = pod.metadata;
+  if (isDeleting(pod) || isDeleting(view.of(namespaces).get(namespace) ?? pod)) return true;
+  const workload = workloadOf(pod, view);
+  if (workload === undefined) return false;
+  const found = findWorkload(workload, namespace, view);
+  return found === undefined || isDeleting(found);
+}
+
+/** Whether a dependent of `first` would in turn wait for `first`: those of a circle end together. */
+function circleTest(first: PodDependency, namespace: string, view: View): (dependent: Stored<Pod>) => boolean {
+  const known = new Map<string, boolean>();
+  return (dependent) => {
+    const start = workloadOf(dependent, view);
+    if (start === undefined) return false;
+    const name = dependencyName(start);
+    const isInCircle = known.get(name) ?? withAllDependents(start, namespace, view).has(dependencyName(first));
+    known.set(name, isInCircle);
+    return isInCircle;
+  };
+}
+
+function withAllDependents(start: PodDependency, namespace: string, view: View): ReadonlyMap<string, PodDependency> {
+  const found = new Map([[dependencyName(start), start]]);
+  for (const workload of found.values())
+    for (const pod of dependentsOf(workload, namespace, view)) {
+      const next = workloadOf(pod, view);
+      if (next !== undefined) found.set(dependencyName(next), next);
+    }
+  return found;
+}

@@ -1,0 +1,49 @@
+import { type DaemonSet, type Deployment, type Pod, resources, type StatefulSet, type Stored } from '@berth/api';
+import type { AnyObject, View } from '../controller.ts';
+import { revisionOf } from '../deployment/deployment-annotations.ts';
+import { keyOf } from '../object-key.ts';
+import { controllerOf } from '../ownership.ts';
+import { isActive, isReady } from '../pod-state.ts';
+import { labelOf, revisionOfPod } from '../revision-history.ts';
+
+const { controllerRevisions, pods, replicaSets } = resources;
+
+/** Copies that the rollout of a workload has still to replace; none where its owner holds it back. */
+export function copiesToReplace(workload: AnyObject): number {
+  if (workload.kind === 'Deployment') {
+    const { spec, status } = workload as Stored<Deployment>;
+    return spec.paused === true ? 0 : (status?.replicas ?? 0) - (status?.updatedReplicas ?? 0);
+  }
+  if (workload.kind === 'StatefulSet') {
+    const { spec, status } = workload as Stored<StatefulSet>;
+    const old = (status?.replicas ?? 0) - (status?.updatedReplicas ?? 0);
+    return spec.updateStrategy?.type === 'OnDelete' ? 0 : old - (spec.updateStrategy?.rollingUpdate?.partition ?? 0);
+  }
+  if (workload.kind !== 'DaemonSet') return 0;
+  const { spec, status } = workload as Stored<DaemonSet>;
+  const old = (status?.currentNumberScheduled ?? 0) - (status?.updatedNumberScheduled ?? 0);
+  return spec.updateStrategy?.type === 'OnDelete' ? 0 : old;
+}
+
+/** Whether copies of an earlier revision serve in the place of this pod. Only then can it wait for the rollout of another workload without harm. */
+export function isUpgrade(pod: Stored<Pod>, view: View): boolean {
+  const owner = controllerOf(pod);
+  if (owner === undefined) return false;
+  if (owner.kind === 'ReplicaSet') {
+    const own = view.of(replicaSets).get(keyOf(pod.metadata.namespace, owner.name));
+    if (own === undefined) return false;
+    const family = view.of(replicaSets).ownedBy(controllerOf(own)?.uid ?? '');
+    return family.some((set) => revisionOf(set) < revisionOf(own) && (set.status?.readyReplicas ?? 0) > 0);
+  }
+  const numbers = new Map(
+    view
+      .of(controllerRevisions)
+      .ownedBy(owner.uid)
+      .map((each) => [labelOf(each), each.revision]),
+  );
+  const numberOf = (copy: Stored<Pod>): number => numbers.get(revisionOfPod(copy)) ?? 0;
+  return view
+    .of(pods)
+    .ownedBy(owner.uid)
+    .some((other) => numberOf(other) < numberOf(pod) && isActive(other) && isReady(other));
+}

@@ -1,0 +1,126 @@
+import { formatTime, type Pod, parseTime, type Stored } from '@berth/api';
+import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
+import type { Now, Plan, View, Write } from '../controller.ts';
+import { isDeleting } from '../ownership.ts';
+import { availableInMs, isActive, isReady, restAfterEndMs } from '../pod-state.ts';
+import { revisionOfPod } from '../revision-history.ts';
+import {
+  copies,
+  deadlineOutlook,
+  outlooks,
+  type Wait,
+  type WorkloadCondition,
+  waitCondition,
+  waitEvents,
+  waitForAdmission,
+  waitForLostNode,
+  waitForProbes,
+  waitForProof,
+  waitForReadiness,
+  waiting,
+} from './copy-wait.ts';
+import { rolledBack } from './release-marks.ts';
+import { type RevisedSet, readySecondsOf, type SetRelease } from './set-release.ts';
+
+/** `kubectl describe` shows no conditions of these kinds at all, but it shows the creations and deletions that these waits follow. */
+const inPassing: ReadonlySet<string> = new Set(['CopiesStarting', 'CopiesReplaced']);
+/** A copy that is not ready after so long is worth an event. */
+const startMs = 10_000;
+
+export interface SetRollout {
+  readonly set: RevisedSet;
+  readonly release: SetRelease;
+  readonly pods: readonly Stored<Pod>[];
+  readonly wanted: number;
+  /** Just the wanted copies are there, available, and of the release. */
+  readonly isComplete: boolean;
+  /** Old copies that the strategy leaves to their owner. */
+  readonly spared: number;
+  /** Why a pod could not be made just now. */
+  readonly refusal: string | undefined;
+}
+
+export interface SetProgress {
+  /** Part of the status. */
+  readonly status: { readonly conditions?: readonly WorkloadCondition[] };
+  readonly events: readonly Write[];
+  /** Part of the plan: when time alone changes something. */
+  readonly requeue: Pick<Plan, 'requeueAfterMs'>;
+}
+
+/** What the rollout of a StatefulSet or DaemonSet waits for, and whether it was undone. */
+export function progressOf(rollout: SetRollout, view: View, now: Now): SetProgress {
+  const { isComplete, pods, release, set } = rollout;
+  const { state } = release;
+  const wait = isComplete ? undefined : waitOf(rollout, view, now);
+  const conditions = noteWait(noteUndone(set.status?.conditions ?? [], release, now), wait, release, now);
+  const waits = [
+    ...pods.map((pod) => availableInMs(pod, readySecondsOf(set, release, pod), now) || restAfterEndMs(pod, now)),
+    ...('deadlineInMs' in state ? [state.deadlineInMs, state.lookAgainMs ?? 0] : []),
+    wait?.lastsMs ?? 0,
+  ].filter((ms) => ms > 0);
+  return {
+    status: conditions.length === 0 ? {} : { conditions },
+    events: waitEvents(set, conditions, inPassing),
+    requeue: waits.length === 0 ? {} : { requeueAfterMs: Math.min(...waits) },
+  };
+}
+
+type Conditions = readonly WorkloadCondition[];
+
+function noteUndone(conditions: Conditions, { state }: SetRelease, now: Now): Conditions {
+  if (state.kind !== 'undone') return withoutCondition(conditions, rolledBack);
+  const { signal: reason, why } = state;
+  const lastTransitionTime = formatTime(now.wallMs);
+  return withCondition(conditions, {
+    type: rolledBack,
+    status: 'True',
+    reason,
+    message: `${reason}: ${why}`,
+    lastTransitionTime,
+  });
+}
+
+function noteWait(conditions: Conditions, wait: Wait | undefined, { state }: SetRelease, now: Now): Conditions {
+  const others = withoutCondition(conditions, waiting);
+  if (wait === undefined) return others;
+  // Each refusal may name another pod, and each write would bring on the next try at once.
+  if (wait.reason === 'PodsRefused' && findCondition(conditions, waiting)?.reason === wait.reason) return conditions;
+  const outlook =
+    'deadlineInMs' in state
+      ? deadlineOutlook(state.deadlineInMs, { mayBeUndone: true }, now)
+      : outlooks[state.kind === 'undone' ? 'undone' : 'endless'];
+  return [...others, waitCondition(wait, outlook, conditions, now)];
+}
+
+/** With the time after which it is called otherwise. */
+type TimedWait = Wait & { readonly lastsMs?: number };
+
+function waitOf({ pods, refusal, release, set, spared, wanted }: SetRollout, view: View, now: Now): TimedWait {
+  if (refusal !== undefined) return waitForAdmission(refusal);
+  if (release.state.kind === 'suspect') return waitForProbes;
+  const lost = waitForLostNode(pods);
+  if (lost !== undefined) return lost;
+  const active = pods.filter(isActive);
+  const unready = active.filter((pod) => !isReady(pod));
+  if (unready.length > 0) return waitForStart(unready, release, view, now);
+  const proving = active.filter((pod) => availableInMs(pod, readySecondsOf(set, release, pod), now) !== 0).length;
+  if (proving > 0) return waitForProof(proving);
+  const ending = pods.filter(isDeleting).length;
+  if (ending === 0 && active.length < wanted)
+    return { reason: 'CopiesStarting', what: `for ${copies(wanted - active.length, 'new')} to be made` };
+  const old = active.filter((pod) => revisionOfPod(pod) !== release.label).length;
+  const going = ending + Math.max(old - spared, active.length - wanted);
+  if (going > 0 || spared === 0) return { reason: 'CopiesReplaced', what: `for ${copies(going, 'old')} to end` };
+  return set.spec.updateStrategy?.type === 'OnDelete'
+    ? { reason: 'OnDelete', what: `for somebody to delete ${copies(spared, 'old')}: the strategy is OnDelete` }
+    : { reason: 'Partition', what: `for a lower partition: it keeps ${copies(spared, 'old')}` };
+}
+
+function waitForStart(unready: readonly Stored<Pod>[], { limits }: SetRelease, view: View, now: Now): TimedWait {
+  const wait = waitForReadiness(unready, limits, view, now);
+  if (!inPassing.has(wait.reason)) return wait;
+  const madeMs = Math.min(...unready.map(({ metadata }) => parseTime(metadata.creationTimestamp) ?? 0));
+  const lastsMs = madeMs + startMs - now.wallMs;
+  return lastsMs > 0 ? { ...wait, lastsMs } : { ...wait, reason: 'NotReady' };
+}

@@ -1,0 +1,142 @@
+import { describe, expect, test } from 'vitest';
+import type { ProbeTimes } from '../src/controller.ts';
+import { condition } from './fixtures.ts';
+import { imageOf, type RolledKind, RunningWorkloads } from './running-workloads.ts';
+
+const annotations = { 'berth.dev/auto-rollback': '10s' };
+const all = (image: string) => [image, image, image];
+const fast: ProbeTimes = { answers: 5, fastestMs: 2, slowestMs: 8, nodeWasBusy: false };
+const slow: ProbeTimes = { ...fast, fastestMs: 400, slowestMs: 450 };
+const undone = (running: RunningWorkloads) => condition(running.at('web'), 'RolledBack');
+
+function monitored(kind: RolledKind, spec: object = {}): RunningWorkloads {
+  const running = new RunningWorkloads(kind);
+  running.probes = (pod) => (imageOf(pod) === 'slow' ? slow : fast);
+  running.create('web', { annotations, spec });
+  return running;
+}
+
+describe.each([
+  ['Deployment', {}, 3],
+  ['StatefulSet', {}, 2],
+  ['StatefulSet', { podManagementPolicy: 'Parallel' }, 2],
+  ['DaemonSet', {}, 2],
+  ['DaemonSet', { updateStrategy: { rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } } }, 3],
+] as const)('a %s with %j', (kind, spec, least) => {
+  const keepsServing = (running: RunningWorkloads) => () =>
+    expect(running.serving('web').filter((image) => image === 'v1').length).toBeGreaterThanOrEqual(least);
+
+  test.each([
+    ['crashing', 'Crash', 'container c has ended 2 times'],
+    ['unready', 'NeverReady', '1 of 1 new copies are in trouble'],
+    ['slow', 'ProbeLatency', 'container c took 400 ms or more for each of its last 5 probes, old copies up to 8 ms'],
+  ])('undoes a release that is %s for %s, and takes the next one', (image, reason, detail) => {
+    const running = monitored(kind, spec);
+    running.release('web', image);
+    running.pass(20, keepsServing(running));
+    running.wait(600);
+    running.pass(20, keepsServing(running));
+    expect(running.pods('web').map(imageOf)).toEqual(all('v1'));
+    expect(undone(running)).toMatchObject({ reason, message: expect.stringContaining(detail) });
+    expect(running.told('RolledBack')).toEqual([undone(running)?.message]);
+    expect(JSON.stringify(running.at('web').status)).not.toMatch(/"updated\w+":[1-9]|Waiting/);
+    expect(running.loops.leftUndone()).toEqual([]);
+    running.release('web', 'v2');
+    running.pass(60);
+    expect([running.serving('web'), undone(running)]).toEqual([all('v2'), undefined]);
+    running.release('web', 'crashing');
+    running.pass(20);
+    expect(running.serving('web')).toEqual(all('v2'));
+  });
+
+  test('keeps its old copies, and writes nothing, while new ones have answered slowly too few times', () => {
+    const running = monitored(kind, spec);
+    running.probes = (pod) => (imageOf(pod) === 'v2' ? { ...slow, answers: 2 } : fast);
+    running.release('web', 'v2');
+    running.pass(20, keepsServing(running));
+    const waiting = running.at('web');
+    expect(condition(waiting, 'Waiting')?.reason).toBe('ProbeLatency');
+    running.pass(20, keepsServing(running));
+    expect(running.at('web')).toBe(waiting);
+    running.probes = () => fast;
+    running.pass(60);
+    expect(running.serving('web')).toEqual(all('v2'));
+  });
+
+  test('keeps a release that has to prove itself for longer than the deadline', () => {
+    const running = new RunningWorkloads(kind);
+    running.create('web', { annotations: { 'berth.dev/auto-rollback': '15m' }, spec });
+    running.wait(900);
+    running.release('web', 'v2');
+    for (let turn = 0; turn < 9; turn++) {
+      running.pass(3);
+      running.wait(350);
+      expect(condition(running.at('web'), 'Progressing')?.status).not.toBe('False');
+    }
+    expect(running.serving('web')).toEqual(all('v2'));
+  });
+
+  test('does not hold against a release the time in which the cluster was off', () => {
+    const running = monitored(kind, spec);
+    running.release('web', 'unready');
+    running.pass(3);
+    running.cluster.advance(3_600_000);
+    for (const name of ['n1', 'n2', 'n3']) running.cluster.connect(name);
+    running.pass(3);
+    expect(undone(running)).toBeUndefined();
+    expect(condition(running.at('web'), 'Waiting')?.message).toContain('the deadline has passed');
+  });
+});
+
+describe('the times of probes', () => {
+  const busy = { ...slow, nodeWasBusy: true };
+  test.each([
+    ['one answer of the new copies was fast', { ...slow, fastestMs: 5 }, fast, 'n1', 'v2'],
+    ['one answer of the old copies was as slow', slow, { ...fast, slowestMs: 300 }, 'n1', 'v2'],
+    ['it takes ten times as long, but only milliseconds', { ...slow, fastestMs: 80 }, fast, 'n1', 'v2'],
+    ['the agents of the new copies tell nothing', undefined, fast, 'n2', 'v2'],
+    ['the agents of the old copies tell nothing', slow, undefined, 'n2', 'v2'],
+    ['the node of the new copies is busy', busy, fast, 'n2', 'v2'],
+    ['old copies on the same busy node are fast', busy, fast, 'n1', 'v1'],
+    ['new copies are slow on a calm node of their own', slow, fast, 'n2', 'v1'],
+  ])('where %s', (_case, fresh, old, nodeName, stays) => {
+    const running = monitored('Deployment');
+    running.nodeOf = () => nodeName;
+    running.probes = (pod) => (imageOf(pod) === 'v2' ? fresh : old);
+    running.release('web', 'v2');
+    running.pass(60);
+    expect(running.serving('web')).toEqual(all(stays));
+  });
+
+  test('may be long while a copy warms up, and for one copy of two', () => {
+    const running = monitored('StatefulSet');
+    running.release('web', 'slow');
+    running.pass(8);
+    running.probes = (pod) => (pod.metadata.name === 'web-1' && imageOf(pod) === 'slow' ? slow : fast);
+    running.pass(60);
+    expect(running.serving('web')).toEqual(all('slow'));
+  });
+
+  test('say nothing when the release changes the probe', () => {
+    const running = monitored('Deployment');
+    running.release('web', 'slow', { readinessProbe: { httpGet: { path: '/thorough', port: 80 } } });
+    running.pass(60);
+    expect(running.serving('web')).toEqual(all('slow'));
+  });
+});
+
+test('a single stateful copy comes back when annotation and bad release came together, without any history', () => {
+  const running = new RunningWorkloads('StatefulSet');
+  const annotate = (value: object) =>
+    running.cluster.edit(running.resource, 'default/web', ({ metadata }) => ({
+      metadata: { ...metadata, annotations: value },
+    }));
+  running.create('web', { spec: { replicas: 1, revisionHistoryLimit: 0 } });
+  annotate(annotations);
+  running.release('web', 'crashing');
+  running.pass(10);
+  expect(running.serving('web')).toEqual(['v1']);
+  annotate({});
+  running.pass(10);
+  expect([running.pods('web').map(imageOf), undone(running)]).toEqual([['crashing'], undefined]);
+});

@@ -1,0 +1,132 @@
+import { formatTime } from '@berth/api';
+import type { ProbeTimes } from '../src/controller.ts';
+import { targetNode } from '../src/daemon-set/daemon-nodes.ts';
+import { daemonSetController } from '../src/daemon-set/daemon-set-controller.ts';
+import { deploymentController } from '../src/deployment/deployment-controller.ts';
+import { garbageCollector } from '../src/garbage-collector/garbage-collector.ts';
+import { replicaSetController } from '../src/replica-set/replica-set-controller.ts';
+import { statefulSetController } from '../src/stateful-set/stateful-set-controller.ts';
+import { FakeCluster, type Loose } from './fake-cluster.ts';
+import { condition, node, settings } from './fixtures.ts';
+import { Loops } from './loops.ts';
+
+export const rolledKinds = ['Deployment', 'StatefulSet', 'DaemonSet'] as const;
+export type RolledKind = (typeof rolledKinds)[number];
+
+export const imageOf = ({ spec }: Loose): string => spec.containers?.[0]?.image ?? '';
+
+/** Workloads of one kind with three copies each. Pods get ready, but for those of the images `crashing` and `unready`. */
+export class RunningWorkloads {
+  readonly cluster: FakeCluster = new FakeCluster();
+  readonly loops: Loops = new Loops(this.cluster, [
+    deploymentController,
+    replicaSetController(settings),
+    statefulSetController,
+    daemonSetController,
+    garbageCollector,
+  ]);
+  readonly resource: string;
+  /** What the agent of a pod tells. */
+  probes: (pod: Loose) => ProbeTimes | undefined = () => undefined;
+  /** Where a pod goes that may go anywhere. */
+  nodeOf: (pod: Loose) => string = () => 'n1';
+  readonly #kind: RolledKind;
+
+  constructor(kind: RolledKind) {
+    this.#kind = kind;
+    this.resource = `${kind.toLowerCase()}s.apps`;
+    for (const name of ['n1', 'n2', 'n3']) this.cluster.create('nodes', node(name));
+  }
+
+  create(
+    name: string,
+    { annotations = {}, dependsOn = '', spec = {} }: { annotations?: object; dependsOn?: string; spec?: object } = {},
+  ): void {
+    const labels = { app: name };
+    const metadata = { labels, annotations: { 'berth.dev/depends-on': dependsOn && `${this.#kind}/${dependsOn}` } };
+    const template = { metadata, spec: { containers: [{ name: 'c', image: 'v1' }] } };
+    const strategy = { type: 'RollingUpdate', rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } };
+    this.cluster.create(this.resource, {
+      apiVersion: 'apps/v1',
+      kind: this.#kind,
+      metadata: { name, namespace: 'default', annotations },
+      spec: {
+        replicas: 3,
+        selector: { matchLabels: labels },
+        template,
+        strategy,
+        progressDeadlineSeconds: 600,
+        ...spec,
+      },
+    });
+    this.pass(15);
+  }
+
+  release(name: string, image: string, container: object = {}): void {
+    this.cluster.edit(this.resource, `default/${name}`, ({ spec }) => ({
+      spec: { ...spec, template: { ...spec.template, spec: { containers: [{ name: 'c', image, ...container }] } } },
+    }));
+  }
+
+  at(name: string): Loose {
+    return this.cluster.at(this.resource, `default/${name}`);
+  }
+
+  /** Those that nobody has deleted. */
+  pods(name: string): readonly Loose[] {
+    return this.cluster
+      .all('pods')
+      .filter(({ metadata }) => metadata.labels?.['app'] === name && metadata.deletionTimestamp === undefined);
+  }
+
+  /** The images of the copies that are ready. */
+  serving(name: string): readonly string[] {
+    return this.pods(name)
+      .filter((pod) => condition(pod, 'Ready')?.status === 'True')
+      .map(imageOf)
+      .sort();
+  }
+
+  told(reason: string): readonly string[] {
+    return this.cluster.events.filter((event) => event.reason === reason).map(({ message }) => message);
+  }
+
+  pass(seconds: number, look: () => void = () => undefined): void {
+    for (let second = 0; second < seconds; second++) {
+      this.loops.settle();
+      for (const pod of this.cluster.all('pods')) this.#play(pod);
+      this.wait(1);
+      look();
+    }
+  }
+
+  /** Time in which agents do nothing. */
+  wait(seconds: number): void {
+    this.loops.settle();
+    this.cluster.advance(seconds * 1_000);
+    this.loops.wakeDue();
+    this.loops.settle();
+  }
+
+  #play(pod: Loose): void {
+    const { cluster } = this;
+    const { deletionTimestamp, name } = pod.metadata;
+    const key = `default/${name}`;
+    const probe = this.probes(pod);
+    const containers = [{ name: 'c', cpuNanocores: 0, memoryBytes: 0, ...(probe && { probe }) }];
+    cluster.usage.set(name, { takenAtMs: cluster.now.wallMs, windowMs: 5_000, containers });
+    if (deletionTimestamp !== undefined) cluster.finishDeletion(key);
+    else if (pod.spec.nodeName === undefined && (pod.spec.schedulingGates ?? []).length === 0) {
+      const nodeName = targetNode({ spec: { containers: [], ...pod.spec } }) || this.nodeOf(pod);
+      cluster.edit('pods', key, ({ spec }) => ({ spec: { ...spec, nodeName } }));
+      const startTime = formatTime(cluster.now.wallMs);
+      const status = ['crashing', 'unready'].includes(imageOf(pod)) ? 'False' : 'True';
+      cluster.editStatus('pods', key, {
+        phase: 'Running',
+        startTime,
+        conditions: [{ type: 'Ready', status, lastTransitionTime: startTime }],
+        containerStatuses: [{ name: 'c', restartCount: imageOf(pod) === 'crashing' ? 2 : 0 }],
+      });
+    }
+  }
+}

@@ -1,0 +1,121 @@
+import { beforeEach, describe, expect, test } from 'vitest';
+import { namespaceController } from '../src/namespace/namespace-controller.ts';
+import { podDependencyController } from '../src/order/pod-dependency.ts';
+import { condition, namespace } from './fixtures.ts';
+import { Loops } from './loops.ts';
+import { RunningWorkloads, rolledKinds } from './running-workloads.ts';
+
+describe.each(rolledKinds)('of the kind %s, web depends on api, and api on db', (kind) => {
+  let running: RunningWorkloads;
+  beforeEach(() => {
+    running = new RunningWorkloads(kind);
+    running.create('db');
+    running.create('api', { dependsOn: 'db' });
+    running.create('web', { dependsOn: 'api' });
+  });
+  const left = (names: readonly string[] = ['db', 'api', 'web']) =>
+    names.filter((name) => running.pods(name).length > 0);
+
+  function remove(names: readonly string[], propagation: 'Background' | 'Foreground' = 'Background'): void {
+    for (const name of names) {
+      running.cluster.delete(running.resource, `default/${name}`, { propagation });
+      running.wait(1);
+    }
+  }
+
+  function makeCircle(): readonly string[] {
+    running.create('a', { dependsOn: 'b' });
+    running.create('b', { dependsOn: 'a' });
+    return ['a', 'b'];
+  }
+
+  test.each(['Background', 'Foreground'] as const)('deleted in the %s, db first, they end web first', (propagation) => {
+    remove(['db', 'api', 'web'], propagation);
+    running.wait(30);
+    expect(left()).toEqual(['db', 'api']);
+    expect(running.told('WaitingForDependents')[0]).toContain(`depend on ${kind.toLowerCase()}/db`);
+    running.pass(1);
+    expect(left()).toEqual(['db']);
+    running.pass(2);
+    expect([...running.cluster.all('pods'), ...running.cluster.all(running.resource)]).toEqual([]);
+  });
+
+  test('so they do with their namespace', () => {
+    const { cluster } = running;
+    const loops = new Loops(cluster, [namespaceController]);
+    cluster.create('namespaces', namespace('default'));
+    cluster.delete('namespaces', 'default');
+    for (const expected of [['db', 'api'], ['db'], [], []]) {
+      loops.settle();
+      cluster.advance(30_000);
+      loops.wakeDue();
+      loops.settle();
+      expect(left()).toEqual(expected);
+      for (const { metadata } of cluster.all('pods'))
+        if (metadata.deletionTimestamp !== undefined) cluster.finishDeletion(`default/${metadata.name}`);
+    }
+    expect(cluster.all('namespaces')).toEqual([]);
+  });
+
+  test('db does not wait for dependents that stay', () => {
+    remove(['db']);
+    running.wait(5);
+    expect(left()).toEqual(['api', 'web']);
+  });
+
+  test('nor for those on a lost node', () => {
+    const conditions = [{ type: 'berth.dev/Disconnected', status: 'True' }];
+    const lost = running.pods('api');
+    remove(['db', 'api']);
+    for (const { metadata } of lost) running.cluster.editStatus('pods', `default/${metadata.name}`, { conditions });
+    running.wait(1);
+    expect(left()).toEqual(['web']);
+  });
+
+  test('nor for more than ten minutes', () => {
+    remove(['db', 'api', 'web']);
+    running.wait(600);
+    expect(left()).toEqual([]);
+  });
+
+  test('those of a circle end together', () => {
+    const circle = makeCircle();
+    remove(circle);
+    expect(left(circle)).toEqual([]);
+  });
+
+  /** New pods are gated as admission does it; answers what lets time pass from then on. */
+  function withGates(): () => void {
+    const { cluster } = running;
+    const gates = new Loops(cluster, [podDependencyController]);
+    const schedulingGates = [{ name: 'berth.dev/depends-on' }];
+    cluster.onChange((resource, before, after) => {
+      if (resource === 'pods' && before === undefined)
+        cluster.edit('pods', `default/${after?.metadata.name}`, ({ spec }) => ({ spec: { ...spec, schedulingGates } }));
+    });
+    return () => running.pass(30, () => gates.settle());
+  }
+
+  test('api is upgraded after db, but its lost copies are replaced meanwhile', () => {
+    const pass = withGates();
+    running.release('db', 'unready');
+    running.cluster.delete('pods', `default/${running.pods('api')[0]?.metadata.name}`);
+    pass();
+    expect(running.serving('api')).toEqual(['v1', 'v1', 'v1']);
+    running.release('api', 'v2');
+    pass();
+    expect(running.serving('api')).not.toContain('v2');
+    expect(condition(running.at('api'), 'Waiting')?.message).toContain('/db has not rolled out its present template');
+    running.release('db', 'v2');
+    pass();
+    expect(running.serving('api')).toEqual(['v2', 'v2', 'v2']);
+  });
+
+  test('those of a circle are upgraded together', () => {
+    const circle = makeCircle();
+    const pass = withGates();
+    for (const name of circle) running.release(name, 'v2');
+    pass();
+    for (const name of circle) expect(running.serving(name)).toEqual(['v2', 'v2', 'v2']);
+  });
+});
