@@ -50,14 +50,25 @@ export class Loops {
     for (const key of keys) this.#wake({ controller, key });
   }
 
-  /** Takes the turn at `index` of the queue. */
-  step(index = 0): void {
+  get hasTimers(): boolean {
+    return this.#later.values().some(({ size }) => size > 0);
+  }
+
+  /** Forgets queue and timers, and looks at all that is stored. */
+  restart(): void {
+    this.#waiting = [];
+    this.#later.clear();
+    for (const controller of this.#controllers) this.wakeAll(controller, ...keysOf(controller, this.#cluster));
+  }
+
+  /** Takes the turn at `index` of the queue; its plan breaks off after `writesMax` writes. */
+  step(index = 0, writesMax?: number): void {
     const [turn] = this.#waiting.splice(index % this.#waiting.length, 1);
     if (turn === undefined) return;
     try {
       const plan = turn.controller.reconcile(this.#cluster, turn.key, this.#cluster.now);
       this.#remember(turn, plan);
-      this.#cluster.apply(plan);
+      this.#cluster.apply({ writes: plan.writes.slice(0, writesMax) });
     } catch (error) {
       if (!(error instanceof Conflict)) throw error;
       this.#wake(turn);

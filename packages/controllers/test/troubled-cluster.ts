@@ -1,13 +1,10 @@
-import { formatTime } from '@berth/api';
+import { formatTime, resources } from '@berth/api';
+import { expect } from 'vitest';
 import type { Controller } from '../src/controller.ts';
-import { daemonSetController } from '../src/daemon-set/daemon-set-controller.ts';
-import { deploymentController } from '../src/deployment/deployment-controller.ts';
+import { disruptionBudgetController } from '../src/disruption/disruption-budget-controller.ts';
 import { garbageCollector } from '../src/garbage-collector/garbage-collector.ts';
-import { jobController } from '../src/job/job-controller.ts';
 import { nodeLifecycleController } from '../src/node-lifecycle/node-lifecycle-controller.ts';
 import { podGarbageCollector } from '../src/pod-garbage-collector.ts';
-import { replicaSetController } from '../src/replica-set/replica-set-controller.ts';
-import { statefulSetController } from '../src/stateful-set/stateful-set-controller.ts';
 import { FakeCluster, type Loose } from './fake-cluster.ts';
 import { node, readyStatus, settings } from './fixtures.ts';
 import { Loops } from './loops.ts';
@@ -36,27 +33,29 @@ export class Dice {
 /** Told of each pod that a loop deletes, with the pods that are there besides it. */
 export type OnDeletion = (pod: Loose, others: readonly Loose[]) => void;
 
+/** In a storm pods fail, and nodes are lost or tainted. */
+export type Weather = 'calm' | 'stormy';
+
 /** Workloads and their loops among edits, failures and losses; scheduler and agents are played. */
 export class TroubledCluster {
   readonly cluster: FakeCluster = new FakeCluster();
+  readonly weather: Weather;
+  longestWaitMs = 20_000;
   readonly #dice: Dice;
   readonly #controllers: readonly Controller[];
   readonly #lost = new Set<string>();
-  #loops: Loops;
+  readonly #loops: Loops;
   #isLoopAtWork = false;
 
-  constructor(dice: Dice, onDeletion: OnDeletion) {
+  constructor(dice: Dice, weather: Weather, controllers: readonly Controller[], onDeletion: OnDeletion) {
+    this.weather = weather;
     this.#dice = dice;
     this.cluster.now = { ...this.cluster.now, hearingSinceMonotonicMs: -60_000 };
     this.#controllers = [
       nodeLifecycleController(settings),
       podGarbageCollector(settings),
       garbageCollector,
-      deploymentController,
-      replicaSetController(settings),
-      statefulSetController,
-      daemonSetController,
-      jobController,
+      ...controllers,
     ];
     this.#loops = new Loops(this.cluster, this.#controllers);
     for (const name of nodeNames) {
@@ -77,15 +76,17 @@ export class TroubledCluster {
       .filter(({ metadata, status }) => metadata.deletionTimestamp === undefined && !isOver(status?.phase));
   }
 
-  /** Something that happens to every cluster; in a storm pods fail and nodes are lost, too. */
-  befall(weather: 'calm' | 'stormy'): void {
+  /** Something that happens to every cluster. */
+  befall(): void {
     const { cluster } = this;
-    const happens = this.#dice.roll(weather === 'calm' ? 10 : 13);
+    const happens = this.#dice.roll(this.weather === 'calm' ? 10 : 14);
     const name = this.#dice.pick(['n1', 'n2', 'n3']);
+    if (happens === 0) this.#evict();
     if (happens < 5) this.#work(1 + this.#dice.roll(6));
     else if (happens < 9) this.#playAgents(1 + this.#dice.roll(3));
-    else if (happens === 9) this.#wait(this.#dice.pick([1_000, 3_000, 20_000]));
+    else if (happens === 9) this.#wait(this.#dice.pick([1_000, 3_000, this.longestWaitMs]));
     else if (happens === 12) this.#failPod();
+    else if (happens === 13) this.#taint(name);
     else if (this.#lost.size > 0) this.#return();
     else {
       this.#lost.add(name);
@@ -93,15 +94,10 @@ export class TroubledCluster {
     }
   }
 
-  /** Another leader: its loops know nothing but what is stored. */
+  /** The leader ends after the first write of a plan; the loops of the next know nothing but what is stored. */
   restartLoops(): void {
-    this.#loops = new Loops(this.cluster, this.#controllers);
-    for (const resource of this.cluster.resources)
-      for (const object of this.cluster.all(resource))
-        for (const controller of this.#controllers)
-          for (const watch of controller.watches)
-            if (watch.resource === resource)
-              this.#loops.wakeAll(controller, ...watch.keys(object, this.cluster, resource));
+    this.#loops.step(this.#dice.roll(this.#loops.waiting), 1);
+    this.#loops.restart();
   }
 
   /** All nodes are back, and everybody does his part until nothing moves. */
@@ -113,7 +109,7 @@ export class TroubledCluster {
       this.#playAgents(Number.POSITIVE_INFINITY);
       this.#wait(20_000);
       this.#work(Number.POSITIVE_INFINITY);
-      if (this.#revision() === before) return;
+      if (this.#revision() === before && !this.#loops.hasTimers) return;
     }
     throw new Error('the cluster does not come to rest');
   }
@@ -163,6 +159,30 @@ export class TroubledCluster {
         cluster.editStatus('pods', key, readyStatus(formatTime(cluster.now.wallMs)));
       else if (status?.phase === 'Running' && metadata.labels?.['app'] === 'job') this.#end(key, 'Succeeded');
     }
+  }
+
+  /** As a drain does: as many as the budget says. */
+  #evict(): void {
+    const { cluster } = this;
+    cluster.apply(disruptionBudgetController.reconcile(cluster, 'default/web', cluster.now));
+    const allowed = cluster.of(resources.podDisruptionBudgets).get('default/web')?.status?.disruptionsAllowed ?? 0;
+    this.#isLoopAtWork = true;
+    for (const { metadata } of this.pods.filter(({ status }) => isReady(status)).slice(0, allowed))
+      cluster.delete('pods', `default/${metadata.name}`);
+    this.#isLoopAtWork = false;
+  }
+
+  /** For as long as pods tolerate it: then none is left on the node. */
+  #taint(name: string): void {
+    const { cluster } = this;
+    const taint = { key: 'repair', effect: 'NoExecute', timeAdded: formatTime(cluster.now.wallMs) };
+    cluster.edit('nodes', name, ({ spec }) => ({ spec: { taints: [...(spec.taints ?? []), taint] } }));
+    this.#wait(3_000);
+    this.#work(Number.POSITIVE_INFINITY);
+    expect(this.pods.filter(({ spec }) => spec.nodeName === name)).toEqual([]);
+    cluster.edit('nodes', name, ({ spec }) => ({
+      spec: { taints: spec.taints?.filter(({ key }) => key !== taint.key) },
+    }));
   }
 
   #failPod(): void {

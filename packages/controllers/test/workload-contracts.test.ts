@@ -1,112 +1,8 @@
 import { expect, test } from 'vitest';
-import type { Loose } from './fake-cluster.ts';
-import { condition } from './fixtures.ts';
-import { Dice, isReady, nodeNames, TroubledCluster } from './troubled-cluster.ts';
+import { Dice, isReady, TroubledCluster, type Weather } from './troubled-cluster.ts';
+import { type Contract, contracts } from './workload-contracts.ts';
 
-/** What a kind of workload promises, whatever happens. */
-interface Contract {
-  readonly resource: string;
-  readonly kind: string;
-  readonly apiVersion: string;
-  /** A specification by chance. `replicas` pods are wanted where the kind has such a number. */
-  spec(dice: Dice, before?: Spec): Spec;
-  /** The fewest pods that a loop must leave ready when it deletes one that is. */
-  leastReady(spec: Spec): number;
-  atEnd(pods: readonly Loose[], spec: Spec, workload: Loose): void;
-}
-
-interface Spec {
-  readonly replicas?: number;
-  readonly template: object;
-  readonly [field: string]: unknown;
-}
-
-function template(dice: Dice, label = 'web', more: object = {}): object {
-  const image = `image:${dice.roll(3)}`;
-  return { metadata: { labels: { app: label } }, spec: { containers: [{ name: 'c', image }], ...more } };
-}
-
-const selector = { matchLabels: { app: 'web' } };
-
-function imagesOf(pods: readonly Loose[]): ReadonlySet<string | undefined> {
-  return new Set(pods.map(({ spec }) => spec.containers?.[0]?.image));
-}
-
-function imageOf({ template: given }: Spec): string | undefined {
-  return (given as { readonly spec: { readonly containers: readonly { readonly image: string }[] } }).spec.containers[0]
-    ?.image;
-}
-
-const contracts: readonly Contract[] = [
-  {
-    resource: 'deployments.apps',
-    kind: 'Deployment',
-    apiVersion: 'apps/v1',
-    spec: (dice) => ({
-      replicas: dice.roll(6),
-      selector,
-      template: template(dice),
-      strategy: { type: 'RollingUpdate', rollingUpdate: { maxSurge: 1 + dice.roll(2), maxUnavailable: dice.roll(2) } },
-    }),
-    leastReady: ({ replicas = 0, strategy }) =>
-      replicas - (strategy as { rollingUpdate: { maxUnavailable: number } }).rollingUpdate.maxUnavailable,
-    atEnd(pods, spec) {
-      expect(pods).toHaveLength(spec.replicas ?? 0);
-      if (pods.length > 0) expect(imagesOf(pods)).toEqual(new Set([imageOf(spec)]));
-    },
-  },
-  {
-    resource: 'statefulsets.apps',
-    kind: 'StatefulSet',
-    apiVersion: 'apps/v1',
-    spec: (dice) => ({
-      replicas: dice.roll(5),
-      selector,
-      serviceName: 'web',
-      podManagementPolicy: 'OrderedReady',
-      template: template(dice),
-    }),
-    leastReady: ({ replicas = 0 }) => replicas - 1,
-    atEnd(pods, spec) {
-      const names = Array.from({ length: spec.replicas ?? 0 }, (_, at) => `web-${at}`);
-      expect(pods.map(({ metadata }) => metadata.name)).toEqual(names);
-      if (pods.length > 0) expect(imagesOf(pods)).toEqual(new Set([imageOf(spec)]));
-    },
-  },
-  {
-    resource: 'daemonsets.apps',
-    kind: 'DaemonSet',
-    apiVersion: 'apps/v1',
-    spec: (dice) => ({ selector, template: template(dice) }),
-    leastReady: () => nodeNames.length - 1,
-    atEnd(pods, spec) {
-      expect(pods.map(({ spec: { nodeName } }) => nodeName).sort()).toEqual(nodeNames);
-      expect(imagesOf(pods)).toEqual(new Set([imageOf(spec)]));
-    },
-  },
-  {
-    resource: 'jobs.batch',
-    kind: 'Job',
-    apiVersion: 'batch/v1',
-    // Only how many work at a time can be changed.
-    spec: (dice, before) => ({
-      completions: 1 + dice.roll(5),
-      backoffLimit: 100,
-      selector: { matchLabels: { app: 'job' } },
-      template: template(dice, 'job', { restartPolicy: 'Never' }),
-      ...before,
-      parallelism: 1 + dice.roll(3),
-    }),
-    leastReady: () => 0,
-    atEnd(pods, spec, { status }) {
-      expect(pods).toEqual([]);
-      expect(status).toMatchObject({ succeeded: spec['completions'] });
-      expect(condition({ status } as Loose, 'Complete')?.status).toBe('True');
-    },
-  },
-];
-
-const seedsPerKind = 250;
+const seedsPerKind = Number(process.env['BERTH_PROPERTY_RUNS'] ?? 400);
 
 test.each(contracts)(
   '$kind: after edits, failures, losses and new leaders its contract holds, and no step broke a budget',
@@ -121,35 +17,35 @@ test.each(contracts)(
   },
 );
 
-/** In a storm pods fail and nodes are lost; what a loop has decided just before may then be too much, and the end alone counts. */
-type Weather = 'calm' | 'stormy';
-
+/** In a storm what a loop has decided just before a failure may be too much, and the end alone counts. */
 function live(contract: Contract, dice: Dice, weather: Weather): void {
-  const { apiVersion, kind, resource } = contract;
-  let spec = contract.spec(dice);
+  const { apiVersion, controllers, kind, resource } = contract;
+  const fixed = dice.roll(30);
+  let wish = contract.wish(dice, fixed);
   // Pods may be on their way out for an earlier wish: the least that was wanted since counts.
-  let wishes = [spec];
-  const troubled = new TroubledCluster(dice, (pod, others) => {
+  let { leastReady } = wish;
+  const troubled = new TroubledCluster(dice, weather, controllers, (pod, others) => {
     if (weather === 'stormy' || !isReady(pod.status)) return;
-    const ready = others.filter(({ metadata, status }) => metadata.uid !== pod.metadata.uid && isReady(status)).length;
-    expect(ready, `ready when ${pod.metadata.name} was deleted`).toBeGreaterThanOrEqual(
-      Math.min(...wishes.map(contract.leastReady)),
-    );
+    const ready = others.filter(({ metadata, status }) => metadata.uid !== pod.metadata.uid && isReady(status));
+    if (wish.isSpare?.(pod, ready) === true) return;
+    expect(ready.length, `ready when ${pod.metadata.name} was deleted`).toBeGreaterThanOrEqual(leastReady);
   });
   const { cluster } = troubled;
-  cluster.create(resource, { apiVersion, kind, metadata: { name: 'web', namespace: 'default' }, spec });
+  contract.prepare?.(troubled, fixed);
+  cluster.create(resource, { apiVersion, kind, metadata: { name: 'web', namespace: 'default' }, spec: wish.spec });
   for (let round = 0; round < 3; round++) {
-    for (let step = 0; step < 12; step++) troubled.befall(weather);
+    for (let step = 0; step < 12; step++) troubled.befall();
     if (dice.roll(3) === 0) troubled.restartLoops();
-    spec = contract.spec(dice, spec);
-    wishes = [...wishes, spec];
+    wish = contract.wish(dice, fixed);
+    const { spec } = wish;
+    leastReady = Math.min(leastReady, wish.leastReady);
     cluster.edit(resource, 'default/web', () => ({ spec }));
-    for (let step = 0; step < 12; step++) troubled.befall(weather);
-    if (dice.roll(2) === 0) continue;
+    for (let step = 0; step < 12; step++) troubled.befall();
+    if (round < 2 && dice.roll(2) === 0) continue;
+    cluster.edit(resource, 'default/web', () => ({ spec: { ...spec, ...contract.resting } }));
     troubled.rest();
-    wishes = [spec];
+    leastReady = wish.leastReady;
   }
-  troubled.rest();
-  contract.atEnd(troubled.pods, spec, cluster.at(resource, 'default/web'));
+  wish.atEnd(troubled, cluster.at(resource, 'default/web'));
   expect(troubled.leftUndone()).toEqual([]);
 }

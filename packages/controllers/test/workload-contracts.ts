@@ -1,0 +1,227 @@
+import type { CronJobStatus, JobStatus } from '@berth/api';
+import { expect } from 'vitest';
+import type { Controller } from '../src/controller.ts';
+import { cronJobController } from '../src/cron-job/cron-job-controller.ts';
+import { daemonSetController } from '../src/daemon-set/daemon-set-controller.ts';
+import { deploymentController } from '../src/deployment/deployment-controller.ts';
+import { disruptionBudgetController } from '../src/disruption/disruption-budget-controller.ts';
+import { jobController } from '../src/job/job-controller.ts';
+import { replicationControllerOwner } from '../src/replica-set/replica-owner.ts';
+import { replicaSetController } from '../src/replica-set/replica-set-controller.ts';
+import { statefulSetController } from '../src/stateful-set/stateful-set-controller.ts';
+import type { FakeCluster, Loose } from './fake-cluster.ts';
+import { condition, namesOf, settings } from './fixtures.ts';
+import { type Dice, nodeNames, type TroubledCluster } from './troubled-cluster.ts';
+
+/** What a kind of workload promises, whatever happens. */
+export interface Contract {
+  readonly resource: string;
+  readonly kind: string;
+  readonly apiVersion: string;
+  readonly controllers: readonly Controller[];
+  /** What its owner wants, by chance. `fixed` chooses what cannot be changed later. */
+  wish(dice: Dice, fixed: number): Wish;
+  /** What else is there, and what is watched at every step. */
+  prepare?(troubled: TroubledCluster, fixed: number): void;
+  /** Part of a specification, without which it would never come to rest. */
+  readonly resting?: object;
+}
+
+interface Wish {
+  readonly spec: object;
+  /** The fewest pods that must be left ready when a loop or an eviction deletes one that is. */
+  readonly leastReady: number;
+  /** Such a pod may go however few are ready. */
+  isSpare?(pod: Loose, ready: readonly Loose[]): boolean;
+  atEnd(troubled: TroubledCluster, workload: Loose): void;
+}
+
+const selector = { matchLabels: { app: 'web' } };
+
+function template(image: string, label = 'web', more: object = {}): object {
+  const tolerations = [{ key: 'repair', operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 3 }];
+  return { metadata: { labels: { app: label } }, spec: { containers: [{ name: 'c', image }], tolerations, ...more } };
+}
+
+const jobTemplate = template('job', 'job', { restartPolicy: 'Never' });
+
+function expectCopies(pods: readonly Loose[], count: number, image: string): void {
+  expect(pods.map(({ spec }) => spec.containers?.[0]?.image)).toEqual(Array.from({ length: count }, () => image));
+}
+
+/** The present template is the newest revision, and no more are kept than allowed. */
+function expectHistory(cluster: FakeCluster, image: string, most: number): void {
+  const revisions = cluster
+    .list<Loose & { revision: number }>('controllerrevisions.apps')
+    .toSorted((left, right) => left.revision - right.revision);
+  expect(JSON.stringify(revisions.at(-1))).toContain(image);
+  expect(revisions.length).toBeLessThanOrEqual(most);
+}
+
+const deployment: Contract = {
+  resource: 'deployments.apps',
+  kind: 'Deployment',
+  apiVersion: 'apps/v1',
+  controllers: [deploymentController, replicaSetController(settings)],
+  wish(dice) {
+    const [replicas, image, maxUnavailable] = [dice.roll(6), `image:${dice.roll(3)}`, dice.roll(2)];
+    const strategy = { type: 'RollingUpdate', rollingUpdate: { maxSurge: 1 + dice.roll(2), maxUnavailable } };
+    return {
+      spec: { replicas, selector, template: template(image), strategy },
+      leastReady: replicas - maxUnavailable,
+      atEnd: ({ pods }) => expectCopies(pods, replicas, image),
+    };
+  },
+};
+
+const statefulSet: Contract = {
+  resource: 'statefulsets.apps',
+  kind: 'StatefulSet',
+  apiVersion: 'apps/v1',
+  controllers: [statefulSetController],
+  wish(dice, fixed) {
+    const [replicas, image, maxUnavailable] = [dice.roll(5), `image:${dice.roll(3)}`, 1 + dice.roll(2)];
+    const [start, partition, isOrdered] = [fixed % 3, dice.pick([0, 0, 1]), fixed % 2 === 0];
+    return {
+      spec: {
+        replicas,
+        selector,
+        serviceName: 'web',
+        ordinals: { start },
+        revisionHistoryLimit: 0,
+        podManagementPolicy: isOrdered ? 'OrderedReady' : 'Parallel',
+        updateStrategy: { rollingUpdate: { maxUnavailable, partition } },
+        volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: {} }],
+        template: template(image),
+      },
+      leastReady: replicas - maxUnavailable,
+      isSpare: ({ metadata }) => !isOrdered && metadata.name >= `web-${start + replicas}`,
+      atEnd({ cluster, pods }, workload) {
+        const names = Array.from({ length: replicas }, (_, at) => `web-${start + at}`);
+        expect(namesOf(pods)).toEqual(names);
+        expect(namesOf(cluster.all('persistentvolumeclaims')).slice(0, replicas)).toEqual(
+          names.map((name) => `data-${name}`),
+        );
+        expectCopies(pods.slice(partition), Math.max(0, replicas - partition), image);
+        expectHistory(cluster, image, 1 + 2 * partition);
+        const isHeldBack = pods.some(({ spec }) => spec.containers?.[0]?.image !== image);
+        expect(condition(workload, 'Waiting')?.reason).toBe(isHeldBack ? 'Partition' : undefined);
+      },
+    };
+  },
+};
+
+const daemonSet: Contract = {
+  resource: 'daemonsets.apps',
+  kind: 'DaemonSet',
+  apiVersion: 'apps/v1',
+  controllers: [daemonSetController],
+  wish(dice, fixed) {
+    const [image, maxUnavailable] = [`image:${dice.roll(3)}`, fixed % 3];
+    const rollingUpdate = { maxUnavailable, maxSurge: maxUnavailable === 0 ? 1 : 0 };
+    return {
+      spec: { selector, template: template(image), updateStrategy: { rollingUpdate }, revisionHistoryLimit: 1 },
+      leastReady: nodeNames.length - maxUnavailable,
+      isSpare: (pod, ready) => ready.some(({ spec }) => spec.nodeName === pod.spec.nodeName),
+      atEnd({ cluster, pods }, workload) {
+        expect(pods.map(({ spec: { nodeName } }) => nodeName).sort()).toEqual(nodeNames);
+        expectCopies(pods, nodeNames.length, image);
+        expectHistory(cluster, image, 2);
+        expect(condition(workload, 'Waiting')).toBeUndefined();
+      },
+    };
+  },
+};
+
+const job: Contract = {
+  resource: 'jobs.batch',
+  kind: 'Job',
+  apiVersion: 'batch/v1',
+  controllers: [jobController],
+  resting: { suspend: false },
+  wish(dice, fixed) {
+    const completions = 1 + (fixed % 5);
+    return {
+      spec: {
+        completions,
+        completionMode: fixed % 2 === 0 ? 'Indexed' : 'NonIndexed',
+        backoffLimit: 100,
+        selector: { matchLabels: { app: 'job' } },
+        template: jobTemplate,
+        parallelism: 1 + dice.roll(3),
+        suspend: dice.roll(4) === 0,
+      },
+      leastReady: 0,
+      atEnd({ cluster, pods, weather }, workload) {
+        const { failed, succeeded } = workload.status as JobStatus;
+        expect([pods, succeeded, condition(workload, 'Complete')?.status]).toEqual([[], completions, 'True']);
+        expect(cluster.all('pods').flatMap(({ metadata }) => metadata.finalizers ?? [])).toEqual([]);
+        if (weather === 'calm') expect(failed, 'pods that the Job itself ends have not failed').toBeUndefined();
+      },
+    };
+  },
+};
+
+const policies = ['Allow', 'Forbid', 'Replace'];
+
+const cronJob: Contract = {
+  resource: 'cronjobs.batch',
+  kind: 'CronJob',
+  apiVersion: 'batch/v1',
+  controllers: [cronJobController, jobController],
+  resting: { suspend: true },
+  prepare(troubled, fixed) {
+    const { cluster } = troubled;
+    const made = new Set<string>();
+    troubled.longestWaitMs = 70_000;
+    cluster.onChange((resource, before, after) => {
+      if (resource !== 'jobs.batch' || before !== undefined || after === undefined) return;
+      expect(made, 'each time is served once').not.toContain(after.metadata.name);
+      made.add(after.metadata.name);
+      const working = cluster.all(resource).filter((each) => condition(each, 'Complete') === undefined);
+      if (policies[fixed % 3] !== 'Allow') expect(working).toHaveLength(1);
+    });
+  },
+  wish(dice, fixed) {
+    const kept = 1 + dice.roll(2);
+    return {
+      spec: {
+        schedule: dice.pick(['* * * * *', '* * * * *', '*/2 * * * *']),
+        concurrencyPolicy: policies[fixed % 3],
+        successfulJobsHistoryLimit: kept,
+        jobTemplate: { spec: { backoffLimit: 100, template: jobTemplate } },
+      },
+      leastReady: 0,
+      atEnd({ cluster, pods }, { status }) {
+        expect([pods, (status as CronJobStatus | undefined)?.active]).toEqual([[], undefined]);
+        expect(cluster.all('jobs.batch').length).toBeLessThanOrEqual(kept);
+      },
+    };
+  },
+};
+
+/** Its pods are evicted whenever their budget allows it. */
+const replicationController: Contract = {
+  resource: 'replicationcontrollers',
+  kind: 'ReplicationController',
+  apiVersion: 'v1',
+  controllers: [replicaSetController(settings, replicationControllerOwner), disruptionBudgetController],
+  prepare({ cluster }, fixed) {
+    const metadata = { name: 'web', namespace: 'default' };
+    cluster.create('poddisruptionbudgets.policy', { metadata, spec: { selector, minAvailable: 1 + (fixed % 2) } });
+  },
+  wish(dice, fixed) {
+    const [replicas, minAvailable] = [2 + dice.roll(3), 1 + (fixed % 2)];
+    return {
+      spec: { replicas, selector: selector.matchLabels, template: template('image') },
+      leastReady: minAvailable,
+      atEnd({ cluster, pods }) {
+        expectCopies(pods, replicas, 'image');
+        const status = { currentHealthy: replicas, disruptionsAllowed: replicas - minAvailable };
+        expect(cluster.all('poddisruptionbudgets.policy')).toMatchObject([{ status }]);
+      },
+    };
+  },
+};
+
+export const contracts: readonly Contract[] = [deployment, statefulSet, daemonSet, job, cronJob, replicationController];
