@@ -104,7 +104,7 @@ describe('the times of probes', () => {
     running.nodeOf = () => nodeName;
     running.probes = (pod) => (imageOf(pod) === 'v2' ? fresh : old);
     running.release('web', 'v2');
-    running.pass(60);
+    running.pass(180);
     expect(running.serving('web')).toEqual(all(stays));
   });
 
@@ -115,6 +115,17 @@ describe('the times of probes', () => {
     running.probes = (pod) => (pod.metadata.name === 'web-1' && imageOf(pod) === 'slow' ? slow : fast);
     running.pass(60);
     expect(running.serving('web')).toEqual(all('slow'));
+  });
+
+  test('are waited for while one late answer of the old copies hides that a release is slow', () => {
+    const running = monitored('Deployment');
+    const { probes } = running;
+    running.probes = (pod) => (imageOf(pod) === 'slow' ? slow : { ...fast, slowestMs: 300 });
+    running.release('web', 'slow');
+    running.pass(50);
+    running.probes = probes;
+    running.pass(5);
+    expect(running.serving('web')).toEqual(all('v1'));
   });
 
   test('say nothing when the release changes the probe', () => {

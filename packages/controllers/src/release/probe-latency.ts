@@ -8,10 +8,12 @@ const slowFactor = 3;
 const slowMarginMs = 100;
 /** Fewer slow answers may be chance. */
 const answersMin = 3;
+/** One late answer of an old copy would clear a slow release: for so long beyond the proving time it may yet be forgotten. */
+const doubtMs = 60_000;
 
 /** Most new copies answer their probes much later than the old ones. */
 export interface Slowness {
-  /** False while they may be warming up, or have answered too few times. */
+  /** False while they may be warming up, have answered too few times, or old copies were late too. */
   readonly isSure: boolean;
   readonly why: string;
 }
@@ -31,42 +33,50 @@ export function slownessOf(
   now: Now,
 ): Slowness | undefined {
   const before = old.flatMap((pod) => timesOf(pod, view)).sort((left, right) => left.slowestMs - right.slowestMs);
-  const usualMs = yardstick(before);
+  const usualOf = yardstick(before);
   const compared = fresh.flatMap((pod) => {
     const pairs = timesOf(pod, view).flatMap((timed) => {
-      const oldMs = usualMs(timed);
-      return oldMs === undefined ? [] : [{ ...timed, oldMs, pod }];
+      const usual = usualOf(timed);
+      return usual === undefined ? [] : [{ ...timed, usual, pod }];
     });
     return pairs.length === 0 ? [] : [pairs];
   });
+  const isReadyFor = (pod: Stored<Pod>, ms: number): boolean => availableInMs(pod, ms / 1_000, now) === 0;
   const slow = compared.flatMap(
     (pairs) =>
-      pairs.find(({ fastestMs, oldMs }) => fastestMs >= Math.max(oldMs * slowFactor, oldMs + slowMarginMs)) ?? [],
+      pairs.find(({ fastestMs, pod, usual }) =>
+        isSlower(fastestMs, isReadyFor(pod, monitorMs + doubtMs) ? usual.slowestMs : usual.fastestMs),
+      ) ?? [],
   );
   const [first] = slow;
   if (first === undefined || slow.length * 2 <= compared.length) return undefined;
   const sure = slow.filter(
-    ({ answers, pod }) => answers >= answersMin && availableInMs(pod, monitorMs / 1_000, now) === 0,
+    ({ answers, fastestMs, pod, usual }) =>
+      answers >= answersMin && isReadyFor(pod, monitorMs) && isSlower(fastestMs, usual.slowestMs),
   );
-  const { answers, container, fastestMs, oldMs, pod } = sure[0] ?? first;
-  const figures = `container ${container} took ${fastestMs} ms or more for each of its last ${answers} probes, old copies up to ${oldMs} ms`;
+  const { answers, container, fastestMs, pod, usual } = sure[0] ?? first;
+  const figures = `container ${container} took ${fastestMs} ms or more for each of its last ${answers} probes, old copies up to ${usual.slowestMs} ms`;
   return {
     isSure: sure.length * 2 > compared.length,
     why: `${slow.length} of ${compared.length} new copies are slow; ${pod.metadata.name}: ${figures}`,
   };
 }
 
+function isSlower(freshMs: number, oldMs: number): boolean {
+  return freshMs >= Math.max(oldMs * slowFactor, oldMs + slowMarginMs);
+}
+
 /** What old copies take, given the fastest first: those on the same node, which suffer alike; else, unless that node is busy, the middle one of all. */
-function yardstick(old: readonly Timed[]): (fresh: Timed) => number | undefined {
+function yardstick(old: readonly Timed[]): (fresh: Timed) => Timed | undefined {
   const byNode = Map.groupBy(old, ({ nodeName }) => nodeName);
   const byContainer = new Map<string, readonly Timed[]>();
   return ({ container, nodeName, nodeWasBusy, question }) => {
     const isLike = (other: Timed): boolean => other.container === container && sameValue(other.question, question);
     const neighbour = byNode.get(nodeName)?.findLast(isLike);
-    if (neighbour !== undefined || nodeWasBusy) return neighbour?.slowestMs;
+    if (neighbour !== undefined || nodeWasBusy) return neighbour;
     const all = byContainer.get(container) ?? old.filter(isLike);
     byContainer.set(container, all);
-    return all[Math.floor(all.length / 2)]?.slowestMs;
+    return all[Math.floor(all.length / 2)];
   };
 }
 
