@@ -5,7 +5,8 @@ import type { ApiServerOptions, ServerLimits, TlsOptions } from './server-option
 
 /** A connection that says nothing may stay, half a request may not. */
 const requestTimeoutMs = 60_000;
-const keepAliveMs = 72_000;
+/** Longer than the 90 s of Go's clients: a write that is sent just as the server closes is lost, and not sent again. */
+const keepAliveMs = 120_000;
 /** Peers that vanished without a word are found by TCP. */
 const tcpKeepAliveMs = 30_000;
 

@@ -140,3 +140,9 @@ test('of a list the head alone says the kind of its items', async () => {
 test('the version names the commit that runs', async () => {
   expect((await server.call('GET', '/version')).json.gitCommit).toMatch(/^([0-9a-f]{40}|unknown)$/);
 });
+
+test("an idle connection is kept for longer than the 90 s for which Go's clients use it again", async () => {
+  const { host, port } = await server.listen('127.0.0.1', 0);
+  const { headers } = await fetch(`http://${host}:${port}/version`);
+  expect(Number(headers.get('keep-alive')?.replace('timeout=', ''))).toBeGreaterThan(90);
+});
