@@ -219,3 +219,12 @@ test('files without objects are a mistake, and so are both ways to name them at 
   await expect(loaded({}, () => ({ filename: ['-'] }), '# nothing\n')).rejects.toThrow('-: no objects');
   await expect(loaded({}, (folder) => ({ filename: ['-'], kustomize: folder }))).rejects.toThrow('not both');
 });
+
+test.each([
+  ['a no-break space behind a key', '# a pod\napiVersion:\u00a0v1\nkind: Pod\n', /line 2 has a no-break space/],
+  ['the same behind a later key', 'apiVersion: v1\nkind:\u00a0Pod\n', /line 2 has a no-break space/],
+  ['a comment in JSON', '// a pod\n{\n  "kind": "Pod"\n}', /line 1 is no comment/],
+  ['neither of them within a value', 'a: http://b\u00a0c\n  d: 1\n', /and the quotes$/],
+])('a refusal points to %s', (_title, text, message) => {
+  expect(() => parseManifests('f.yaml', text)).toThrow(message);
+});

@@ -99,8 +99,26 @@ export class TextCursor {
   }
 
   fail(message: string, position: number = this.position): never {
-    throw new YamlError(message, placeIn(this.text, position));
+    throw new YamlError(message + hintAbout(this.text, position), placeIn(this.text, position));
   }
+}
+
+/** What looks like syntax but is text, so that reading fails some lines later, where nothing is wrong. */
+const lookalikes: readonly (readonly [RegExp, string])[] = [
+  [/(?:^ *-?|:)\u00a0/m, 'has a no-break space (U+00A0), as text copied from a web page may: type a plain one'],
+  [/^[ \t]*\/[/*]/m, 'is no comment: only # begins one'],
+];
+const hintReachCharacters = 200;
+
+function hintAbout(text: string, position: number): string {
+  const start = text.lastIndexOf('\n', position - hintReachCharacters) + 1;
+  const lineEnd = text.indexOf('\n', position);
+  const near = text.slice(start, lineEnd < 0 ? undefined : lineEnd);
+  for (const [pattern, hint] of lookalikes) {
+    const at = near.search(pattern);
+    if (at >= 0) return ` (line ${placeIn(text, start + at).line} ${hint})`;
+  }
+  return '';
 }
 
 export function placeIn(text: string, position: number): TextPlace {
