@@ -14,3 +14,4 @@ export type { DeviceRule, RuleBook, RuleContext, UsageScore } from './rule/rule.
 export { createSession, type SessionOptions } from './session/scheduling-session.ts';
 export type { DecisionSink, Refusal, Session, SessionStats } from './session/session.ts';
 export type { VolumeClaim } from './volume/claim-table.ts';
+export type { NodeDriver } from './volume/driver-table.ts';

@@ -6,6 +6,7 @@ import { nodeAffinity } from './rule/filter/node-affinity.ts';
 import { nodePorts } from './rule/filter/node-ports.ts';
 import { nodeResourcesFit } from './rule/filter/node-resources-fit.ts';
 import { nodeUnschedulable } from './rule/filter/node-unschedulable.ts';
+import { nodeVolumeLimits } from './rule/filter/node-volume-limits.ts';
 import { podTopologySpread } from './rule/filter/pod-topology-spread.ts';
 import { taintToleration } from './rule/filter/taint-toleration.ts';
 import { volumeBinding } from './rule/filter/volume-binding.ts';
@@ -38,6 +39,7 @@ export const standardFilters: readonly Filter[] = [
   nodePorts,
   nodeResourcesFit,
   deviceFit,
+  nodeVolumeLimits,
   volumeBinding,
   podTopologySpread,
   interPodAffinity,

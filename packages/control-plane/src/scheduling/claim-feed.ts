@@ -1,4 +1,5 @@
 import {
+  type CSINode,
   deepEqual,
   type PersistentVolume,
   type PersistentVolumeClaim,
@@ -12,11 +13,12 @@ import type { ObjectCache, ObjectChange } from '@berth/registry';
 import type { VolumeClaim } from '@berth/scheduler';
 import { holdsClaims } from './claim-holder.ts';
 import { claimView } from './claim-view.ts';
+import { driversChange } from './drivers-change.ts';
 import type { ClusterChange } from './placement-engine.ts';
 
-const { persistentVolumeClaims, persistentVolumes, pods, storageClasses } = resources;
+const { csiNodes, persistentVolumeClaims, persistentVolumes, pods, storageClasses } = resources;
 
-/** Follows what decides where the pods of a claim can run: the claim, its volume, free volumes, its class, and who uses it. */
+/** Follows what decides where the pods of a claim can run: the claim, its volume, free volumes, its class, who uses it, and the drivers of nodes. */
 export class ClaimFeed {
   readonly #cache: Pick<ObjectCache, 'of'>;
   /** What the scheduler was told last, by namespace and name. */
@@ -29,7 +31,8 @@ export class ClaimFeed {
   /** Everything, for a scheduler that knows nothing. */
   restart(): readonly ClusterChange[] {
     this.#told.clear();
-    return this.#look(this.#cache.of(persistentVolumeClaims).list());
+    const drivers = this.#cache.of(csiNodes).list().map(driversChange);
+    return [...drivers, ...this.#look(this.#cache.of(persistentVolumeClaims).list())];
   }
 
   /** What a change means for claims; nothing for most changes. */
@@ -41,6 +44,12 @@ export class ClaimFeed {
         return this.#lookAt([before, after].flatMap((volume) => this.#claimsOf(volume as Stored<PersistentVolume>)));
       case storageClasses.resource:
         return this.#look(this.#unbound());
+      case csiNodes.resource:
+        return [
+          after === undefined
+            ? { kind: 'drivers', nodeName: key, drivers: [] }
+            : driversChange(after as Stored<CSINode>),
+        ];
       case pods.resource:
         return this.#followPod(before as Stored<Pod> | undefined, after as Stored<Pod> | undefined);
       default:

@@ -26,7 +26,15 @@ const { persistentVolumes, storageClasses } = resources;
  */
 export function claimView(cache: VolumeCache, claim: Stored<PersistentVolumeClaim>, asking?: string): VolumeClaim {
   const { name, namespace = '' } = claim.metadata;
-  return { namespace, name, ...reachOf(cache, claim, asking) };
+  const driver = driverOf(cache, claim);
+  return { namespace, name, ...reachOf(cache, claim, asking), ...(driver === undefined ? {} : { driver }) };
+}
+
+function driverOf(cache: VolumeCache, claim: PersistentVolumeClaim): string | undefined {
+  const { volumeName } = claim.spec ?? {};
+  if (volumeName !== undefined) return cache.of(persistentVolumes).get(volumeName)?.spec?.csi?.driver;
+  const storageClass = cache.of(storageClasses).get(classOf(claim));
+  return storageClass !== undefined && isProvisionedOutside(storageClass) ? storageClass.provisioner : undefined;
 }
 
 function reachOf(cache: VolumeCache, claim: Stored<PersistentVolumeClaim>, asking: string | undefined): Reach {

@@ -106,6 +106,7 @@ export class ClusterFeed implements Disposable {
 
   #putClaims(changes: readonly ClusterChange[]): void {
     for (const change of changes) {
+      if (change.kind === 'drivers') this.#news.set(`drivers ${change.nodeName}`, change);
       if (change.kind === 'claim') this.#news.set(`claim ${change.claim.namespace}/${change.claim.name}`, change);
       if (change.kind === 'claim-gone') this.#news.set(`claim ${change.namespace}/${change.name}`, change);
     }

@@ -1,5 +1,5 @@
 import type { Node } from '@berth/api';
-import type { DisruptionBudget, SchedulingView, Strategy, VolumeClaim } from '@berth/scheduler';
+import type { DisruptionBudget, NodeDriver, SchedulingView, Strategy, VolumeClaim } from '@berth/scheduler';
 
 /** News for the scheduler. Plain data: it crosses a thread. */
 export type ClusterChange =
@@ -11,6 +11,7 @@ export type ClusterChange =
   | { readonly kind: 'namespace-gone'; readonly name: string }
   | { readonly kind: 'budget'; readonly budget: DisruptionBudget }
   | { readonly kind: 'budget-gone'; readonly namespace: string; readonly name: string }
+  | { readonly kind: 'drivers'; readonly nodeName: string; readonly drivers: readonly NodeDriver[] }
   | { readonly kind: 'claim'; readonly claim: VolumeClaim }
   | { readonly kind: 'claim-gone'; readonly namespace: string; readonly name: string }
   /** The binding of a placed pod did not come about. */

@@ -14,6 +14,7 @@ import {
 import type { Timers } from '@berth/world';
 import { budgetChange, budgetResource } from './budget-change.ts';
 import { claimView } from './claim-view.ts';
+import { driversChange } from './drivers-change.ts';
 import type { ClusterChange, SchedulerChoice } from './placement-engine.ts';
 import { sessionFor, takeStep } from './session-step.ts';
 import { labelsOfNamespace, slimNode } from './slim-object.ts';
@@ -142,6 +143,7 @@ export class PlacementQuestions {
         .of(budgetResource)
         .list()
         .map((budget): ClusterChange => budgetChange(budget as object as DisruptionBudget)),
+      ...cache.of(resources.csiNodes).list().map(driversChange),
       ...cache
         .of(resources.persistentVolumeClaims)
         .list()

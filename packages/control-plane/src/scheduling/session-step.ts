@@ -87,6 +87,9 @@ function tell(session: Session, change: ClusterChange): void {
     case 'budget-gone':
       session.removeBudget(change.namespace, change.name);
       break;
+    case 'drivers':
+      session.setNodeDrivers(change.nodeName, change.drivers);
+      break;
     case 'claim':
       session.upsertClaim(change.claim);
       break;

@@ -3,6 +3,7 @@ import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
 import { addNode, admin, openEngine, pod } from '../../../registry/test/engine-fixture.ts';
 import { claimView } from '../../src/scheduling/claim-view.ts';
+import { ClusterFeed } from '../../src/scheduling/cluster-feed.ts';
 import { volumeBinding } from '../../src/scheduling/volume-admission.ts';
 
 test('scheduling learns where the pods of a claim can go, and why not elsewhere', async () => {
@@ -47,4 +48,31 @@ test('scheduling learns where the pods of a claim can go, and why not elsewhere'
   const ended = (now: object) => ({ ...now, status: { ...(now as Pod).status, phase: 'Succeeded' } });
   await registry.modify({ resource: 'pods', namespace: 'default', name: 'writer' }, 'status', ended, admin);
   expect(await view()).toEqual({ namespace: 'default', name: 'data', state: 'bound' });
+});
+
+test("scheduling learns of a claim's driver, and how many of its volumes a node takes", async () => {
+  await using engine = await openEngine();
+  const { cache, registry, store } = engine;
+  const ignore = () => undefined;
+  using feed = new ClusterFeed(cache, { onNews: ignore, onAssigned: ignore, onGone: ignore });
+  const drivers = [{ name: 'disk', nodeID: 'i-1', allocatable: { count: 3 } }];
+  const spec = {
+    accessModes: ['ReadWriteOnce'],
+    resources: { requests: { storage: '1Gi' } },
+    storageClassName: 'fast',
+  };
+  await registry.create('csinodes.storage.k8s.io', undefined, { metadata: { name: 'n1' }, spec: { drivers } }, admin);
+  await registry.create(
+    'storageclasses.storage.k8s.io',
+    undefined,
+    { metadata: { name: 'fast' }, provisioner: 'disk' },
+    admin,
+  );
+  await registry.create('persistentvolumeclaims', 'default', { metadata: { name: 'data' }, spec }, admin);
+  await cache.waitFor(store.status().revision);
+  const news = () => feed.take(100).filter(({ kind }) => kind !== 'namespace');
+  const told = [{ nodeName: 'n1', drivers: [{ name: 'disk', volumesMax: 3 }] }, { claim: { driver: 'disk' } }];
+  expect(news()).toMatchObject(told);
+  feed.restart();
+  expect(news()).toMatchObject(told);
 });

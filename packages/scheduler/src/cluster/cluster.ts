@@ -15,6 +15,7 @@ import { type PodId, PodTable } from '../pod/pod-table.ts';
 import type { CarriedTerm, Counter } from '../topology/counter.ts';
 import { Topology } from '../topology/topology.ts';
 import { ClaimTable, type VolumeClaim } from '../volume/claim-table.ts';
+import { DriverTable, type NodeDriver } from '../volume/driver-table.ts';
 
 export interface ClusterOptions {
   readonly nodeOrder?: (name: string) => number;
@@ -36,6 +37,7 @@ export class Cluster {
   readonly ports: PortTable = new PortTable();
   readonly namespaces: NamespaceTable = new NamespaceTable();
   readonly claims: ClaimTable = new ClaimTable();
+  readonly drivers: DriverTable = new DriverTable();
   readonly devices: Devices;
   readonly specs: PodSpecs;
   readonly labelSets: LabelSets = new LabelSets();
@@ -171,6 +173,12 @@ export class Cluster {
     this.version += 1;
   }
 
+  setNodeDrivers(nodeName: string, drivers: readonly NodeDriver[]): void {
+    this.drivers.setNode(nodeName, drivers);
+    this.topology.shape += 1;
+    this.version += 1;
+  }
+
   /** The counters of the terms that a pod carries; made when its kind is first placed, kept while its labels are in use. */
   holdsOf(spec: SpecFacts, set: LabelSet): readonly Counter[] {
     if (!spec.carriesTerms) return noCounters;
@@ -211,6 +219,7 @@ export class Cluster {
     const set = this.pods.labels[pod] as LabelSet;
     const spec = this.pods.specs[pod] as SpecFacts;
     const holds = spec.carriesTerms ? this.holdsOf(spec, set) : noCounters;
+    if (spec.claims.length > 0) this.drivers.count(slot, set.namespace, spec.claims, difference);
     this.topology.count(set, holds, slot, this.pods.terminating[pod] === 1, difference);
   }
 

@@ -19,6 +19,7 @@ import type { PodClass } from '../ranking/pod-class.ts';
 import { DecisionLog, type DecisionRecord } from '../record/decision-log.ts';
 import type { Subject } from '../rule/rule.ts';
 import type { VolumeClaim } from '../volume/claim-table.ts';
+import type { NodeDriver } from '../volume/driver-table.ts';
 import { DecisionMaker } from './decision-maker.ts';
 import { Parking } from './parking.ts';
 import { PodIntake } from './pod-intake.ts';
@@ -105,6 +106,10 @@ class SchedulingSession implements Session {
 
   setNamespace(name: string, labels: Readonly<Record<string, string>> | undefined): void {
     this.#cluster.setNamespace(name, labels);
+  }
+
+  setNodeDrivers(nodeName: string, drivers: readonly NodeDriver[]): void {
+    this.#cluster.setNodeDrivers(nodeName, drivers);
   }
 
   upsertClaim(claim: VolumeClaim): void {

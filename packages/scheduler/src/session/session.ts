@@ -8,6 +8,7 @@ import type { SchedulingView } from '../pod/scheduling-view.ts';
 import type { DisruptionBudget } from '../preemption/disruption-budget.ts';
 import type { DecisionRecord } from '../record/decision-log.ts';
 import type { VolumeClaim } from '../volume/claim-table.ts';
+import type { NodeDriver } from '../volume/driver-table.ts';
 
 /** Told what was decided, pod by pod, in the order of the queue. */
 export interface DecisionSink {
@@ -54,6 +55,8 @@ export interface Session {
   removePod(uid: string): void;
   /** Labels that terms with a namespaceSelector read; undefined when the namespace is gone. */
   setNamespace(name: string, labels: Readonly<Record<string, string>> | undefined): void;
+  /** All storage drivers of a node, which need not be known yet. */
+  setNodeDrivers(nodeName: string, drivers: readonly NodeDriver[]): void;
   upsertClaim(claim: VolumeClaim): void;
   removeClaim(namespace: string, name: string): void;
   upsertBudget(budget: DisruptionBudget): void;

@@ -12,6 +12,8 @@ export interface VolumeClaim {
   readonly nodeAffinity?: NodeSelector;
   /** Why the other nodes will not do or, while it is pending, why none will. */
   readonly reason?: string;
+  /** The storage driver that has the volume, or will make it. */
+  readonly driver?: string;
 }
 
 /** A claim ready to be asked. */
@@ -20,6 +22,7 @@ export interface KnownClaim {
   /** Changes whenever the claim does. */
   readonly version: number;
   readonly reason: string | undefined;
+  readonly driver: string | undefined;
   reaches(node: NodeFacts): boolean;
 }
 
@@ -32,7 +35,7 @@ export class ClaimTable {
     return this.#claims.get(`${namespace}/${name}`);
   }
 
-  set({ namespace, name, state, nodeAffinity, reason }: VolumeClaim): void {
+  set({ namespace, name, state, nodeAffinity, reason, driver }: VolumeClaim): void {
     const terms: readonly NodeSelection[] | undefined = nodeAffinity?.nodeSelectorTerms.map((term) =>
       compileTerm(term, false),
     );
@@ -40,6 +43,7 @@ export class ClaimTable {
       state,
       version: this.#versions++,
       reason,
+      driver,
       reaches: (node) => terms === undefined || terms.some((term) => term.matches(node)),
     });
   }

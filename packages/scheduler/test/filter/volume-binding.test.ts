@@ -67,3 +67,34 @@ test('a claim that moves leads all there who wait for it, however they differ', 
   session.upsertClaim(inZone('b'));
   expect([...decide(session).placed.values()]).toEqual(['b1', 'b1', 'b1']);
 });
+
+function addUser(session: Session, name: string, claimName: string, state: VolumeClaim['state'] = 'waiting'): void {
+  session.upsertClaim({ namespace: 'default', name: claimName, state, driver: 'disk' });
+  session.upsertPod(pod(name, { spec: { volumes: [{ name: 'data', persistentVolumeClaim: { claimName } }] } }));
+}
+
+test('a node takes as many volumes as its driver says, each counted once; a node without the driver gets no new ones', () => {
+  const session = zones();
+  session.setNodeDrivers('b1', [{ name: 'disk', volumesMax: 2 }]);
+  for (const name of ['p', 'q', 'r']) addUser(session, name, name);
+  addUser(session, 'sharing', 'p');
+  const { placed, refused } = decide(session);
+  expect(Object.fromEntries(placed)).toEqual({ p: 'b1', q: 'b1', sharing: 'b1' });
+  expect(mainClause(refused.get('r')?.message ?? '')).toBe(
+    "0/2 nodes are available: 1 node(s) didn't have the storage driver disk, 1 node(s) exceed max volume count.",
+  );
+  session.removePod('p');
+  expect(decide(session).placed.size).toBe(0);
+  session.removePod('sharing');
+  expect(decide(session).placed.get('r')).toBe('b1');
+  addUser(session, 's', 's');
+  expect(decide(session).placed.size).toBe(0);
+  session.setNodeDrivers('a1', [{ name: 'disk' }]);
+  expect(decide(session).placed.get('s')).toBe('a1');
+});
+
+test('a provisioner that is the driver of no node limits nothing', () => {
+  const session = zones();
+  addUser(session, 'p', 'p');
+  expect(decide(session).placed.has('p')).toBe(true);
+});

@@ -1,0 +1,54 @@
+import type { Cluster } from '../../cluster/cluster.ts';
+import type { UsageFilter, UsageTest } from '../rule.ts';
+import { volumeBinding } from './volume-binding.ts';
+
+/**
+ * A node takes as many volumes of a storage driver as the driver says; one that pods share counts once. A volume that is still to be made needs a
+ * node with its driver, since the pod is bound first. A provisioner that no node has may be no driver at all, and limits nothing.
+ */
+export const nodeVolumeLimits: UsageFilter = {
+  name: 'NodeVolumeLimits',
+  scope: 'usage',
+  key: volumeBinding.key,
+  prepare: ({
+    cluster,
+    subject: {
+      spec,
+      labels: { namespace },
+    },
+  }) => {
+    const byDriver = Map.groupBy(new Set(spec.claims), (name) => cluster.claims.find(namespace, name)?.driver ?? '');
+    const tests = [...byDriver].flatMap(([driver, names]) => driverTest(cluster, driver, namespace, names) ?? []);
+    if (tests.length === 0) return undefined;
+    return {
+      admits: (slot) => tests.every((test) => test.admits(slot)),
+      explain: (slot, sink) => tests.find((test) => !test.admits(slot))?.explain(slot, sink),
+    };
+  },
+};
+
+function driverTest(
+  { claims, drivers, nodes }: Cluster,
+  driver: string,
+  namespace: string,
+  names: readonly string[],
+): UsageTest | undefined {
+  const limits = drivers.limitsOf(driver);
+  if (limits === undefined) return undefined;
+  const limitOf = (slot: number): number | undefined => limits.get(nodes.facts[slot]?.name ?? '');
+  const areMade = names.every((name) => claims.find(namespace, name)?.state === 'bound');
+  return {
+    admits(slot) {
+      const limit = limitOf(slot);
+      if (limit === undefined) return areMade;
+      if (limit === Number.POSITIVE_INFINITY) return true;
+      const there = [...drivers.usedOn(slot)].filter((use) => claims.find(use.namespace, use.name)?.driver === driver);
+      const added = names.filter((name) => !there.some((use) => use.namespace === namespace && use.name === name));
+      return added.length === 0 || there.length + added.length <= limit;
+    },
+    explain(slot, sink) {
+      if (limitOf(slot) === undefined) sink.add(`node(s) didn't have the storage driver ${driver}`, 'nothing');
+      else sink.add('node(s) exceed max volume count', 'pods');
+    },
+  };
+}
