@@ -22,7 +22,7 @@ export function folderFault({ volumeBindingMode }: StorageClass, { spec }: Persi
   const source = spec?.dataSourceRef ?? spec?.dataSource;
   return source === undefined
     ? undefined
-    : `${folderDriver} makes empty folders: dataSource must be absent, found ${source.kind} ${source.name}`;
+    : `${folderDriver} makes empty folders: dataSource must be absent, found ${source.kind} ${source.name}; clones and snapshots need a class of a storage driver`;
 }
 
 /**

@@ -9,6 +9,7 @@ import { list, nested, quantityMap, text, textMap, texts, time } from '../../sch
 import { atomicList, mergedBy } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
+import { checkClaimSource, withBothSources } from './claim-source.ts';
 import { protectedBy, shortAccessModes } from './persistent-volume.ts';
 import { checkClaimSpec, type PersistentVolumeClaimSpec, persistentVolumeClaimSpec } from './volume-claim.ts';
 
@@ -109,8 +110,15 @@ export const persistentVolumeClaim: Kind<PersistentVolumeClaim> = kind({
   prepareForCreate: (object) => {
     object.status = { phase: 'Pending' };
     object.metadata.finalizers = protectedBy(claimFinalizer, object.metadata.finalizers);
+    Object.assign(object, { spec: withBothSources(object.spec ?? {}) });
   },
-  checkCreate: ({ spec = {} }, faults) => checkClaimSpec(spec, faults),
+  prepareForUpdate: (object) => {
+    Object.assign(object, { spec: withBothSources(object.spec ?? {}) });
+  },
+  checkCreate: ({ spec = {} }, faults) => {
+    checkClaimSpec(spec, faults);
+    checkClaimSource(spec, faults);
+  },
   checkUpdate: checkClaimUpdate,
   columns: [
     nameColumn,
@@ -141,10 +149,10 @@ function checkClaimUpdate(
   const isBound = status?.phase === 'Bound';
   const fixed = ({ resources, volumeAttributesClassName, ...rest }: PersistentVolumeClaimSpec): object =>
     isBound ? rest : { ...rest, resources, volumeAttributesClassName };
-  const next = fixed(spec);
+  const next = fixed(withBothSources(spec));
   // What the server fills in later.
   const { storageClassName = spec.storageClassName, volumeName = spec.volumeName } = before;
-  const old = fixed(before);
+  const old = fixed(withBothSources(before));
   if (!deepEqual(given(next), given({ ...old, storageClassName, volumeName })))
     faults.forbidden(
       'spec',

@@ -1,0 +1,31 @@
+import type { FaultList } from '../../errors/fault-list.ts';
+import type { PersistentVolumeClaimSpec, TypedObjectReference } from './volume-claim.ts';
+
+/** A claim says in either of two fields what it is filled from; provisioners read the one, populators the other. */
+export function withBothSources(spec: PersistentVolumeClaimSpec): PersistentVolumeClaimSpec {
+  const { dataSource, dataSourceRef } = spec;
+  if (dataSourceRef === undefined)
+    return dataSource === undefined ? spec : { ...spec, dataSourceRef: { ...dataSource } };
+  const { namespace = '', ...local } = dataSourceRef;
+  return dataSource === undefined && namespace === '' ? { ...spec, dataSource: local } : spec;
+}
+
+export function checkClaimSource({ dataSource, dataSourceRef }: PersistentVolumeClaimSpec, faults: FaultList): void {
+  for (const [field, source] of Object.entries({ dataSource, dataSourceRef })) {
+    if (source !== undefined && (source.apiGroup ?? '') === '' && source.kind !== 'PersistentVolumeClaim')
+      faults.invalid(
+        `spec.${field}`,
+        source.kind,
+        "must be 'PersistentVolumeClaim' when referencing the default apiGroup",
+      );
+  }
+  if (dataSource === undefined || dataSourceRef === undefined) return;
+  if ((dataSourceRef.namespace ?? '') !== '')
+    faults.invalid('spec.dataSource', dataSource, 'may not be specified when dataSourceRef.namespace is specified');
+  else if (identityOf(dataSource) !== identityOf(dataSourceRef))
+    faults.invalid('spec.dataSource', dataSource, 'must match dataSourceRef');
+}
+
+function identityOf({ apiGroup = '', kind, name }: TypedObjectReference): string {
+  return `${apiGroup}/${kind}/${name}`;
+}

@@ -1,0 +1,35 @@
+import { expect, test } from 'vitest';
+import { admin, openEngine } from './engine-fixture.ts';
+
+const source = { apiGroup: 'snapshot.storage.k8s.io', kind: 'VolumeSnapshot', name: 'nightly' };
+const sized = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+const resource = 'persistentvolumeclaims';
+
+test.each(['dataSource', 'dataSourceRef'])(
+  'a claim with %s has both fields, and may be written again as it was made',
+  async (field) => {
+    await using engine = await openEngine();
+    const spec = { ...sized, [field]: source };
+    const both = { spec: { dataSource: source, dataSourceRef: source } };
+    const made = await engine.registry.create(resource, 'default', { metadata: { name: 'data' }, spec }, admin);
+    expect(made).toMatchObject(both);
+    const again = (now: object) => ({ ...now, spec });
+    const written = await engine.registry.modify(
+      { resource, namespace: 'default', name: 'data' },
+      'object',
+      again,
+      admin,
+    );
+    expect(written).toMatchObject(both);
+  },
+);
+
+test.each([
+  [{ dataSource: source, dataSourceRef: { ...source, name: 'weekly' } }, 'must match dataSourceRef'],
+  [{ dataSource: source, dataSourceRef: { ...source, namespace: 'ops' } }, 'when dataSourceRef.namespace is specified'],
+  [{ dataSource: { kind: 'VolumeSnapshot', name: 'nightly' } }, "must be 'PersistentVolumeClaim'"],
+])('a claim with %j is refused', async (sources, fault) => {
+  await using engine = await openEngine();
+  const claim = { metadata: { name: 'data' }, spec: { ...sized, ...sources } };
+  await expect(engine.registry.create(resource, 'default', claim, admin)).rejects.toThrow(fault);
+});
