@@ -111,6 +111,7 @@ export type { Lease, LeaseSpec } from './coordination/v1/lease.ts';
 export { lease } from './coordination/v1/lease.ts';
 export type { Binding } from './core/v1/binding.ts';
 export { bindingMessage } from './core/v1/binding.ts';
+export { pendingNodeSize } from './core/v1/claim-expansion.ts';
 export type { ConfigMap } from './core/v1/config-map.ts';
 export { configMap } from './core/v1/config-map.ts';
 export type { Container, ContainerPort } from './core/v1/container.ts';
@@ -144,7 +145,7 @@ export type { Pod } from './core/v1/pod.ts';
 export { pod } from './core/v1/pod.ts';
 export type * from './core/v1/pod-affinity.ts';
 export { type Amounts, parsed as parsedAmounts, podAmounts, sumOf as sumOfAmounts } from './core/v1/pod-amounts.ts';
-export { type PodClaim, podClaims } from './core/v1/pod-claims.ts';
+export { type PodClaim, podClaims, volumesUnmountedCondition } from './core/v1/pod-claims.ts';
 export {
   dependencyGate,
   dependencyName,

@@ -312,10 +312,7 @@ test.each<[object, string]>([
   ],
   [{ volumeMounts: [{ name: 'x', mountPath: '/x' }] }, 'volumeMounts[0].name: Not found: "x"'],
   [{ restartPolicy: 'Always' }, 'restartPolicy: Forbidden: may not be set for non-init containers'],
-  [
-    { volumeDevices: [{ name: 'x', devicePath: '/dev/x' }] },
-    'volumeDevices: Forbidden: block devices are not served by Berth yet',
-  ],
+  [{ volumeDevices: [{ name: 'x', devicePath: '/dev/x' }] }, 'volumeDevices[0].name: Not found: "x"'],
   [
     { securityContext: { allowPrivilegeEscalation: false, capabilities: { add: ['SYS_ADMIN', 'CAP_SYS_ADMIN'] } } },
     'securityContext: Invalid value: {"allowPrivilegeEscalation":false,"capabilities":{"add":["SYS_ADMIN","CAP_SYS_ADMIN"]}}: cannot set `allowPrivilegeEscalation` to false and `capabilities.Add` CAP_SYS_ADMIN',

@@ -132,3 +132,24 @@ test('two mounts may not have one path', () => {
 test('two volumes may not have one name', () => {
   expect(faultsOf({ volumes: [{ name: 'v' }, { name: 'v' }] })).toEqual(['spec.volumes[1].name: Duplicate value: "v"']);
 });
+
+test.each([
+  ['raw', '/dev/b', undefined],
+  ['scratch', '/dev/b', 'name: Invalid value: "scratch": can only use volume source type of PersistentVolumeClaim'],
+  ['files', '/dev/b', 'name: Invalid value: "files": must not already exist in volumeMounts'],
+  ['first', '/dev/b', 'name: Invalid value: "first": must be unique'],
+  ['raw', '/files', 'devicePath: Invalid value: "/files": must not already exist as a path in volumeMounts'],
+  ['raw', '/dev/../b', 'devicePath: Invalid value: "/dev/../b": must not contain'],
+])('volume %s as the device %s: %s', (name, devicePath, fault) => {
+  const claims = ['first', 'raw', 'files'].map((claimName) => ({
+    name: claimName,
+    persistentVolumeClaim: { claimName },
+  }));
+  const volumeDevices = [
+    { name: 'first', devicePath: '/dev/a' },
+    { name, devicePath },
+  ];
+  const containers = [{ ...container, volumeDevices, volumeMounts: [{ name: 'files', mountPath: '/files' }] }];
+  const faults = faultsOf({ volumes: [...claims, { name: 'scratch', emptyDir: {} }], containers });
+  expect(faults).toEqual(fault === undefined ? [] : [expect.stringContaining(`volumeDevices[1].${fault}`)]);
+});

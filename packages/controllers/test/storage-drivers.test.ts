@@ -75,3 +75,12 @@ test('a provisioner of somebody else makes the volume for the node of the first 
   expect(cluster.claim('data')).toBe('Bound made');
   expect(attachments()).toEqual(['made.n2']);
 });
+
+test('the volume of a pod that has ended is detached when its node has unmounted it', () => {
+  cluster.have(volume('v', disk), claim('data', asked), using('a', 'n1'));
+  cluster.edit('pods', 'default/a', () => ({ status: { phase: 'Succeeded' } }));
+  expect(attachments()).toEqual(['v.n1']);
+  const conditions = [{ type: 'berth.dev/VolumesUnmounted', status: 'True' }];
+  cluster.edit('pods', 'default/a', () => ({ status: { phase: 'Succeeded', conditions } }));
+  expect(attachments()).toEqual([]);
+});

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type { World } from '@berth/world';
 import type { ConfigView } from './container/config-store.ts';
+import { DriverMounter, type DriverMounterOptions } from './csi/driver-mounter.ts';
 import { DriverRegistry } from './csi/driver-registry.ts';
 import { DriverVolumes } from './csi/driver-volumes.ts';
 import type { Log } from './logging/log.ts';
@@ -11,11 +12,11 @@ import { FolderQuota } from './volume/folder-quota.ts';
 import { FolderVolumes } from './volume/folder-volumes.ts';
 import { VolumeMounter } from './volume/volume-mounter.ts';
 
-export interface NodeStorageOptions {
+export interface NodeStorageOptions extends Pick<DriverMounterOptions, 'onDue' | 'tokens'> {
   readonly machine: Pick<Machine, 'commands' | 'folders' | 'mounts'>;
   readonly kubeletDir: string;
   readonly config: ConfigView;
-  readonly reports: Pick<ReportQueue, 'drivers' | 'folder'>;
+  readonly reports: Pick<ReportQueue, 'drivers' | 'expansion' | 'folder'>;
   readonly events: EventSink;
   /** Pods that wait for a driver may be tried again. */
   readonly onDrivers: () => void;
@@ -26,12 +27,12 @@ export interface NodeStorageOptions {
 /** What this node has of volumes that outlive pods. */
 export interface NodeStorage extends Disposable {
   readonly folderVolumes: FolderVolumes;
-  readonly driverVolumes: DriverVolumes;
+  readonly drivers: DriverMounter;
   readonly mounter: VolumeMounter;
 }
 
 export async function openNodeStorage(options: NodeStorageOptions): Promise<NodeStorage> {
-  const { config, events, kubeletDir, log, machine, onDrivers, reports, world } = options;
+  const { config, events, kubeletDir, log, machine, onDrivers, onDue, reports, tokens, world } = options;
   const { folders, mounts } = machine;
   const folderVolumes = new FolderVolumes({
     folders,
@@ -40,7 +41,7 @@ export async function openNodeStorage(options: NodeStorageOptions): Promise<Node
     log,
     report: (report) => reports.folder(report),
   });
-  const drivers = new DriverRegistry({
+  const registry = new DriverRegistry({
     folder: join(kubeletDir, 'plugins_registry'),
     own: (path) => folders.own(path),
     world,
@@ -50,15 +51,23 @@ export async function openNodeStorage(options: NodeStorageOptions): Promise<Node
       onDrivers();
     },
   });
-  await drivers.open();
-  const driverVolumes = new DriverVolumes({ folders, drivers, kubeletDir });
+  await registry.open();
+  const drivers = new DriverMounter({
+    volumes: new DriverVolumes({ folders, drivers: registry, kubeletDir }),
+    config,
+    tokens,
+    world,
+    report: (report) => reports.expansion(report),
+    onDue,
+  });
   return {
     folderVolumes,
-    driverVolumes,
-    mounter: new VolumeMounter({ folders, mounts, config, folderVolumes, driverVolumes, events }),
+    drivers,
+    mounter: new VolumeMounter({ folders, mounts, config, folderVolumes, drivers, events }),
     [Symbol.dispose]() {
       folderVolumes[Symbol.dispose]();
       drivers[Symbol.dispose]();
+      registry[Symbol.dispose]();
     },
   };
 }

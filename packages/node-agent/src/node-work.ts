@@ -111,6 +111,8 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
     config,
     reports,
     events: new EventReports(reports),
+    tokens,
+    onDue: (uid) => late.work?.keeper.filesDue(uid),
     onDrivers: () => late.work?.keeper.retryAll(),
     world,
     log,
@@ -243,7 +245,7 @@ function openFiles(
     tokens,
     certificates,
     mounter: storage.mounter,
-    driverVolumes: storage.driverVolumes,
+    drivers: storage.drivers,
     // No file of a volume may tell the pod's address (core/v1 DownwardAPIVolumeFile).
     sources: { config, facts: { nodeName, hostIps, allocatable, podIp: '' } },
     cluster: () => network.resolver(),

@@ -23,12 +23,14 @@ import { giveToGroup } from '../src/volume/volume-ownership.ts';
 
 let dataDir: string;
 let reports: agentV1.FolderReport[];
+let limits: number[];
 let volumes: FolderVolumes;
 beforeEach(() => {
   dataDir = mkdtempSync(join(tmpdir(), 'berth-folders-'));
   reports = [];
+  limits = [];
   volumes = new FolderVolumes({
-    quota: { limit: async () => undefined },
+    quota: { limit: async (_path, bytes) => void limits.push(bytes) },
     folders: new PodFolders({ root: '', dataDir, runtimeDir: join(dataDir, 'run') }),
     world: realWorld,
     log: pino({ level: 'silent' }),
@@ -109,4 +111,11 @@ test('the size is kept by a quota of the file system that the folder lies on', a
   expect(await quota.limit(path, 10 * 1024 ** 2)).toBeUndefined();
   expect(ran).toEqual([`chattr -p PROJECT +P ${path}`, `setquota -P PROJECT 0 10240 0 0 ${dataDir}/volumes`]);
   expect(await quota.limit(join(dataDir, 'elsewhere'), 1)).toMatch(/^the file system at \/ has no project quotas/);
+});
+
+test('the quota of a folder in use grows with its volume', async () => {
+  const sized = (storage: string) => ({ ...volume('pvc-1'), spec: { ...volume('pvc-1').spec, capacity: { storage } } });
+  await volumes.open(sized('1Ki'));
+  for (const size of ['1Ki', '2Ki', '2Ki']) await volumes.grow(sized(size));
+  expect(limits).toEqual([1024, 2048]);
 });

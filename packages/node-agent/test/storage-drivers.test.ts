@@ -1,12 +1,20 @@
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { CSIDriverSpec, PersistentVolume, PersistentVolumeClaim } from '@berth/api';
+import { type agentV1, csiV1 } from '@berth/wire';
 import { realWorld } from '@berth/world';
+import { status } from '@grpc/grpc-js';
 import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { ConfigStore } from '../src/container/config-store.ts';
+import { DriverMounter, type VolumeUse } from '../src/csi/driver-mounter.ts';
 import { DriverRegistry, type StorageDriver as RegisteredDriver } from '../src/csi/driver-registry.ts';
 import { type DriverMount, DriverVolumes } from '../src/csi/driver-volumes.ts';
+import { claimsBehind } from '../src/volume/claims-behind.ts';
 import { PodFolders } from '../src/volume/pod-folders.ts';
+import { TokenBook } from '../src/volume/token-book.ts';
+import { FakeWorld } from './support/fake-world.ts';
 import { StorageDriver } from './support/storage-driver.ts';
 
 const name = 'disk.example.com';
@@ -68,6 +76,9 @@ test('a volume is staged once for the node, published for each pod, and leaves w
     name: 'data',
     driver: name,
     volumeHandle: 'vol-1',
+    form: 'filesystem',
+    fsGroup: undefined,
+    podContext: {},
     readOnly: false,
     fsType: 'ext4',
     mountOptions: [],
@@ -102,4 +113,225 @@ test('a pod that asks for a driver which is not there is told so', async () => {
   await expect(volumes.mount({ driver: 'other.example.com' } as DriverMount)).rejects.toThrow(
     'driver name other.example.com not found in the list of registered CSI drivers',
   );
+});
+
+test('a registrar whose socket takes the place of an earlier one is asked anew', async () => {
+  await driver.start(folder);
+  await untilPresent(1);
+  const [before] = present;
+  const next = new StorageDriver();
+  const socket = `plugins_registry/${name}-reg.sock`;
+  mkdirSync(join(folder, 'next/plugins_registry'), { recursive: true });
+  await next.start(join(folder, 'next'));
+  renameSync(join(folder, 'next', socket), join(folder, socket));
+  await untilPresent(0);
+  await untilPresent(1);
+  next.stop();
+  expect(next.asked).toEqual(['registered true']);
+  expect(registry.find(name)).not.toBe(before);
+});
+
+/** A node on which the driver runs, with what its CSIDriver says. */
+async function nodeWith(spec: CSIDriverSpec = {}) {
+  await driver.start(folder);
+  await untilPresent(1);
+  driver.asked.length = 0;
+  const [world, config] = [new FakeWorld(), new ConfigStore()];
+  config.put('CSIDriver', {
+    apiVersion: 'storage.k8s.io/v1',
+    kind: 'CSIDriver',
+    metadata: { name },
+    spec: { attachRequired: false, ...spec },
+  });
+  config.put('Secret', {
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: { name: 'key', namespace: 'ops' },
+    data: { word: btoa('sesame') },
+  });
+  const reports: agentV1.ExpansionReport[] = [];
+  const due: string[] = [];
+  let issued = 0;
+  const folders = new PodFolders({ root: '', dataDir: join(folder, 'data'), runtimeDir: join(folder, 'run') });
+  const mounter = new DriverMounter({
+    volumes: new DriverVolumes({ folders, drivers: registry, kubeletDir: folder }),
+    config,
+    tokens: new TokenBook({ ask: async () => `token-${++issued}`, world, onDue: () => undefined }),
+    world,
+    report: (report) => reports.push(report),
+    onDue: (uid) => due.push(uid),
+  });
+  return { config, due, mounter, reports, world };
+}
+
+function inline(uid = 'a'): VolumeUse {
+  const pod = {
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { uid },
+    spec: { containers: [], nodeName: 'n1', securityContext: { fsGroup: 7 } },
+  };
+  return { pod, volume: { name: 'data', csi: { driver: name } }, claimed: undefined };
+}
+
+/** A claim of 1Gi on a volume of 2Gi. */
+function claimed(
+  more: PersistentVolumeClaim['status'] = {},
+  spec: PersistentVolume['spec'] = {},
+  uid = 'a',
+): VolumeUse {
+  const { accessModes = ['ReadWriteOnce'] } = spec;
+  const csi = {
+    driver: name,
+    volumeHandle: 'vol-1',
+    fsType: 'ext4',
+    nodeExpandSecretRef: { name: 'key', namespace: 'ops' },
+  };
+  const metadata = { name: 'data', namespace: 'default', uid: 'c' };
+  const claim = {
+    apiVersion: 'v1',
+    kind: 'PersistentVolumeClaim',
+    metadata,
+    spec: { accessModes },
+    status: { capacity: { storage: '1Gi' }, ...more },
+  };
+  const volume = {
+    apiVersion: 'v1',
+    kind: 'PersistentVolume',
+    metadata: { name: 'v' },
+    spec: { accessModes, csi, capacity: { storage: '2Gi' }, ...spec },
+  };
+  return { ...inline(uid), volume: { name: 'data' }, claimed: { claim, volume } };
+}
+
+const verbs = (): string => driver.asked.map((line) => line.split(' ')[0]).join(' ');
+const nodesTurn = { allocatedResourceStatuses: { storage: 'NodeResizePending' } };
+
+test('of two pods that leave together one is the last, and no folder of theirs is left', async () => {
+  const { mounter } = await nodeWith();
+  for (const uid of ['a', 'b']) await mounter.mount(claimed({}, {}, uid));
+  driver.asked.length = 0;
+  await Promise.all([mounter.release('a'), mounter.release('b')]);
+  expect(verbs()).toBe('unpublish unpublish unstage');
+  expect(existsSync(join(folder, 'pods/a'))).toBe(false);
+});
+
+test('a volume in a pod is not staged, and is released although the driver does not know it', async () => {
+  const { mounter } = await nodeWith();
+  await mounter.mount(inline());
+  await mounter.republish(inline());
+  [driver.refusal, driver.refusalCode] = ['no such volume', status.NOT_FOUND];
+  await mounter.release('a');
+  expect(verbs()).toBe('publish unpublish');
+});
+
+test('a driver of lasting volumes alone gets none that a pod describes', async () => {
+  const { mounter } = await nodeWith({ volumeLifecycleModes: ['Persistent'] });
+  await expect(mounter.mount(inline())).rejects.toThrow('must have Ephemeral for a volume in a pod, found Persistent');
+});
+
+test('a driver that asks for it is called every minute while the pod lives, with tokens that are good', async () => {
+  const tokenRequests = [{ audience: 'vault', expirationSeconds: 600 }];
+  const { due, mounter, world } = await nodeWith({ requiresRepublish: true, tokenRequests });
+  const told = (token: string, expirationTimestamp: string) => ({
+    volumeContext: {
+      'csi.storage.k8s.io/serviceAccount.tokens': JSON.stringify({ vault: { token, expirationTimestamp } }),
+    },
+  });
+  await mounter.mount(claimed());
+  expect(driver.last['stage']).toHaveProperty('volumeContext', {});
+  expect(driver.last['publish']).toMatchObject(told('token-1', '2023-11-14T22:23:20Z'));
+  for (let minute = 1; minute <= 8; minute += 1) {
+    await world.advance(60_000);
+    expect(due).toHaveLength(minute);
+    await mounter.republish(claimed());
+  }
+  expect(verbs()).toBe(`stage${' publish'.repeat(9)}`);
+  expect(driver.last['publish']).toMatchObject(told('token-2', '2023-11-14T22:31:20Z'));
+  await mounter.release('a');
+  await world.advance(60_000);
+  expect(due).toHaveLength(8);
+});
+
+test.each([nodesTurn, { conditions: [{ type: 'FileSystemResizePending', status: 'True' }] }])(
+  'a volume is expanded once, when the resizer says %j',
+  async (said) => {
+    const { mounter, reports } = await nodeWith();
+    const { path } = await mounter.mount(claimed());
+    await mounter.expand(claimed({ allocatedResourceStatuses: { storage: 'ControllerResizeInProgress' } }));
+    expect(verbs()).toBe('stage publish');
+    expect([await mounter.expand(claimed(said)), await mounter.expand(claimed(said))]).toEqual(['2Gi', undefined]);
+    expect(driver.last['expand']).toMatchObject({
+      volumePath: path,
+      capacityRange: { requiredBytes: 2 ** 31 },
+      secrets: { word: 'sesame' },
+    });
+    expect(reports).toEqual([
+      { namespace: 'default', name: 'data', uid: 'c', size: '2Gi', error: '', infeasible: false },
+    ]);
+  },
+);
+
+test("an expansion that is refused is told in the driver's words, and tried again", async () => {
+  const { mounter, reports } = await nodeWith();
+  [driver.refusal, driver.refusalCode] = ['too large', status.OUT_OF_RANGE];
+  const error = 'volume v could not be expanded to 2Gi: too large';
+  await expect(mounter.expand(claimed(nodesTurn))).rejects.toMatchObject({
+    reason: 'VolumeResizeFailed',
+    message: error,
+  });
+  await mounter.expand(claimed(nodesTurn));
+  expect(reports).toMatchObject([{ error, infeasible: true }, { error: '' }]);
+});
+
+test('a shared volume is expanded here too when another node was first', async () => {
+  const { mounter } = await nodeWith();
+  for (const storage of ['1Gi', '2Gi', '2Gi'])
+    await mounter.expand(claimed({ capacity: { storage } }, { accessModes: ['ReadWriteMany'] }));
+  expect(verbs()).toBe('expand');
+});
+
+test('a driver is asked for what it says it can do, and for nothing else', async () => {
+  driver.capabilities = [csiV1.RPC_Type.VOLUME_MOUNT_GROUP, csiV1.RPC_Type.SINGLE_NODE_MULTI_WRITER];
+  const { mounter } = await nodeWith();
+  expect(await mounter.mount(claimed())).toMatchObject({ isOwnable: false });
+  expect(await mounter.expand(claimed(nodesTurn))).toBe('2Gi');
+  expect(verbs()).toBe('publish');
+  expect(driver.last['publish']).toMatchObject({
+    volumeCapability: {
+      accessType: { value: { volumeMountGroup: '7' } },
+      accessMode: { mode: csiV1.AccessMode_Mode.SINGLE_NODE_MULTI_WRITER },
+    },
+  });
+});
+
+test('a block volume is asked for as a device', async () => {
+  const { mounter } = await nodeWith();
+  const { isOwnable, path } = await mounter.mount(claimed({}, { volumeMode: 'Block' }));
+  expect([isOwnable, path]).toEqual([false, expect.stringContaining('/csi/volumeDevices/publish/')]);
+  expect(driver.last['publish']).toMatchObject({
+    targetPath: path,
+    volumeCapability: { accessType: { $case: 'block' } },
+  });
+});
+
+test('an attachment concerns the pods of its claim, and is of no use while it is being deleted', async () => {
+  const { config, mounter } = await nodeWith({ attachRequired: true });
+  const spec = { attacher: name, nodeName: 'n1', source: { persistentVolumeName: 'v' } };
+  const ending = {
+    apiVersion: 'storage.k8s.io/v1',
+    kind: 'VolumeAttachment',
+    metadata: { name: 'v.n1', deletionTimestamp: '2026-01-01T00:00:00Z' },
+    spec,
+    status: { attached: true },
+  };
+  config.put('PersistentVolume', {
+    apiVersion: 'v1',
+    kind: 'PersistentVolume',
+    metadata: { name: 'v' },
+    spec: { claimRef: { name: 'data' } },
+  });
+  config.put('VolumeAttachment', ending);
+  expect(claimsBehind('VolumeAttachment', ending, config)).toEqual([{ name: 'data' }]);
+  await expect(mounter.mount(claimed())).rejects.toThrow('volume v is not attached to this node yet');
 });

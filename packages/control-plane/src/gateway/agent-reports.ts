@@ -8,6 +8,7 @@ import { groups } from '../security/identity.ts';
 import { reportedUsage } from '../usage/reported-usage.ts';
 import type { AgentSession, SessionCall } from './agent-session.ts';
 import { DriverReports } from './driver-reports.ts';
+import { writeExpansion } from './expansion-reports.ts';
 import { FolderReports } from './folder-reports.ts';
 import { NodeRegistration } from './node-registration.ts';
 import type { PodStatusWriter, Reporter } from './pod-status-writer.ts';
@@ -109,10 +110,13 @@ export class AgentReports {
         return;
       }
       case 'drivers':
-        void this.#drivers.write(reporter, message.value);
+        this.#drivers.write(reporter, message.value);
         return;
       case 'folder':
         this.#folders.report(reporter, message.value);
+        return;
+      case 'expansion':
+        void writeExpansion(this.#options, reporter, message.value);
         return;
       case 'hello':
         // Only the first message may be one; a second says nothing new.

@@ -5,7 +5,7 @@ import type { World } from '@berth/world';
 import type { Logger } from 'pino';
 import { isOwnLabel } from './node-labels.ts';
 import type { Reporter } from './pod-status-writer.ts';
-import { mayRetry, retryPause } from './retry-pause.ts';
+import { writeReport } from './report-write.ts';
 
 const { csiNodes, nodes } = resources;
 
@@ -22,25 +22,20 @@ export interface DriverReportsOptions {
 /** Writes down which storage drivers a node has: provisioners and attachers look for that in its CSINode, schedulers in its labels. */
 export class DriverReports {
   readonly #options: DriverReportsOptions;
+  readonly #writing = new WeakMap<Reporter, Promise<void>>();
 
   constructor(options: DriverReportsOptions) {
     this.#options = options;
   }
 
-  /** Until it is written, or the session ends: the next one hears it again. */
-  async write(reporter: Reporter, { drivers }: agentV1.NodeDrivers): Promise<void> {
-    const { log, world } = this.#options;
-    const { nodeName, signal } = reporter;
-    for (let attempt = 0; !signal.aborted; attempt += 1) {
-      try {
-        await this.#writeNow(reporter, drivers.slice(0, driversMax));
-        return;
-      } catch (error) {
-        log.warn({ node: nodeName, err: error }, 'the storage drivers of a node were not written');
-        if (!mayRetry(error)) return;
-        await retryPause(world.timers, attempt, signal).catch(() => undefined);
-      }
-    }
+  /** In the order in which they were said: a driver that starts again goes and comes within a moment. */
+  write(reporter: Reporter, { drivers }: agentV1.NodeDrivers): void {
+    const write = () => this.#writeNow(reporter, drivers.slice(0, driversMax));
+    const earlier = this.#writing.get(reporter) ?? Promise.resolve();
+    this.#writing.set(
+      reporter,
+      earlier.then(() => writeReport(this.#options, reporter, 'storage drivers', write)),
+    );
   }
 
   async #writeNow({ context, nodeName }: Reporter, said: readonly agentV1.StorageDriver[]): Promise<void> {

@@ -1,5 +1,4 @@
 import {
-  ApiError,
   folderFinalizer,
   folderMadeAnnotation,
   formatTime,
@@ -13,7 +12,7 @@ import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
 import type { Logger } from 'pino';
 import type { Reporter } from './pod-status-writer.ts';
-import { mayRetry, retryPause } from './retry-pause.ts';
+import { writeReport } from './report-write.ts';
 
 const { persistentVolumes } = resources;
 
@@ -62,23 +61,13 @@ export class FolderReports {
     void this.#write(reporter, report).finally(() => this.#writing.delete(key));
   }
 
-  /** Until it is written, or the session ends: the next one hears it again. */
   async #write(reporter: Reporter, report: agentV1.FolderReport): Promise<void> {
-    const { log, registry, world } = this.#options;
-    const { context, nodeName, signal } = reporter;
-    for (let attempt = 0; !signal.aborted; attempt += 1) {
-      try {
-        const now = formatTime(world.clock.wallMs());
-        const change = (volume: Stored<PersistentVolume>): unknown => changed(volume, reporter, report, now);
-        await registry.modify(persistentVolumes, { name: report.name }, 'object', change, context);
-        return;
-      } catch (error) {
-        if (error instanceof ApiError && error.reason === 'NotFound') return;
-        log.warn({ node: nodeName, volume: report.name, err: error }, 'the report of a folder was not written');
-        if (!mayRetry(error)) return;
-        await retryPause(world.timers, attempt, signal).catch(() => undefined);
-      }
-    }
+    const { registry, world } = this.#options;
+    const change = (volume: Stored<PersistentVolume>): unknown =>
+      changed(volume, reporter, report, formatTime(world.clock.wallMs()));
+    await writeReport(this.#options, reporter, `volume ${report.name}`, () =>
+      registry.modify(persistentVolumes, { name: report.name }, 'object', change, reporter.context),
+    );
   }
 }
 

@@ -1,4 +1,4 @@
-import { type Pod, resources, type Stored } from '@berth/api';
+import { type Pod, podClaims, resources, type Stored } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
 import { type handleUnaryCall, status } from '@grpc/grpc-js';
@@ -17,7 +17,7 @@ export interface PodTokensOptions {
 const automaticSeconds = 3607;
 const automaticLifeSeconds = 365 * 24 * 3600;
 
-/** The gRPC handler `IssuePodToken`: a node gets tokens for its own pods, and only such as their volumes ask for. */
+/** The gRPC handler `IssuePodToken`: a node gets tokens for its own pods, and only such as their volumes, or the drivers of these, ask for. */
 export function podTokens({
   cache,
   tokens,
@@ -26,7 +26,7 @@ export function podTokens({
     const { audience, expirationSeconds, podUid } = request;
     const pod = podOnNode(cache, nodeName, podUid);
     if (pod instanceof Refusal) return pod;
-    if (!asksFor(pod, request))
+    if (!asksFor(pod, request) && !driverAsksFor(cache, pod, request))
       return new Refusal(
         status.PERMISSION_DENIED,
         `no volume of the pod asks for a token for ${JSON.stringify(audience)}`,
@@ -61,4 +61,17 @@ function asksFor({ spec }: Stored<Pod>, { audience, expirationSeconds }: agentV1
       (wanted.audience ?? '') === audience &&
       (wanted.expirationSeconds ?? expirationSeconds) === expirationSeconds,
   );
+}
+
+function driverAsksFor(cache: PodTokensOptions['cache'], pod: Stored<Pod>, asked: agentV1.PodTokenRequest): boolean {
+  const claimed = podClaims(pod).map(({ name }) => {
+    const claim = cache.of(resources.persistentVolumeClaims).get(`${pod.metadata.namespace}/${name}`);
+    return cache.of(resources.persistentVolumes).get(claim?.spec?.volumeName ?? '')?.spec;
+  });
+  return [...(pod.spec.volumes ?? []), ...claimed]
+    .flatMap((volume) => cache.of(resources.csiDrivers).get(volume?.csi?.driver ?? '')?.spec.tokenRequests ?? [])
+    .some(
+      ({ audience = '', expirationSeconds = 3600 }) =>
+        audience === asked.audience && expirationSeconds === asked.expirationSeconds,
+    );
 }

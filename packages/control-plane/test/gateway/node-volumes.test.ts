@@ -1,4 +1,4 @@
-import type { CSINode, PersistentVolume } from '@berth/api';
+import type { CSINode, PersistentVolume, PersistentVolumeClaim } from '@berth/api';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type GatewayBench, openGatewayBench } from './gateway-bench.ts';
 import { objectOf, type ScriptedAgent } from './scripted-agent.ts';
@@ -88,4 +88,45 @@ test('the storage drivers of a node stand in its CSINode, and the places they re
   const { labels } = bench.cache.of('nodes').get('n1')?.metadata ?? {};
   expect(labels).toMatchObject({ 'topology.disk.example.com/rack': 'r1' });
   expect(labels).not.toHaveProperty(['node-restriction.kubernetes.io/team']);
+});
+
+test('a claim says what came of its expansion on the node of its pod; other nodes, and other sizes, do not count', async () => {
+  const resource = 'persistentvolumeclaims';
+  const pending = { type: 'FileSystemResizePending', status: 'True' };
+  const status = {
+    capacity: { storage: '1Gi' },
+    conditions: [pending],
+    allocatedResourceStatuses: { storage: 'NodeResizePending' },
+  };
+  const name = { namespace: 'default', name: 'data' };
+  await bench.registry.put(volumeRef, { kind: 'PersistentVolume', spec: { csi: disk, capacity: { storage: '3Gi' } } });
+  const { metadata } = await bench.registry.put(
+    { resource, ...name },
+    { kind: 'PersistentVolumeClaim', spec: { volumeName: 'v' }, status },
+  );
+  await bench.registry.put(
+    web,
+    pod('n1', { volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }] }),
+  );
+  const [agent, other] = [await connected('n1'), await connected('n2')];
+  const done = { ...name, uid: metadata.uid, size: '3Gi', error: '', infeasible: false };
+  const statusAfter = async (state: string) =>
+    (
+      await bench.settled<PersistentVolumeClaim>(
+        resource,
+        'default/data',
+        (now) => now.status?.allocatedResourceStatuses?.['storage'] !== state,
+      )
+    ).status;
+  other.send({ $case: 'expansion', value: done });
+  await other.roundTrip();
+  agent.send({ $case: 'expansion', value: { ...done, size: '2Gi' } });
+  agent.send({ $case: 'expansion', value: { ...done, error: 'too large', infeasible: true } });
+  expect(await statusAfter('NodeResizePending')).toMatchObject({
+    capacity: { storage: '1Gi' },
+    conditions: [pending, { type: 'NodeResizeError', message: 'too large' }],
+    allocatedResourceStatuses: { storage: 'NodeResizeInfeasible' },
+  });
+  agent.send({ $case: 'expansion', value: done });
+  expect(await statusAfter('NodeResizeInfeasible')).toEqual({ capacity: { storage: '3Gi' } });
 });

@@ -145,6 +145,17 @@ describe('a pod', () => {
     expect(wants.spec.volumes).toHaveLength(1);
   });
 
+  test('has the tokens that the storage driver of its volume asks for', async () => {
+    const spec = { tokenRequests: [{ audience: 'vault' }] };
+    await create('/apis/storage.k8s.io/v1/csidrivers', { metadata: { name: 'secrets' }, spec });
+    const driven = await podOnNode('driven', { volumes: [{ name: 'v', csi: { driver: 'secrets' } }] });
+    const request = { podUid: driven.metadata.uid ?? '', audience: 'vault', expirationSeconds: 3600 };
+    expect((await ask(await askAsNode(request), '/api')).body.message).toContain('this token is meant for vault');
+    const { uid: podUid = '' } = (await podOnNode('undriven')).metadata;
+    for (const other of [{ podUid }, { audience: 'bank' }, { expirationSeconds: 86_400 }])
+      await expect(askAsNode({ ...request, ...other })).rejects.toThrow('no volume of the pod asks for a token');
+  });
+
   test('has a token by its node, which gets none for anything else', async () => {
     const pod = await podOnNode('own');
     const token = await askAsNode({ podUid: pod.metadata.uid ?? '' });

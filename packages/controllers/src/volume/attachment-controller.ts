@@ -8,6 +8,7 @@ import {
   type Stored,
   type VolumeAttachment,
   volumeFolder,
+  volumesUnmountedCondition,
 } from '@berth/api';
 import type { AnyObject, Controller, NewObject, Plan, ReconcileKey, View } from '../controller.ts';
 import { keyOf, splitKey } from '../object-key.ts';
@@ -16,8 +17,8 @@ import { isDeleting } from '../ownership.ts';
 const { csiDrivers, persistentVolumeClaims, persistentVolumes, pods, volumeAttachments } = resources;
 
 /**
- * Orders the volumes of storage drivers to the nodes where pods use them, and away when the last of these is gone. A pod is gone when its
- * agent has said so, or an administrator that its node is: until then no other node gets the volume.
+ * Orders the volumes of storage drivers to the nodes where pods use them, and away when the last of these has given them up. That is so when its
+ * agent has said it, or an administrator that its node is gone: until then no other node gets the volume.
  */
 export const attachmentController: Controller = {
   name: 'attach-detach',
@@ -66,6 +67,7 @@ function isUsed({ spec }: PersistentVolume, nodeName: string, view: View): boole
   return view
     .of(pods)
     .by('node', nodeName)
+    .filter(({ status }) => status?.conditions?.some(({ type }) => type === volumesUnmountedCondition) !== true)
     .some((pod) => pod.metadata.namespace === namespace && podClaims(pod).some((claim) => claim.name === name));
 }
 

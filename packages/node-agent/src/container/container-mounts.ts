@@ -1,7 +1,7 @@
 import { chmod, mkdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Container, Pod, Volume, VolumeMount } from '@berth/api';
-import type { BindMount } from '../engine/container-spec.ts';
+import type { BindMount, DeviceMapping } from '../engine/container-spec.ts';
 import { PodStepError } from '../pod/pod-ports.ts';
 import type { MountTool } from '../volume/mount-tool.ts';
 import { isMadeFromObjects, volumePath } from '../volume/pod-files.ts';
@@ -50,6 +50,24 @@ export async function containerMounts(
   return [...volumes, ...files.map((file): BindMount => ({ ...file, readOnly: false, propagation: 'rprivate' }))];
 }
 
+/** The volumes that a container gets as block devices. */
+export function blockDevices(
+  folders: PodFolders,
+  pod: Pod,
+  { volumeDevices = [] }: Container,
+): readonly DeviceMapping[] {
+  return volumeDevices.map(({ devicePath, name }) => {
+    const volume = pod.spec.volumes?.find((each) => each.name === name);
+    if (volume === undefined || (volume.persistentVolumeClaim ?? volume.ephemeral) === undefined)
+      throw configError(`volume "${name}" of the device ${devicePath} must be a claim of the pod`);
+    return {
+      source: volumePath(folders, pod, volume),
+      target: join('/', devicePath),
+      permissions: isReadOnly(volume) ? 'r' : 'rwm',
+    };
+  });
+}
+
 interface VolumeWish {
   readonly mount: VolumeMount;
   readonly volume: Volume;
@@ -83,7 +101,7 @@ async function volumeMount(
 }
 
 function isReadOnly(volume: Volume): boolean {
-  return volume.persistentVolumeClaim?.readOnly === true || volume.nfs?.readOnly === true || isMadeFromObjects(volume);
+  return (volume.persistentVolumeClaim ?? volume.nfs ?? volume.csi)?.readOnly === true || isMadeFromObjects(volume);
 }
 
 /** What is opened is what is mounted at `target`: the engine is never told a name that the pod can change. */

@@ -2,7 +2,7 @@ import { type EngineSettings, engineSettingsOf, type Pod } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import { containerDevices } from '../device/device-book.ts';
 import type { Device, DeviceInventory } from '../device/device-inventory.ts';
-import type { BindMount, ContainerSpec, NamespaceChoice } from '../engine/container-spec.ts';
+import type { BindMount, ContainerSpec, DeviceMapping, NamespaceChoice } from '../engine/container-spec.ts';
 import type { Engine } from '../engine/engine.ts';
 import { messageOf } from '../engine/engine-error.ts';
 import { groupName } from '../host/machine-groups.ts';
@@ -26,7 +26,7 @@ import type { MountTool } from '../volume/mount-tool.ts';
 import type { PodFolders } from '../volume/pod-folders.ts';
 import { binaryStart } from './binary-start.ts';
 import type { ConfigView } from './config-store.ts';
-import { containerMounts } from './container-mounts.ts';
+import { blockDevices, containerMounts } from './container-mounts.ts';
 import type { DownwardFacts } from './downward-value.ts';
 import { binaryVariables, environmentOf } from './environment.ts';
 import { groupLimits, resourceSettings } from './resource-settings.ts';
@@ -141,7 +141,10 @@ export class MachineComposer implements ContainerComposer {
       ipc: pod.spec.hostIPC === true ? { kind: 'host' } : { kind: 'container', containerId: sandboxId },
       pid: targetId === undefined ? processNamespace(pod, sandboxId) : { kind: 'container', containerId: targetId },
       mounts: allMounts.filter((mount) => !isDevice(mount)),
-      ...deviceSettings(allMounts.filter(isDevice), containerDevices(pod, spec, place.devices, inventory)),
+      ...deviceSettings(
+        [...allMounts.filter(isDevice), ...blockDevices(folders, pod, spec)],
+        containerDevices(pod, spec, place.devices, inventory),
+      ),
       ...this.#group(pod),
       ...(runtime === '' ? {} : { runtime }),
       ...(init === undefined ? {} : { init }),
@@ -159,7 +162,7 @@ export class MachineComposer implements ContainerComposer {
 
 /** Devices that the pod names itself, and those of the node that it was given. */
 function deviceSettings(
-  named: readonly BindMount[],
+  named: readonly DeviceMapping[],
   given: readonly Device[],
 ): Pick<ContainerSpec, 'devices' | 'gpus'> {
   const files = given.flatMap((device) => (device.kind === 'files' ? device.paths : []));

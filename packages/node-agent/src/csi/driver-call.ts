@@ -6,6 +6,7 @@ import {
   credentials,
   Metadata,
   type ServiceError,
+  status,
 } from '@grpc/grpc-js';
 
 /** Drivers format disks and wait for clouds. */
@@ -37,4 +38,19 @@ export function answerOf<Request, Response>(ask: Method<Request, Response>, requ
       else reject(new Error(error.details === '' ? error.message : error.details, { cause: error }));
     });
   });
+}
+
+/** Whether what `answerOf` rejected with says that the question itself is at fault. */
+export function isInfeasible(error: unknown): boolean {
+  const code = codeOf(error);
+  return code === status.INVALID_ARGUMENT || code === status.OUT_OF_RANGE || code === status.NOT_FOUND;
+}
+
+/** Throws it again, unless the driver has no such volume: then there is nothing to undo. */
+export function unlessUnknownVolume(error: unknown): void {
+  if (codeOf(error) !== status.NOT_FOUND) throw error;
+}
+
+function codeOf(error: unknown): status | undefined {
+  return error instanceof Error ? (error.cause as ServiceError | undefined)?.code : undefined;
 }

@@ -6,8 +6,13 @@ import type { DriverMount } from './driver-volumes.ts';
 type Texts = Readonly<Record<string, string>>;
 
 /** The volume of a claim, as its driver is told of it. Rejects while it is not attached to the node. */
-export function claimedMount(pod: Pod, name: string, volume: PersistentVolume, config: ConfigView): DriverMount {
-  const { accessModes = [], csi, mountOptions = [] } = volume.spec ?? {};
+export function claimedMount(
+  pod: Pod,
+  { name, persistentVolumeClaim }: Volume,
+  volume: PersistentVolume,
+  config: ConfigView,
+): DriverMount {
+  const { accessModes = [], csi, mountOptions = [], volumeMode } = volume.spec ?? {};
   if (csi === undefined) throw new Error(`volume ${volume.metadata.name} has no storage driver`);
   const { driver, fsType = '', readOnly, volumeAttributes, volumeHandle } = csi;
   const secret = (reference: { readonly name?: string; readonly namespace?: string } | undefined): Texts =>
@@ -17,11 +22,14 @@ export function claimedMount(pod: Pod, name: string, volume: PersistentVolume, c
     name,
     driver,
     volumeHandle,
-    readOnly: readOnly === true,
+    form: volumeMode === 'Block' ? 'block' : 'filesystem',
+    readOnly: readOnly === true || persistentVolumeClaim?.readOnly === true,
+    fsGroup: pod.spec.securityContext?.fsGroup,
     fsType,
     mountOptions,
     accessModes,
-    volumeContext: { ...volumeAttributes, ...podContext(pod, driver, config, false) },
+    volumeContext: volumeAttributes ?? {},
+    podContext: podContext(pod, driver, config, false),
     publishContext: attachment(pod, volume, driver, config),
     stageSecrets: secret(csi.nodeStageSecretRef),
     publishSecrets: secret(csi.nodePublishSecretRef),
@@ -33,16 +41,25 @@ export function inlineMount(pod: Pod, { csi, name }: Volume, config: ConfigView)
   if (csi === undefined) throw new Error(`volume "${name}" has no storage driver`);
   const { driver, fsType = '', nodePublishSecretRef, readOnly, volumeAttributes } = csi;
   const { namespace = '', uid = '' } = pod.metadata;
+  // Whoever may make pods chooses the attributes: a driver must have said that it expects this.
+  const modes = config.get('CSIDriver', '', driver)?.spec.volumeLifecycleModes;
+  if (modes?.includes('Ephemeral') === false)
+    throw new Error(
+      `volumeLifecycleModes of CSIDriver ${driver} must have Ephemeral for a volume in a pod, found ${modes.join(', ')}`,
+    );
   return {
     podUid: uid,
     name,
     driver,
     volumeHandle: `csi-${createHash('sha256').update(`${uid}${name}`).digest('hex')}`,
+    form: 'inline',
     readOnly: readOnly === true,
+    fsGroup: pod.spec.securityContext?.fsGroup,
     fsType,
     mountOptions: [],
     accessModes: ['ReadWriteOnce'],
-    volumeContext: { ...volumeAttributes, ...podContext(pod, driver, config, true) },
+    volumeContext: volumeAttributes ?? {},
+    podContext: podContext(pod, driver, config, true),
     publishContext: {},
     stageSecrets: {},
     publishSecrets: secretTexts(config, namespace, nodePublishSecretRef?.name),
@@ -50,22 +67,21 @@ export function inlineMount(pod: Pod, { csi, name }: Volume, config: ConfigView)
 }
 
 /** Whether the agent gives the volume's files to the group of the pod, or the driver has other plans. */
-export function isOwnable({ accessModes, driver, fsType }: DriverMount, config: ConfigView): boolean {
+export function isOwnable({ accessModes, driver, form, fsType, readOnly }: DriverMount, config: ConfigView): boolean {
+  if (readOnly || form === 'block') return false;
   const policy = config.get('CSIDriver', '', driver)?.spec.fsGroupPolicy ?? 'ReadWriteOnceWithFSType';
   if (policy !== 'ReadWriteOnceWithFSType') return policy === 'File';
-  return fsType !== '' && accessModes.includes('ReadWriteOnce');
+  return fsType !== '' && accessModes.some((mode) => mode === 'ReadWriteOnce' || mode === 'ReadWriteOncePod');
 }
 
 /** What the driver said when it attached the volume to this node; nothing where that is not needed. */
 function attachment(pod: Pod, { metadata }: PersistentVolume, driver: string, config: ConfigView): Texts {
   if (config.get('CSIDriver', '', driver)?.spec.attachRequired === false) return {};
   const name = attachmentName(metadata.name ?? '', pod.spec.nodeName ?? '');
-  const {
-    attached = false,
-    attachError,
-    attachmentMetadata = {},
-  } = config.get('VolumeAttachment', '', name)?.status ?? {};
-  if (attached) return attachmentMetadata;
+  const order = config.get('VolumeAttachment', '', name);
+  const { attached = false, attachError, attachmentMetadata = {} } = order?.status ?? {};
+  // One that is being deleted is of an earlier pod, and may be detached at any moment.
+  if (attached && order?.metadata.deletionTimestamp === undefined) return attachmentMetadata;
   const why = attachError?.message === undefined ? '' : `: ${attachError.message}`;
   throw new Error(`volume ${metadata.name} is not attached to this node yet${why}`);
 }
@@ -83,7 +99,7 @@ function podContext(pod: Pod, driver: string, config: ConfigView, isEphemeral: b
   };
 }
 
-function secretTexts(config: ConfigView, namespace: string, name: string | undefined): Texts {
+export function secretTexts(config: ConfigView, namespace: string, name: string | undefined): Texts {
   if (name === undefined || name === '') return {};
   const secret = config.get('Secret', namespace, name);
   if (secret === undefined) throw new Error(`secret "${namespace}/${name}" not found`);

@@ -1,5 +1,5 @@
 import { type FSWatcher, watch } from 'node:fs';
-import { mkdir, readdir } from 'node:fs/promises';
+import { mkdir, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type agentV1, csiV1, registrationV1 } from '@berth/wire';
 import type { World } from '@berth/world';
@@ -14,8 +14,7 @@ const retryMs = 1_000;
 export interface StorageDriver {
   readonly name: string;
   readonly node: csiV1.NodeClient;
-  /** Whether it makes volumes ready for the node before it mounts them for pods. */
-  readonly stages: boolean;
+  readonly capabilities: ReadonlySet<csiV1.RPC_Type>;
   readonly report: agentV1.StorageDriver;
 }
 
@@ -33,9 +32,10 @@ export interface DriverRegistryOptions {
 /** The storage drivers of this node. They come and go as pods of their own; who has a socket in the folder is there. */
 export class DriverRegistry implements Disposable {
   readonly #options: DriverRegistryOptions;
-  /** By the name of the socket; undefined while it is being asked, or is no storage driver. */
+  /** By the identity of the socket; undefined while it is being asked, or is no storage driver. */
   readonly #known = new Map<string, StorageDriver | undefined>();
   readonly #closing = new AbortController();
+  #looking: Promise<void> = Promise.resolve();
   #watcher: FSWatcher | undefined;
 
   constructor(options: DriverRegistryOptions) {
@@ -47,12 +47,12 @@ export class DriverRegistry implements Disposable {
     const { folder, log, own } = this.#options;
     try {
       await mkdir(own(folder), { recursive: true });
-      this.#watcher = watch(own(folder), () => void this.#look());
+      this.#watcher = watch(own(folder), () => this.#lookInTurn());
     } catch (error) {
       log.warn({ folder, error: messageOf(error) }, 'storage drivers cannot make themselves known on this node');
       return;
     }
-    void this.#look();
+    this.#lookInTurn();
   }
 
   [Symbol.dispose](): void {
@@ -70,27 +70,31 @@ export class DriverRegistry implements Disposable {
     return [...this.#known.values()].filter((driver) => driver !== undefined);
   }
 
+  #lookInTurn(): void {
+    this.#looking = this.#looking.then(() => this.#look());
+  }
+
   async #look(): Promise<void> {
     const { folder, onChange, own } = this.#options;
-    const sockets = (await readdir(own(folder)).catch(() => [])).filter((name) => name.endsWith('.sock'));
+    const sockets = await socketsIn(own(folder));
     if (this.#closing.signal.aborted) return;
-    const gone = [...this.#known].filter(([socket]) => !sockets.includes(socket));
+    const gone = [...this.#known].filter(([socket]) => !sockets.has(socket));
     for (const [socket, driver] of gone) {
       this.#known.delete(socket);
       driver?.node.close();
     }
     if (gone.some(([, driver]) => driver !== undefined)) onChange(this.#drivers());
-    await Promise.all(sockets.filter((socket) => !this.#known.has(socket)).map((socket) => this.#meet(socket)));
+    for (const [socket, path] of sockets) if (!this.#known.has(socket)) void this.#meet(socket, path);
   }
 
   /** Asks until there is an answer, or the socket is gone. */
-  async #meet(socket: string): Promise<void> {
-    const { folder, log, onChange, own, world } = this.#options;
+  async #meet(socket: string, path: string): Promise<void> {
+    const { log, onChange, own, world } = this.#options;
     const { signal } = this.#closing;
     this.#known.set(socket, undefined);
     while (!signal.aborted && this.#known.has(socket)) {
       try {
-        const driver = await introduce(own(join(folder, socket)), own);
+        const driver = await introduce(path, own);
         if (driver === undefined) return;
         if (signal.aborted || !this.#known.has(socket)) return driver.node.close();
         this.#known.set(socket, driver);
@@ -98,11 +102,22 @@ export class DriverRegistry implements Disposable {
         onChange(this.#drivers());
         return;
       } catch (error) {
-        log.debug({ socket, error: messageOf(error) }, 'a storage driver does not answer yet');
+        log.debug({ path, error: messageOf(error) }, 'a storage driver does not answer yet');
         await world.timers.sleep(retryMs, signal).catch(() => undefined);
       }
     }
   }
+}
+
+/** Paths by identity: a registrar that starts again makes a new socket of the same name, and waits to be asked. */
+async function socketsIn(folder: string): Promise<ReadonlyMap<string, string>> {
+  const sockets = new Map<string, string>();
+  for (const name of await readdir(folder).catch(() => [])) {
+    const path = join(folder, name);
+    const found = await stat(path).catch(() => undefined);
+    if (found?.isSocket() === true) sockets.set(`${name} ${found.ino} ${found.mtimeMs}`, path);
+  }
+  return sockets;
 }
 
 /** Undefined for programs that are no storage drivers. */
@@ -111,7 +126,7 @@ async function introduce(socket: string, own: (path: string) => string): Promise
   try {
     const { endpoint, name, type } = await answerOf(registration.getInfo.bind(registration), {});
     if (type !== 'CSIPlugin') return undefined;
-    const driver = await storageDriver(name, own(endpoint));
+    const driver = await storageDriver(name, endpoint === '' ? socket : own(endpoint));
     const status = { pluginRegistered: true, error: '' };
     await answerOf(registration.notifyRegistrationStatus.bind(registration), status);
     return driver;
@@ -126,8 +141,7 @@ async function storageDriver(name: string, socket: string): Promise<StorageDrive
     const { accessibleTopology, maxVolumesPerNode, nodeId } = await answerOf(node.nodeGetInfo.bind(node), {});
     const { capabilities } = await answerOf(node.nodeGetCapabilities.bind(node), {});
     const report = { name, nodeId, volumesMax: maxVolumesPerNode, topology: accessibleTopology?.segments ?? {} };
-    const stages = capabilities.some(({ type }) => type?.value.type === csiV1.RPC_Type.STAGE_UNSTAGE_VOLUME);
-    return { name, node, stages, report };
+    return { name, node, capabilities: new Set(capabilities.flatMap(({ type }) => type?.value.type ?? [])), report };
   } catch (error) {
     node.close();
     throw error;

@@ -3,8 +3,10 @@ import { mkdir, readdir, readFile, rm, rmdir, writeFile } from 'node:fs/promises
 import { dirname, join } from 'node:path';
 import { csiV1 } from '@berth/wire';
 import type { PodFolders } from '../volume/pod-folders.ts';
-import { answerOf } from './driver-call.ts';
+import { answerOf, unlessUnknownVolume } from './driver-call.ts';
 import type { DriverRegistry, StorageDriver } from './driver-registry.ts';
+
+const { RPC_Type: can } = csiV1;
 
 type Texts = Readonly<Record<string, string>>;
 
@@ -15,13 +17,18 @@ export interface DriverMount {
   readonly name: string;
   readonly driver: string;
   readonly volumeHandle: string;
+  /** `inline`: a file system that is made for the pod alone, and never staged. */
+  readonly form: 'filesystem' | 'block' | 'inline';
   readonly readOnly: boolean;
+  readonly fsGroup: number | undefined;
   readonly fsType: string;
   readonly mountOptions: readonly string[];
   readonly accessModes: readonly string[];
   /** What the driver said when the volume was made, and when it was attached. */
   readonly volumeContext: Texts;
   readonly publishContext: Texts;
+  /** Who uses the volume, and tokens that prove it: told when it is published only. */
+  readonly podContext: Texts;
   readonly stageSecrets: Texts;
   readonly publishSecrets: Texts;
 }
@@ -45,6 +52,8 @@ export interface DriverVolumesOptions {
 /** Volumes that storage drivers mount. What they are told is what they were written for: paths and order are the kubelet's. */
 export class DriverVolumes {
   readonly #options: DriverVolumesOptions;
+  /** By driver and volume: the last of what is being done with it. */
+  readonly #turns = new Map<string, Promise<unknown>>();
 
   constructor(options: DriverVolumesOptions) {
     this.#options = options;
@@ -52,65 +61,122 @@ export class DriverVolumes {
 
   /** Answers where on the machine the volume is mounted. May be repeated. */
   async mount(mount: DriverMount): Promise<string> {
-    const { folders, kubeletDir } = this.#options;
-    const { podUid, name, volumeHandle } = mount;
+    const { folders } = this.#options;
     const driver = this.#driver(mount.driver);
-    const target = join(kubeletDir, 'pods', podUid, 'volumes/kubernetes.io~csi', name, 'mount');
-    const place = createHash('sha256').update(volumeHandle).digest('hex');
-    const staging = driver.stages
-      ? join(kubeletDir, 'plugins/kubernetes.io/csi', driver.name, place, 'globalmount')
-      : '';
-    const note: MountNote = { driver: driver.name, volumeHandle, target, staging };
-    const file = folders.own(join(folders.driverNotes(podUid), `${name}.json`));
-    await mkdir(dirname(file), { recursive: true });
-    await writeFile(file, JSON.stringify(note), { mode: 0o600 });
-    const volumeCapability = capabilityOf(mount);
-    const common = { volumeId: volumeHandle, publishContext: mount.publishContext, volumeCapability };
-    if (staging !== '') {
-      await mkdir(folders.own(staging), { recursive: true });
-      const request = {
-        ...common,
-        stagingTargetPath: staging,
+    const note = this.#noteOf(mount, driver);
+    await this.#inTurn(mount, async () => {
+      const file = folders.own(join(folders.driverNotes(mount.podUid), `${mount.name}.json`));
+      await mkdir(dirname(file), { recursive: true });
+      await writeFile(file, JSON.stringify(note), { mode: 0o600 });
+      if (note.staging === '') return;
+      await mkdir(folders.own(note.staging), { recursive: true });
+      await answerOf(driver.node.nodeStageVolume.bind(driver.node), {
+        ...volumeOf(mount, driver, note),
+        publishContext: mount.publishContext,
         secrets: mount.stageSecrets,
         volumeContext: mount.volumeContext,
-      };
-      await answerOf(driver.node.nodeStageVolume.bind(driver.node), request);
-    }
-    await mkdir(folders.own(dirname(target)), { recursive: true });
-    await answerOf(driver.node.nodePublishVolume.bind(driver.node), {
-      ...common,
-      stagingTargetPath: staging,
-      targetPath: target,
-      readonly: mount.readOnly,
-      secrets: mount.publishSecrets,
-      volumeContext: mount.volumeContext,
+      });
     });
-    return target;
+    await this.publish(mount);
+    return note.target;
+  }
+
+  /** The last step of mounting, which some drivers want repeated to renew what the volume holds. */
+  async publish(mount: DriverMount): Promise<void> {
+    const driver = this.#driver(mount.driver);
+    const note = this.#noteOf(mount, driver);
+    await this.#inTurn(mount, async () => {
+      await mkdir(this.#options.folders.own(dirname(note.target)), { recursive: true });
+      await answerOf(driver.node.nodePublishVolume.bind(driver.node), {
+        ...volumeOf(mount, driver, note),
+        publishContext: mount.publishContext,
+        targetPath: note.target,
+        readonly: mount.readOnly,
+        secrets: mount.publishSecrets,
+        volumeContext: { ...mount.volumeContext, ...mount.podContext },
+      });
+    });
+  }
+
+  /** Of a volume that is mounted. Drivers that have no part in it on the node are not asked. */
+  async expand(mount: DriverMount, requiredBytes: number, secrets: Texts): Promise<void> {
+    const driver = this.#driver(mount.driver);
+    if (!driver.capabilities.has(can.EXPAND_VOLUME)) return;
+    const note = this.#noteOf(mount, driver);
+    const request = {
+      ...volumeOf(mount, driver, note),
+      volumePath: note.target,
+      capacityRange: { requiredBytes },
+      secrets,
+    };
+    await this.#inTurn(mount, () => answerOf(driver.node.nodeExpandVolume.bind(driver.node), request));
+  }
+
+  /** Whether the driver itself gives the files to the group of the pod. */
+  setsGroup({ driver }: DriverMount): boolean {
+    return this.#driver(driver).capabilities.has(can.VOLUME_MOUNT_GROUP);
   }
 
   /** Undoes all of a pod; a volume leaves the node with the last pod that uses it. Rejects while a driver is away. */
   async release(podUid: string): Promise<void> {
     const { folders } = this.#options;
     const folder = folders.own(folders.driverNotes(podUid));
-    for (const name of await readdir(folder).catch(() => [])) {
+    const names = await readdir(folder).catch(() => []);
+    if (names.length === 0) return;
+    for (const name of names) {
       const file = join(folder, name);
       const note = await readNote(file);
-      if (note !== undefined) await this.#undo(note, file);
-      await rm(file, { force: true });
+      if (note === undefined) continue;
+      await this.#inTurn(note, async () => {
+        await this.#undo(note, file);
+        await rm(file, { force: true });
+      });
+    }
+    const volumes = this.#volumesOf(podUid);
+    await this.#removeEmpty(volumes, dirname(volumes), dirname(dirname(volumes)));
+  }
+
+  /** One thing at a time for a volume: drivers expect that, and of two pods that leave together one must be the last. */
+  async #inTurn({ driver, volumeHandle }: DriverMount | MountNote, work: () => Promise<unknown>): Promise<void> {
+    const key = `${driver} ${volumeHandle}`;
+    const turn = (this.#turns.get(key) ?? Promise.resolve()).then(work, work);
+    this.#turns.set(key, turn);
+    try {
+      await turn;
+    } finally {
+      if (this.#turns.get(key) === turn) this.#turns.delete(key);
     }
   }
 
+  #volumesOf(podUid: string): string {
+    return join(this.#options.kubeletDir, 'pods', podUid, 'volumes/kubernetes.io~csi');
+  }
+
+  #noteOf({ driver, form, name, podUid, volumeHandle }: DriverMount, { capabilities }: StorageDriver): MountNote {
+    const shared = join(this.#options.kubeletDir, 'plugins/kubernetes.io/csi');
+    const place = createHash('sha256').update(volumeHandle).digest('hex');
+    const target =
+      form === 'block'
+        ? join(shared, 'volumeDevices/publish', `${driver}-${place}`, podUid)
+        : join(this.#volumesOf(podUid), name, 'mount');
+    const isStaged = form !== 'inline' && capabilities.has(can.STAGE_UNSTAGE_VOLUME);
+    return { driver, volumeHandle, target, staging: isStaged ? join(shared, driver, place, 'globalmount') : '' };
+  }
+
   async #undo({ driver: name, staging, target, volumeHandle }: MountNote, file: string): Promise<void> {
-    const { folders } = this.#options;
     const driver = this.#driver(name);
     const request = { volumeId: volumeHandle, targetPath: target };
-    await answerOf(driver.node.nodeUnpublishVolume.bind(driver.node), request);
-    // Only empty folders: whatever is still mounted belongs to somebody.
-    for (const path of [target, dirname(target)]) await rmdir(folders.own(path)).catch(() => undefined);
+    await answerOf(driver.node.nodeUnpublishVolume.bind(driver.node), request).catch(unlessUnknownVolume);
+    await this.#removeEmpty(target, dirname(target));
     if (staging === '' || (await this.#isStagedForOthers(staging, file))) return;
     const unstaging = { volumeId: volumeHandle, stagingTargetPath: staging };
-    await answerOf(driver.node.nodeUnstageVolume.bind(driver.node), unstaging);
-    for (const path of [staging, dirname(staging)]) await rmdir(folders.own(path)).catch(() => undefined);
+    await answerOf(driver.node.nodeUnstageVolume.bind(driver.node), unstaging).catch(unlessUnknownVolume);
+    await this.#removeEmpty(staging, dirname(staging));
+  }
+
+  /** Only empty folders: whatever is still mounted belongs to somebody. */
+  async #removeEmpty(...paths: readonly string[]): Promise<void> {
+    for (const path of paths) await rmdir(this.#options.folders.own(path)).catch(() => undefined);
   }
 
   async #isStagedForOthers(staging: string, file: string): Promise<boolean> {
@@ -141,16 +207,31 @@ async function readNote(file: string): Promise<MountNote | undefined> {
   }
 }
 
-function capabilityOf({ accessModes, fsType, mountOptions }: DriverMount): csiV1.VolumeCapability {
+/** What every question about a volume says of it. */
+function volumeOf(
+  mount: DriverMount,
+  driver: StorageDriver,
+  { staging }: MountNote,
+): Pick<csiV1.NodeStageVolumeRequest, 'stagingTargetPath' | 'volumeCapability' | 'volumeId'> {
+  const { accessModes, form, fsGroup, fsType, mountOptions, volumeHandle } = mount;
+  const volumeMountGroup = driver.capabilities.has(can.VOLUME_MOUNT_GROUP) ? String(fsGroup ?? '') : '';
   return {
-    accessType: { $case: 'mount', value: { fsType, mountFlags: [...mountOptions] } },
-    accessMode: { mode: accessModeOf(accessModes) },
+    volumeId: volumeHandle,
+    stagingTargetPath: staging,
+    volumeCapability: {
+      accessType:
+        form === 'block'
+          ? { $case: 'block', value: {} }
+          : { $case: 'mount', value: { fsType, mountFlags: [...mountOptions], volumeMountGroup } },
+      accessMode: { mode: accessModeOf(accessModes, driver) },
+    },
   };
 }
 
-function accessModeOf(modes: readonly string[]): csiV1.AccessMode_Mode {
+function accessModeOf(modes: readonly string[], { capabilities }: StorageDriver): csiV1.AccessMode_Mode {
   const { AccessMode_Mode: known } = csiV1;
   if (modes.includes('ReadWriteMany')) return known.MULTI_NODE_MULTI_WRITER;
   if (modes.includes('ReadOnlyMany') && modes.length === 1) return known.MULTI_NODE_READER_ONLY;
-  return known.SINGLE_NODE_WRITER;
+  if (!capabilities.has(can.SINGLE_NODE_MULTI_WRITER)) return known.SINGLE_NODE_WRITER;
+  return modes.includes('ReadWriteOncePod') ? known.SINGLE_NODE_SINGLE_WRITER : known.SINGLE_NODE_MULTI_WRITER;
 }

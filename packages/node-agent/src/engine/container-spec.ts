@@ -34,7 +34,7 @@ export interface ContainerSpec {
   /** Limits of the processes by name, e.g. `nofile`; -1 is none. */
   readonly ulimits?: Readonly<Record<string, { readonly soft: number; readonly hard: number }>>;
   /** Devices of the machine that the container may use. */
-  readonly devices?: readonly Pick<BindMount, 'source' | 'target'>[];
+  readonly devices?: readonly DeviceMapping[];
   /** GPUs that a runtime of the engine hands over, by their ids. */
   readonly gpus?: { readonly driver: string; readonly ids: readonly string[] };
   readonly log:
@@ -81,4 +81,9 @@ export interface ContainerLimits {
 export interface ContainerResources extends ContainerLimits {
   /** 0 to 1000: the higher, the sooner the kernel ends it when memory runs out. */
   readonly oomScoreAdjust: number;
+}
+
+export interface DeviceMapping extends Pick<BindMount, 'source' | 'target'> {
+  /** What the container may do: read, write, make the node. Absent: all. */
+  readonly permissions?: 'r' | 'rwm';
 }

@@ -1,5 +1,5 @@
 import type Docker from 'dockerode';
-import type { BindMount, ContainerLimits, ContainerSpec, NamespaceChoice } from './container-spec.ts';
+import type { BindMount, ContainerLimits, ContainerSpec, DeviceMapping, NamespaceChoice } from './container-spec.ts';
 
 /** The body of Docker's `POST /containers/create` for a container of ours. */
 export function dockerContainerBody(spec: ContainerSpec): Docker.ContainerCreateOptions {
@@ -81,8 +81,8 @@ function namespaceMode(choice: NamespaceChoice): string {
   return choice.kind === 'host' ? 'host' : `container:${choice.containerId}`;
 }
 
-function deviceBody({ source, target }: Pick<BindMount, 'source' | 'target'>): Docker.DeviceMapping {
-  return { PathOnHost: source, PathInContainer: target, CgroupPermissions: 'rwm' };
+function deviceBody({ permissions = 'rwm', source, target }: DeviceMapping): Docker.DeviceMapping {
+  return { PathOnHost: source, PathInContainer: target, CgroupPermissions: permissions };
 }
 
 function mountBody(mount: BindMount): Docker.MountSettings {

@@ -43,6 +43,8 @@ export type PodAction =
       readonly attempt: number;
     }
   | { readonly kind: 'remove'; readonly containerId: string }
+  /** The volumes of a pod that has ended: other nodes may want them. */
+  | { readonly kind: 'unmount' }
   /** Everything else of the pod: files, mounts. Afterwards nothing of it is left. */
   | { readonly kind: 'release' };
 
@@ -51,6 +53,7 @@ export function actionKey(action: PodAction): string {
   switch (action.kind) {
     case 'prepare-files':
     case 'create-sandbox':
+    case 'unmount':
     case 'release':
       return action.kind;
     case 'ensure-image':

@@ -33,6 +33,8 @@ export interface PodMemoryView {
 export type Preparation =
   | { readonly kind: 'pending' }
   | { readonly kind: 'ready' }
+  /** The pod has ended, and has given them back. */
+  | { readonly kind: 'unmounted' }
   /** All are there and containers may use them, but some could not be brought up to date. */
   | { readonly kind: 'outdated'; readonly failure: Failure }
   | { readonly kind: 'failed'; readonly failure: Failure };

@@ -55,6 +55,8 @@ export interface PodFiles {
   writeIdentity(pod: Pod, podIp: string): Promise<void>;
   /** What the container left in its termination message file; empty when nothing. */
   readTermination(uid: string, container: string, attempt: number): Promise<string>;
+  /** Gives back what is mounted for a pod; its files on disk stay. */
+  unmount(uid: string): Promise<void>;
   release(uid: string): Promise<void>;
 }
 

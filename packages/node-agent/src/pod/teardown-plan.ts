@@ -1,4 +1,5 @@
 import type { Pod } from '@berth/api';
+import { isMounted } from '../volume/volume-mounter.ts';
 import { isRunningMember, type ObservedMember, type RunningMember } from './observed-container.ts';
 import type { PlanDraft } from './pod-action.ts';
 import { isBeingDeleted, type PodSituation, type SpecifiedContainer, specifiedContainers } from './pod-situation.ts';
@@ -67,7 +68,10 @@ export function planTeardown(
   for (const { id } of leftovers) draft.add({ kind: 'remove', containerId: id });
   // Something under way may still add to the leftovers.
   const settled = leftovers.length === 0 && situation.memory.busy.size === 0;
-  if (erase && settled) draft.add({ kind: 'release' });
+  if (!settled) return;
+  if (erase) draft.add({ kind: 'release' });
+  else if (situation.memory.files.kind !== 'unmounted' && pod?.spec.volumes?.some(isMounted) === true)
+    draft.add({ kind: 'unmount' });
 }
 
 /** Sidecars end after the others: of the grace period of a deletion they have what these left. */

@@ -1,9 +1,10 @@
-import type { Node, PersistentVolume, Pod } from '@berth/api';
+import type { Node, Pod } from '@berth/api';
 import { agentV1 } from '@berth/wire';
 import { type ConfigObject, type ConfigStore, configKey, isConfigKind } from '../container/config-store.ts';
 import { messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';
 import type { PodKeeper } from '../pod/pod-keeper.ts';
+import { claimsBehind } from '../volume/claims-behind.ts';
 import type { Checkpoint } from './checkpoint.ts';
 import type { ServerWord } from './server-session.ts';
 
@@ -134,10 +135,8 @@ export class NodeAssignment {
     this.#options.checkpoint.put('config', key, bytes);
     this.#options.config.put(kind, object);
     this.#options.keeper.configChanged(kind, namespace, name);
-    // Pods know a volume by its claim.
-    const { claimRef } = kind === 'PersistentVolume' ? ((object as PersistentVolume).spec ?? {}) : {};
-    if (claimRef !== undefined)
-      this.#options.keeper.configChanged('PersistentVolumeClaim', claimRef.namespace ?? '', claimRef.name ?? '');
+    for (const claim of claimsBehind(kind, object, this.#options.config))
+      this.#options.keeper.configChanged('PersistentVolumeClaim', claim.namespace ?? '', claim.name ?? '');
   }
 
   #node(bytes: Uint8Array): void {

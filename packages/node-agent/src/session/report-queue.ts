@@ -13,9 +13,9 @@ export class ReportQueue {
   /** The latest of each pod, told or not, by uid: a new session hears them all. */
   readonly #pods = new Map<string, Message>();
   readonly #waiting = new Set<string>();
-  /** Of each persistent volume that is a folder here, the latest; a new session hears them all. */
-  readonly #folders = new Map<string, Message>();
-  readonly #foldersWaiting = new Set<string>();
+  /** Of each persistent volume that is a folder here, and each claim that was expanded here, the latest; a new session hears them all. */
+  readonly #volumes = new Map<string, Message>();
+  readonly #volumesWaiting = new Set<string>();
   readonly #events: Message[] = [];
   #nodeStatus: Message | undefined;
   #network: Message | undefined;
@@ -31,7 +31,7 @@ export class ReportQueue {
   }
 
   get depth(): number {
-    return this.#waiting.size + this.#foldersWaiting.size + this.#events.length;
+    return this.#waiting.size + this.#volumesWaiting.size + this.#events.length;
   }
 
   get droppedEvents(): number {
@@ -68,8 +68,16 @@ export class ReportQueue {
   }
 
   folder(value: agentV1.FolderReport): void {
-    this.#folders.set(value.uid, { $case: 'folder', value });
-    this.#foldersWaiting.add(value.uid);
+    this.#volume(value.uid, { $case: 'folder', value });
+  }
+
+  expansion(value: agentV1.ExpansionReport): void {
+    this.#volume(value.uid, { $case: 'expansion', value });
+  }
+
+  #volume(uid: string, message: Message): void {
+    this.#volumes.set(uid, message);
+    this.#volumesWaiting.add(uid);
     this.#wake();
   }
 
@@ -101,7 +109,7 @@ export class ReportQueue {
   /** A new session: whatever is known is told again. */
   restart(): void {
     for (const uid of this.#pods.keys()) this.#waiting.add(uid);
-    for (const uid of this.#folders.keys()) this.#foldersWaiting.add(uid);
+    for (const uid of this.#volumes.keys()) this.#volumesWaiting.add(uid);
     this.#networkTold = undefined;
     this.#driversTold = undefined;
     this.#wake();
@@ -114,10 +122,10 @@ export class ReportQueue {
       this.#waiting.delete(uid);
       return this.#pods.get(uid);
     }
-    const { value: folder } = this.#foldersWaiting.values().next();
-    if (folder !== undefined) {
-      this.#foldersWaiting.delete(folder);
-      return this.#folders.get(folder);
+    const { value: volume } = this.#volumesWaiting.values().next();
+    if (volume !== undefined) {
+      this.#volumesWaiting.delete(volume);
+      return this.#volumes.get(volume);
     }
     if (this.#nodeStatus !== undefined) {
       const status = this.#nodeStatus;

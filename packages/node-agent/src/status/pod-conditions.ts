@@ -1,4 +1,11 @@
-import { type ContainerStatus, formatTime, isFinalPhase, type Pod, type PodCondition } from '@berth/api';
+import {
+  type ContainerStatus,
+  formatTime,
+  isFinalPhase,
+  type Pod,
+  type PodCondition,
+  volumesUnmountedCondition,
+} from '@berth/api';
 import type { PodMemoryView } from '../pod/pod-memory.ts';
 import type { PodProgress } from '../pod/pod-progress.ts';
 import { evicted } from '../pod/teardown-plan.ts';
@@ -22,7 +29,7 @@ export interface ConditionFacts {
   readonly wallMs: number;
   /** Whether everything has the size that the pod was granted. */
   readonly isSized: boolean;
-  readonly memory: Pick<PodMemoryView, 'resizeFailure' | 'resizeRefusal'>;
+  readonly memory: Pick<PodMemoryView, 'files' | 'resizeFailure' | 'resizeRefusal'>;
 }
 
 /**
@@ -38,6 +45,7 @@ export function podConditions(facts: ConditionFacts): readonly PodCondition[] {
     containersReady,
     ...resizeVerdicts(facts),
     ...evictionVerdicts(facts),
+    ...unmountVerdicts(facts),
   ];
   const { generation } = facts.pod.metadata;
   const observed = generation === undefined ? {} : { observedGeneration: generation };
@@ -64,6 +72,13 @@ function evictionVerdicts({ pod: { status } }: ConditionFacts): readonly Verdict
   if (status?.reason !== evicted) return [];
   const message = status.message === undefined ? {} : { message: status.message };
   return [{ type: 'DisruptionTarget', status: 'True', reason: 'TerminationByKubelet', ...message }];
+}
+
+/** Once true, it stays: a pod that has ended mounts nothing again. */
+function unmountVerdicts({ memory, previous }: ConditionFacts): readonly Verdict[] {
+  const type = volumesUnmountedCondition;
+  const isSo = memory.files.kind === 'unmounted' || previous.some((known) => known.type === type);
+  return isSo ? [{ type, status: 'True' }] : [];
 }
 
 function initializedVerdict({ progress, initStatuses, phase }: ConditionFacts): Verdict {

@@ -37,6 +37,8 @@ export interface OpenedFolder {
 export class FolderVolumes implements Disposable {
   readonly #options: FolderVolumesOptions;
   readonly #closing = new AbortController();
+  /** The size for which a quota was last asked, by name of the folder. */
+  readonly #sizes = new Map<string, string>();
 
   constructor(options: FolderVolumesOptions) {
     this.#options = options;
@@ -48,7 +50,7 @@ export class FolderVolumes implements Disposable {
 
   /** The folder is made once: one that is missing later was lost, and an empty one in its place would hide that. */
   async open(volume: PersistentVolume): Promise<OpenedFolder> {
-    const { folders, quota, report } = this.#options;
+    const { folders, report } = this.#options;
     const { name = '', uid = '', annotations } = volume.metadata;
     const path = this.#pathOf(volumeFolder(volume)?.folder ?? '');
     const own = folders.own(path);
@@ -62,11 +64,24 @@ export class FolderVolumes implements Disposable {
       // Whoever the program runs as must be able to write; the folder above lets nobody else in.
       await chmod(own, 0o777);
     }
-    const { storage } = volume.spec?.capacity ?? {};
-    const unlimited = storage === undefined ? undefined : await quota.limit(path, resourceAmount('storage', storage));
+    const unlimited = await this.#limit(volume);
     if (wasMade) return { path };
     report({ name, uid, gone: false });
     return { path, ...(unlimited === undefined ? {} : { unlimited }) };
+  }
+
+  /** The quota of a folder that is in use follows the size of its volume. */
+  async grow(volume: PersistentVolume): Promise<void> {
+    if (this.#sizes.get(volumeFolder(volume)?.folder ?? '') !== volume.spec?.capacity?.['storage'])
+      await this.#limit(volume);
+  }
+
+  async #limit(volume: PersistentVolume): Promise<string | undefined> {
+    const { folder = '' } = volumeFolder(volume) ?? {};
+    const { storage } = volume.spec?.capacity ?? {};
+    if (storage === undefined) return undefined;
+    this.#sizes.set(folder, storage);
+    return await this.#options.quota.limit(this.#pathOf(folder), resourceAmount('storage', storage));
   }
 
   /** Removes the data for good, and says so when nothing is left. */
@@ -80,6 +95,7 @@ export class FolderVolumes implements Disposable {
         const ending = join(dirname(own), `.ending-${folder}`);
         if (await exists(own)) await rename(own, ending);
         await rm(ending, { recursive: true, force: true });
+        this.#sizes.delete(folder);
         log.info({ volume: name }, 'the folder of a persistent volume was removed');
         report({ name, uid, gone: true });
         return;

@@ -42,7 +42,7 @@ export class MountTool {
     const all = ['retry=0', ...(readOnly === true ? ['ro'] : []), ...options].join(',');
     const from = `${server.includes(':') ? `[${server}]` : server}:${folder}`;
     try {
-      await this.#commands.runOnMachine('mount', ['-n', '-t', 'nfs', '-o', all, from, path]);
+      await this.#commands.runOnMachine('mount', ['-n', '-t', 'nfs', '-o', all, '--', from, path]);
     } catch (error) {
       const text = messageOf(error);
       throw /helper program|unknown filesystem type|wrong fs type/.test(text)

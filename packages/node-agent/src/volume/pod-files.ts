@@ -1,7 +1,7 @@
 import { mkdir, open, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { Pod, Volume } from '@berth/api';
-import type { DriverVolumes } from '../csi/driver-volumes.ts';
+import type { DriverMounter } from '../csi/driver-mounter.ts';
 import { formatResolverSettings, podResolverSettings, type ResolverSettings } from '../dns/resolver-settings.ts';
 import { messageOf } from '../engine/engine-error.ts';
 import { type PodFiles, PodStepError } from '../pod/pod-ports.ts';
@@ -27,7 +27,7 @@ export interface MachinePodFilesOptions {
   readonly tokens: TokenBook;
   readonly certificates: CertificateBook;
   readonly mounter: Pick<VolumeMounter, 'mount'>;
-  readonly driverVolumes: Pick<DriverVolumes, 'release'>;
+  readonly drivers: Pick<DriverMounter, 'release'>;
   /** The node's DNS server as pods reach it, and the cluster's domain. */
   readonly cluster: () => { readonly address: string; readonly clusterDomain: string };
   readonly machineResolver: () => Promise<ResolverSettings>;
@@ -55,9 +55,10 @@ export class MachinePodFiles implements PodFiles {
     return outdated;
   }
 
-  /** Files that were made before are good until there are newer ones. */
+  /** What was made or mounted before is good until there is something newer. */
   async #isThere(pod: Pod, volume: Volume): Promise<boolean> {
-    const { folders } = this.#options;
+    const { folders, mounts } = this.#options;
+    if (isMounted(volume)) return await mounts.isMounted(volumePath(folders, pod, volume));
     return isMadeFromObjects(volume) && (await hasFiles(folders.own(volumePath(folders, pod, volume))));
   }
 
@@ -78,7 +79,7 @@ export class MachinePodFiles implements PodFiles {
       else return mountError(volume.name, 'this kind of volume is not served by this node');
       return undefined;
     } catch (error) {
-      if (error instanceof PodStepError && error.reason === 'FailedMount') return error;
+      if (error instanceof PodStepError && ['FailedMount', 'VolumeResizeFailed'].includes(error.reason)) return error;
       return new PodStepError('FailedMount', mountError(volume.name, messageOf(error)).message, { cause: error });
     }
   }
@@ -111,13 +112,18 @@ export class MachinePodFiles implements PodFiles {
     return buffer.subarray(0, bytesRead).toString('utf8');
   }
 
-  async release(uid: string): Promise<void> {
-    const { certificates, folders, mounts, tokens } = this.#options;
+  async unmount(uid: string): Promise<void> {
+    const { certificates, drivers, folders, mounts, tokens } = this.#options;
     tokens.forget(uid);
     certificates.forget(uid);
     await mounts.unmountBelow(folders.podInMemory(uid));
+    await drivers.release(uid);
+  }
+
+  async release(uid: string): Promise<void> {
+    const { folders } = this.#options;
     // Before the notes of what drivers have mounted go with the rest.
-    await this.#options.driverVolumes.release(uid);
+    await this.unmount(uid);
     for (const path of [folders.podInMemory(uid), folders.podOnDisk(uid)]) {
       await rm(folders.own(path), { recursive: true, force: true });
     }

@@ -1,4 +1,4 @@
-import type { Pod, ServiceAccountTokenProjection, Volume } from '@berth/api';
+import { formatTime, type Pod, type ServiceAccountTokenProjection, type Volume } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
@@ -17,9 +17,16 @@ export interface TokenBookOptions {
 /** By what the volume asks for. */
 export type VolumeTokens = ReadonlyMap<ServiceAccountTokenProjection, string>;
 
-interface KeptToken {
-  readonly podUid: string;
+type WantedToken = Pick<ServiceAccountTokenProjection, 'audience' | 'expirationSeconds'>;
+
+/** As storage drivers read it. */
+interface DatedToken {
   readonly token: string;
+  readonly expirationTimestamp: string;
+}
+
+interface KeptToken extends DatedToken {
+  readonly podUid: string;
   /** Runs until it is to be renewed. */
   timer: Disposable;
   isDue: boolean;
@@ -51,12 +58,22 @@ export class TokenBook implements Disposable {
     for (const { serviceAccountToken: wanted } of projected?.sources ?? []) {
       if (wanted === undefined) continue;
       try {
-        tokens.set(wanted, await this.#good(uid, wanted));
+        tokens.set(wanted, (await this.#good(uid, wanted)).token);
       } catch (error) {
         throw mountError(name, `no token for ${wanted.path}: ${messageOf(error)}`);
       }
     }
     return tokens;
+  }
+
+  /** Good tokens for all that a storage driver asks for, by audience. */
+  async forDriver(podUid: string, all: readonly WantedToken[]): Promise<Readonly<Record<string, DatedToken>>> {
+    const tokens = new Map<string, DatedToken>();
+    for (const wanted of all) {
+      const { expirationTimestamp, token } = await this.#good(podUid, wanted);
+      tokens.set(wanted.audience ?? '', { token, expirationTimestamp });
+    }
+    return Object.fromEntries(tokens);
   }
 
   /** Of a pod that is gone. */
@@ -77,21 +94,25 @@ export class TokenBook implements Disposable {
     }
   }
 
-  async #good(
-    podUid: string,
-    { audience = '', expirationSeconds = secondsDefault }: ServiceAccountTokenProjection,
-  ): Promise<string> {
+  async #good(podUid: string, { audience = '', expirationSeconds = secondsDefault }: WantedToken): Promise<DatedToken> {
     const key = JSON.stringify([podUid, audience, expirationSeconds]);
     const known = this.#tokens.get(key);
-    if (known?.isDue === false) return known.token;
+    if (known?.isDue === false) return known;
+    const lifeMs = expirationSeconds * 1000;
+    const expirationTimestamp = formatTime(this.#options.world.clock.wallMs() + lifeMs);
     const token = await this.#options.ask({ podUid, audience, expirationSeconds });
     this.#tokens.get(key)?.timer[Symbol.dispose]();
-    const kept: KeptToken = { podUid, token, timer: { [Symbol.dispose]: () => undefined }, isDue: false };
-    const lifeMs = expirationSeconds * 1000;
+    const kept: KeptToken = {
+      podUid,
+      token,
+      expirationTimestamp,
+      timer: { [Symbol.dispose]: () => undefined },
+      isDue: false,
+    };
     const spread = this.#options.world.random.integer(Math.ceil(lifeMs / 20));
     kept.timer = this.#dueAfter(kept, Math.min(lifeMs * 0.8, dayMs) - spread);
     this.#tokens.set(key, kept);
-    return token;
+    return kept;
   }
 
   #dueAfter(kept: KeptToken, afterMs: number): Disposable {

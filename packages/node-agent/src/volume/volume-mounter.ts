@@ -11,8 +11,7 @@ import {
   volumeFolder,
 } from '@berth/api';
 import type { ConfigView } from '../container/config-store.ts';
-import { claimedMount, inlineMount, isOwnable } from '../csi/driver-mount.ts';
-import type { DriverMount, DriverVolumes } from '../csi/driver-volumes.ts';
+import type { Claimed, DriverMounter, VolumeUse } from '../csi/driver-mounter.ts';
 import type { EventSink } from '../pod/pod-ports.ts';
 import type { FolderVolumes } from './folder-volumes.ts';
 import { prepareHostPath } from './host-path.ts';
@@ -27,12 +26,12 @@ export interface VolumeMounterOptions {
   readonly folders: PodFolders;
   readonly mounts: MountTool;
   readonly config: ConfigView;
-  readonly folderVolumes: Pick<FolderVolumes, 'open'>;
-  readonly driverVolumes: Pick<DriverVolumes, 'mount'>;
+  readonly folderVolumes: Pick<FolderVolumes, 'grow' | 'open'>;
+  readonly drivers: DriverMounter;
   readonly events: EventSink;
 }
 
-/** A folder of the machine, or one that is mounted right at the pod's place. */
+/** A folder or device of the machine, or one that is mounted right at the pod's place. */
 type Origin = { readonly path: string; readonly isOwnable: boolean } | { readonly nfs: NFSVolumeSource };
 
 /** Mounts what outlives a pod (the volumes of its claims, folders of the network) at a place of the pod's own, which goes with it. */
@@ -43,29 +42,49 @@ export class VolumeMounter {
     this.#options = options;
   }
 
-  /** Rejects with a sentence for the pod's owner. Does nothing when the volume is mounted. */
+  /** Mounts the volume, or brings up to date what is mounted. Rejects with a sentence for the pod's owner. */
   async mount(pod: Pod, volume: Volume): Promise<void> {
-    const { folders, mounts } = this.#options;
+    const { drivers, events, folders, folderVolumes, mounts } = this.#options;
     const claim = podClaims(pod).find((each) => each.volume === volume.name);
-    const behind = claim === undefined ? undefined : this.#volumeOf(pod, claim);
+    const claimed = claim === undefined ? undefined : this.#claimed(pod, claim);
+    const use = { pod, volume, claimed };
     const target = folders.volumeInMemory(pod.metadata.uid ?? '', volume.name);
-    if (await mounts.isMounted(target)) return;
-    const origin =
-      behind === undefined ? await this.#inline(pod, volume) : await this.#originOf(pod, volume.name, behind);
+    if (await mounts.isMounted(target)) await drivers.republish(use);
+    else await this.#mountAt(target, use);
+    if (claimed?.volume.spec?.csi === undefined) return;
+    if (volumeFolder(claimed.volume) !== undefined) return await folderVolumes.grow(claimed.volume);
+    const size = await drivers.expand(use);
+    if (size === undefined) return;
+    const message = `volume ${claimed.volume.metadata.name} was expanded to ${size}`;
+    events.tell(pod, {
+      type: 'Normal',
+      container: '',
+      role: 'container',
+      reason: 'FileSystemResizeSuccessful',
+      message,
+    });
+  }
+
+  async #mountAt(target: string, use: VolumeUse): Promise<void> {
+    const { folders, mounts } = this.#options;
+    const { claimed, pod, volume } = use;
+    const behind = claimed?.volume;
+    if (behind !== undefined) checkVolumeMode(use, behind);
+    const origin = behind === undefined ? await this.#inline(use) : await this.#originOf(use, behind);
     if ('nfs' in origin) {
       await mkdir(folders.own(target), { recursive: true });
       await mounts.mountNfs(origin.nfs, target, behind?.spec?.mountOptions ?? []);
       return;
     }
     const { fsGroup, fsGroupChangePolicy } = pod.spec.securityContext ?? {};
-    if (fsGroup !== undefined && origin.isOwnable && claim?.readOnly !== true)
+    if (fsGroup !== undefined && origin.isOwnable && volume.persistentVolumeClaim?.readOnly !== true)
       await giveToGroup(folders.own(origin.path), fsGroup, {
         onlyIfRootDiffers: fsGroupChangePolicy === 'OnRootMismatch',
       });
     await this.#bind(origin.path, target);
   }
 
-  #volumeOf({ metadata }: Pod, { isEphemeral, name }: PodClaim): PersistentVolume {
+  #claimed({ metadata }: Pod, { isEphemeral, name }: PodClaim): Claimed {
     const { config } = this.#options;
     const claim = config.get('PersistentVolumeClaim', metadata.namespace ?? '', name);
     if (claim === undefined) throw new Error(`persistentvolumeclaim "${name}" not found`);
@@ -77,15 +96,16 @@ export class VolumeMounter {
       throw new Error(`persistentvolumeclaim "${name}" has no volume yet`);
     if (volume.spec?.claimRef?.uid !== claim.metadata.uid)
       throw new Error(`volume ${volumeName} belongs to another claim than "${name}"`);
-    return volume;
+    return { claim, volume };
   }
 
-  async #originOf(pod: Pod, name: string, volume: PersistentVolume): Promise<Origin> {
-    const { folders, folderVolumes } = this.#options;
-    const { hostPath, local, nfs } = volume.spec ?? {};
+  async #originOf(use: VolumeUse, volume: PersistentVolume): Promise<Origin> {
+    const { drivers, folders, folderVolumes } = this.#options;
+    const { name } = use.volume;
+    const { hostPath, local, nfs, volumeMode } = volume.spec ?? {};
     if (volumeFolder(volume) !== undefined) {
       const { path, unlimited } = await folderVolumes.open(volume);
-      if (unlimited !== undefined) this.#tellUnlimited(pod, volume, unlimited);
+      if (unlimited !== undefined) this.#tellUnlimited(use.pod, volume, unlimited);
       return { path, isOwnable: true };
     }
     if (nfs !== undefined) return { nfs };
@@ -94,11 +114,11 @@ export class VolumeMounter {
       return { path: hostPath.path, isOwnable: false };
     }
     if (local !== undefined) {
-      await prepareHostPath(folders, name, { path: local.path, type: 'Directory' });
-      return { path: local.path, isOwnable: true };
+      const isBlock = volumeMode === 'Block';
+      await prepareHostPath(folders, name, { path: local.path, type: isBlock ? 'BlockDevice' : 'Directory' });
+      return { path: local.path, isOwnable: !isBlock };
     }
-    if (volume.spec?.csi !== undefined)
-      return await this.#byDriver(claimedMount(pod, name, volume, this.#options.config));
+    if (volume.spec?.csi !== undefined) return await drivers.mount(use);
     throw new Error(
       `volume ${volume.metadata.name} is of a kind that this node cannot mount: served are csi, hostPath, local and nfs`,
     );
@@ -110,14 +130,9 @@ export class VolumeMounter {
     this.#options.events.tell(pod, event);
   }
 
-  async #inline(pod: Pod, volume: Volume): Promise<Origin> {
-    if (volume.nfs !== undefined) return { nfs: volume.nfs };
-    return await this.#byDriver(inlineMount(pod, volume, this.#options.config));
-  }
-
-  async #byDriver(mount: DriverMount): Promise<Origin> {
-    const { config, driverVolumes } = this.#options;
-    return { path: await driverVolumes.mount(mount), isOwnable: isOwnable(mount, config) };
+  async #inline(use: VolumeUse): Promise<Origin> {
+    const { nfs } = use.volume;
+    return nfs === undefined ? await this.#options.drivers.mount(use) : { nfs };
   }
 
   /** By an open file: what is mounted is what was looked at. */
@@ -133,6 +148,23 @@ export class VolumeMounter {
     }
     await mounts.mountOpen(found.fd, target, 'rslave');
   }
+}
+
+/** Containers get a block device by `volumeDevices`, and all else by `volumeMounts`. */
+function checkVolumeMode({ pod, volume: { name } }: VolumeUse, behind: PersistentVolume): void {
+  const { csi, local, volumeMode = 'Filesystem' } = behind.spec ?? {};
+  const [right, wrong] =
+    volumeMode === 'Block'
+      ? (['volumeDevices', 'volumeMounts'] as const)
+      : (['volumeMounts', 'volumeDevices'] as const);
+  for (const container of [...(pod.spec.initContainers ?? []), ...pod.spec.containers]) {
+    if (container[wrong]?.some((each) => each.name === name) === true)
+      throw new Error(
+        `its volumeMode is ${volumeMode}: container "${container.name}" must name it in ${right}, found in ${wrong}`,
+      );
+  }
+  if (volumeMode === 'Block' && ((csi ?? local) === undefined || volumeFolder(behind) !== undefined))
+    throw new Error(`volume ${behind.metadata.name} has volumeMode Block: it must be local, or of a storage driver`);
 }
 
 function isOwnedBy({ metadata }: PersistentVolumeClaim, uid: string | undefined): boolean {

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '@berth/api';
@@ -83,4 +84,26 @@ test('a storage driver mounts a volume for the pod that asks for it, and takes i
   } finally {
     driver.stop();
   }
+});
+
+test('a local block volume is a device in the container, and is given back when the pod has ended', {
+  timeout,
+}, async () => {
+  const path = join(node.folder, 'disk');
+  // A number that is kept for experiments: the device is looked at, never opened.
+  execFileSync('mknod', [path, 'b', '60', '9']);
+  sendClaim({ local: { path }, volumeMode: 'Block' });
+  const command = ['sh', '-c', 'stat -c "%F %t:%T" /dev/disk > /dev/termination-log'];
+  const container = { command, volumeDevices: [{ name: 'data', devicePath: '/dev/disk' }] };
+  const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
+  const pod = node.pod('raw', container, { volumes, restartPolicy: 'Never' });
+  node.server.assign(pod);
+  await node.server.until('its volumes are unmounted', () =>
+    node.server.statusOf('raw')?.conditions?.some(({ type }) => type === 'berth.dev/VolumesUnmounted'),
+  );
+  expect(node.server.statusOf('raw')?.containerStatuses?.[0]?.state?.terminated?.message).toBe(
+    'block special file 3c:9\n',
+  );
+  expect(readFileSync('/proc/self/mountinfo', 'utf8')).not.toContain(pod.metadata.uid);
+  await node.delete(pod);
 });

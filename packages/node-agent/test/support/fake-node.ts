@@ -119,6 +119,7 @@ export class FakeNode implements AsyncDisposable {
       files: {
         prepare: async () => undefined,
         writeIdentity: async () => undefined,
+        unmount: async () => undefined,
         readTermination: async () => '',
         release: async () => undefined,
       },

@@ -3,10 +3,14 @@ import { join } from 'node:path';
 import { csiV1, registrationV1 } from '@berth/wire';
 import { Server, ServerCredentials, status } from '@grpc/grpc-js';
 
-/** A driver as its authors ship it: one socket to register, one to work; it writes down what it is asked. */
+/** A driver: one socket to register, one to work; it writes down what it is asked. */
 export class StorageDriver {
   readonly name = 'disk.example.com';
   readonly asked: string[] = [];
+  /** The latest question of each kind, whole. */
+  readonly last: Record<string, object> = {};
+  capabilities: readonly csiV1.RPC_Type[] = [csiV1.RPC_Type.STAGE_UNSTAGE_VOLUME, csiV1.RPC_Type.EXPAND_VOLUME];
+  refusalCode: status = status.INTERNAL;
   /** The next question is refused with these words. */
   refusal: string | undefined;
   /** Mounts a volume at a path; by default nothing. */
@@ -24,22 +28,24 @@ export class StorageDriver {
           key.endsWith('Path') && value !== '' ? [String(value).replace(folder, '')] : [],
         );
         this.asked.push([what, ...paths].join(' '));
+        this.last[what] = request;
         const { refusal } = this;
         this.refusal = undefined;
         if (refusal === undefined) done(null, response);
-        else done({ code: status.INTERNAL, details: refusal });
+        else done({ code: this.refusalCode, details: refusal });
       };
-    const stages = { type: { $case: 'rpc', value: { type: csiV1.RPC_Type.STAGE_UNSTAGE_VOLUME } } } as const;
+    const capabilities = this.capabilities.map((type) => ({ type: { $case: 'rpc', value: { type } } }) as const);
     const node: csiV1.NodeServer = {
       nodeGetInfo: (_call, done) =>
         done(null, { nodeId: 'node-7', maxVolumesPerNode: 16, accessibleTopology: { segments: { rack: 'r1' } } }),
-      nodeGetCapabilities: (_call, done) => done(null, { capabilities: [stages] }),
+      nodeGetCapabilities: (_call, done) => done(null, { capabilities }),
       nodeStageVolume: answer('stage', {}),
       nodeUnstageVolume: answer('unstage', {}),
       nodePublishVolume: (call, done) => {
         this.onPublish(call.request.targetPath);
         answer('publish', {})(call, done);
       },
+      nodeExpandVolume: answer('expand', {}),
       nodeUnpublishVolume: answer('unpublish', {}),
     };
     const registration: registrationV1.RegistrationServer = {

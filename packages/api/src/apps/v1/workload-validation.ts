@@ -83,10 +83,11 @@ const nameOf = ({ metadata }: { readonly metadata: ObjectMeta }): string | undef
 /** Containers may mount claims of the pod that its template does not name as volumes. */
 function findClaims(spec: PodSpec | undefined, claims: ReadonlySet<string | undefined>, faults: FaultList): void {
   for (const field of ['initContainers', 'containers'] as const)
-    spec?.[field]?.forEach(({ volumeMounts = [] }, index) => {
-      volumeMounts.forEach(({ name }, mount) => {
-        if (claims.has(name)) faults.found(`template.spec.${field}[${index}].volumeMounts[${mount}].name`);
-      });
+    spec?.[field]?.forEach((container, index) => {
+      for (const uses of ['volumeMounts', 'volumeDevices'] as const)
+        container[uses]?.forEach(({ name }, use) => {
+          if (claims.has(name)) faults.found(`template.spec.${field}[${index}].${uses}[${use}].name`);
+        });
     });
 }
 

@@ -1,6 +1,6 @@
 import { required } from '../../schema/field.ts';
 import { flag, int32, list, nested, text, texts } from '../../schema/field-builder.ts';
-import { atomicList, mergedBy, notServed } from '../../schema/field-facts.ts';
+import { atomicList, mergedBy } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { dnsLabel, portName } from '../../schema/text-formats.ts';
 import { fillContainer } from './container-defaults.ts';
@@ -107,10 +107,7 @@ export const container: Message<Container> = message({
       'Where the message of a terminated container comes from when the file is empty.',
       { default: 'File', values: ['FallbackToLogsOnError', 'File'] },
     ),
-    volumeDevices: list(21, 'Block devices that the container sees.', volumeDevice, {
-      ...mergedBy('devicePath'),
-      refused: notServed('block devices'),
-    }),
+    volumeDevices: list(21, 'Block devices that the container sees.', volumeDevice, mergedBy('devicePath')),
     startupProbe: nested(
       22,
       'Until it succeeds, no other probe runs; when it fails, the container is restarted.',

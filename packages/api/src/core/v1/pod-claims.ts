@@ -25,3 +25,6 @@ export function podClaims(pod: { readonly metadata: ObjectMeta; readonly spec: P
 }
 
 const noClaims: readonly PodClaim[] = [];
+
+/** Condition of a pod that has ended: its node has unmounted its volumes, so they may be detached. */
+export const volumesUnmountedCondition = 'berth.dev/VolumesUnmounted';

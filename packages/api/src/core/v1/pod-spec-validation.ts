@@ -1,6 +1,7 @@
 import type { FaultList } from '../../errors/fault-list.ts';
 import { checkLabels } from '../../meta/v1/object-meta-validation.ts';
 import { notServed } from '../../schema/field-facts.ts';
+import { checkNoStepUp } from '../../text/relative-path.ts';
 import type { Container } from './container.ts';
 import { checkDns } from './pod-dns-validation.ts';
 import { checkPodResources } from './pod-resources-validation.ts';
@@ -16,6 +17,7 @@ export function checkPodSpec(spec: PodSpec, faults: FaultList): void {
     spec[field]?.forEach((container, index) => {
       faults.within(`${field}[${index}]`, () => {
         checkMounts(container, volumes, faults);
+        checkDevices(container, spec, faults);
         checkPauses(container, spec, faults);
         checkResizePolicy(container, spec, faults);
       });
@@ -71,6 +73,32 @@ function checkMounts({ volumeMounts = [] }: Container, volumes: ReadonlySet<stri
     }
     if (paths.has(mountPath)) faults.invalid(`volumeMounts[${index}].mountPath`, mountPath, 'must be unique');
     paths.add(mountPath);
+  });
+}
+
+function checkDevices({ volumeDevices = [], volumeMounts = [] }: Container, spec: PodSpec, faults: FaultList): void {
+  volumeDevices.forEach(({ name = '', devicePath = '' }, index) => {
+    if (name === '' || devicePath === '') return;
+    faults.within(`volumeDevices[${index}]`, () => {
+      const volume = spec.volumes?.find((each) => each.name === name);
+      if (volume === undefined) faults.notFound('name', name);
+      else if (volume.persistentVolumeClaim === undefined && volume.ephemeral === undefined)
+        faults.invalid(
+          'name',
+          name,
+          'can only use volume source type of PersistentVolumeClaim or Ephemeral for block mode',
+        );
+      const earlier = volumeDevices.slice(0, index);
+      if (earlier.some((other) => other.name === name)) faults.invalid('name', name, 'must be unique');
+      if (earlier.some((other) => other.devicePath === devicePath))
+        faults.invalid('devicePath', devicePath, 'must be unique');
+      if (volumeMounts.some((mount) => mount.name === name))
+        faults.invalid('name', name, 'must not already exist in volumeMounts');
+      if (volumeMounts.some(({ mountPath }) => mountPath === devicePath))
+        faults.invalid('devicePath', devicePath, 'must not already exist as a path in volumeMounts');
+      const stepUp = checkNoStepUp(devicePath);
+      if (stepUp !== undefined) faults.invalid('devicePath', devicePath, stepUp);
+    });
   });
 }
 

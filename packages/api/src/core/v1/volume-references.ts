@@ -11,8 +11,9 @@ export function attachmentName(volume: string, node: string): string {
 export function volumeReferences(volume: PersistentVolume, node: string): readonly ConfigReference[] {
   const { csi } = volume.spec ?? {};
   if (csi === undefined || volumeFolder(volume) !== undefined) return [];
-  const secrets = [csi.nodeStageSecretRef, csi.nodePublishSecretRef].flatMap((secret): readonly ConfigReference[] =>
-    secret?.name === undefined ? [] : [{ kind: 'Secret', namespace: secret.namespace ?? '', name: secret.name }],
+  const secrets = [csi.nodeStageSecretRef, csi.nodePublishSecretRef, csi.nodeExpandSecretRef].flatMap(
+    (secret): readonly ConfigReference[] =>
+      secret?.name === undefined ? [] : [{ kind: 'Secret', namespace: secret.namespace ?? '', name: secret.name }],
   );
   return [
     { kind: 'CSIDriver', namespace: '', name: csi.driver },

@@ -17,7 +17,7 @@ const tokenRequest: Message<TokenRequest> = message({
   description: "A token that the driver wants of the pods' accounts.",
   fields: {
     audience: required(text(1, 'Whom the token is for.', { mayBeEmpty: true })),
-    expirationSeconds: int64(2, 'How long it is good.', { keepZero: true }),
+    expirationSeconds: int64(2, 'How long it is good.', { keepZero: true, min: 600, max: 2 ** 32 }),
   },
 });
 

@@ -61,6 +61,11 @@ async function lastLogLines({ ports }: StepContext, containerId: string): Promis
   return Buffer.concat(chunks).subarray(-terminationLogBytes).toString('utf8');
 }
 
+export async function unmountVolumes({ memory, ports, uid }: StepContext): Promise<void> {
+  await ports.files.unmount(uid);
+  memory.files = { kind: 'unmounted' };
+}
+
 export async function releasePod({ pod, ports, uid }: StepContext): Promise<void> {
   await ports.files.release(uid);
   if (pod === undefined || groupLimits(pod) !== undefined) await ports.groups.remove(uid);

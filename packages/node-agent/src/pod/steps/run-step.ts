@@ -1,6 +1,6 @@
 import type { PodAction } from '../pod-action.ts';
 import { createContainer, ensureImage, runPostStart, startContainer } from './container-steps.ts';
-import { collectTermination, prepareFiles, releasePod } from './file-steps.ts';
+import { collectTermination, prepareFiles, releasePod, unmountVolumes } from './file-steps.ts';
 import { limitPod, resizeContainer } from './resize-steps.ts';
 import { attachNetwork, createSandbox, startSandbox } from './sandbox-steps.ts';
 import type { StepContext } from './step-context.ts';
@@ -37,6 +37,8 @@ export function runStep(context: StepContext, action: PodAction): Promise<void> 
       return collectTermination(context, action);
     case 'remove':
       return removeContainer(context, action);
+    case 'unmount':
+      return unmountVolumes(context);
     case 'release':
       return releasePod(context);
   }

@@ -104,6 +104,28 @@ export interface NodeUnpublishVolumeRequest {
 export interface NodeUnpublishVolumeResponse {
 }
 
+export interface NodeExpandVolumeRequest {
+  volumeId: string;
+  /** Where it is published. */
+  volumePath: string;
+  capacityRange?: CapacityRange | undefined;
+  stagingTargetPath: string;
+  volumeCapability?: VolumeCapability | undefined;
+  secrets: { [key: string]: string };
+}
+
+export interface NodeExpandVolumeRequest_SecretsEntry {
+  key: string;
+  value: string;
+}
+
+export interface NodeExpandVolumeResponse {
+}
+
+export interface CapacityRange {
+  requiredBytes: number;
+}
+
 export interface VolumeCapability {
   accessType?: { $case: "block"; value: BlockVolume } | { $case: "mount"; value: MountVolume } | undefined;
   accessMode?: AccessMode | undefined;
@@ -115,6 +137,8 @@ export interface BlockVolume {
 export interface MountVolume {
   fsType: string;
   mountFlags: string[];
+  /** The group that may use the files, for drivers that see to it themselves. */
+  volumeMountGroup: string;
 }
 
 export interface AccessMode {
@@ -128,6 +152,9 @@ export const AccessMode_Mode = {
   MULTI_NODE_READER_ONLY: 3,
   MULTI_NODE_SINGLE_WRITER: 4,
   MULTI_NODE_MULTI_WRITER: 5,
+  /** SINGLE_NODE_SINGLE_WRITER - These two only for drivers with the capability SINGLE_NODE_MULTI_WRITER. */
+  SINGLE_NODE_SINGLE_WRITER: 6,
+  SINGLE_NODE_MULTI_WRITER: 7,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -140,6 +167,8 @@ export namespace AccessMode_Mode {
   export type MULTI_NODE_READER_ONLY = typeof AccessMode_Mode.MULTI_NODE_READER_ONLY;
   export type MULTI_NODE_SINGLE_WRITER = typeof AccessMode_Mode.MULTI_NODE_SINGLE_WRITER;
   export type MULTI_NODE_MULTI_WRITER = typeof AccessMode_Mode.MULTI_NODE_MULTI_WRITER;
+  export type SINGLE_NODE_SINGLE_WRITER = typeof AccessMode_Mode.SINGLE_NODE_SINGLE_WRITER;
+  export type SINGLE_NODE_MULTI_WRITER = typeof AccessMode_Mode.SINGLE_NODE_MULTI_WRITER;
   export type UNRECOGNIZED = typeof AccessMode_Mode.UNRECOGNIZED;
 }
 
@@ -158,13 +187,23 @@ export interface RPC {
   type: RPC_Type;
 }
 
-export const RPC_Type = { UNKNOWN_TYPE: 0, STAGE_UNSTAGE_VOLUME: 1, UNRECOGNIZED: -1 } as const;
+export const RPC_Type = {
+  UNKNOWN_TYPE: 0,
+  STAGE_UNSTAGE_VOLUME: 1,
+  EXPAND_VOLUME: 3,
+  SINGLE_NODE_MULTI_WRITER: 5,
+  VOLUME_MOUNT_GROUP: 6,
+  UNRECOGNIZED: -1,
+} as const;
 
 export type RPC_Type = typeof RPC_Type[keyof typeof RPC_Type];
 
 export namespace RPC_Type {
   export type UNKNOWN_TYPE = typeof RPC_Type.UNKNOWN_TYPE;
   export type STAGE_UNSTAGE_VOLUME = typeof RPC_Type.STAGE_UNSTAGE_VOLUME;
+  export type EXPAND_VOLUME = typeof RPC_Type.EXPAND_VOLUME;
+  export type SINGLE_NODE_MULTI_WRITER = typeof RPC_Type.SINGLE_NODE_MULTI_WRITER;
+  export type VOLUME_MOUNT_GROUP = typeof RPC_Type.VOLUME_MOUNT_GROUP;
   export type UNRECOGNIZED = typeof RPC_Type.UNRECOGNIZED;
 }
 
@@ -1049,6 +1088,255 @@ export const NodeUnpublishVolumeResponse: MessageFns<NodeUnpublishVolumeResponse
   },
 };
 
+function createBaseNodeExpandVolumeRequest(): NodeExpandVolumeRequest {
+  return {
+    volumeId: "",
+    volumePath: "",
+    capacityRange: undefined,
+    stagingTargetPath: "",
+    volumeCapability: undefined,
+    secrets: {},
+  };
+}
+
+export const NodeExpandVolumeRequest: MessageFns<NodeExpandVolumeRequest> = {
+  encode(message: NodeExpandVolumeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.volumeId !== "") {
+      writer.uint32(10).string(message.volumeId);
+    }
+    if (message.volumePath !== "") {
+      writer.uint32(18).string(message.volumePath);
+    }
+    if (message.capacityRange !== undefined) {
+      CapacityRange.encode(message.capacityRange, writer.uint32(26).fork()).join();
+    }
+    if (message.stagingTargetPath !== "") {
+      writer.uint32(34).string(message.stagingTargetPath);
+    }
+    if (message.volumeCapability !== undefined) {
+      VolumeCapability.encode(message.volumeCapability, writer.uint32(42).fork()).join();
+    }
+    globalThis.Object.entries(message.secrets).forEach(([key, value]: [string, string]) => {
+      NodeExpandVolumeRequest_SecretsEntry.encode({ key: key as any, value }, writer.uint32(50).fork()).join();
+    });
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodeExpandVolumeRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodeExpandVolumeRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.volumeId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.volumePath = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.capacityRange = CapacityRange.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.stagingTargetPath = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.volumeCapability = VolumeCapability.decode(reader, reader.uint32());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            const entry6 = NodeExpandVolumeRequest_SecretsEntry.decode(reader, reader.uint32());
+            if (entry6.value !== undefined) {
+              message.secrets[entry6.key] = entry6.value;
+            }
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseNodeExpandVolumeRequest_SecretsEntry(): NodeExpandVolumeRequest_SecretsEntry {
+  return { key: "", value: "" };
+}
+
+export const NodeExpandVolumeRequest_SecretsEntry: MessageFns<NodeExpandVolumeRequest_SecretsEntry> = {
+  encode(message: NodeExpandVolumeRequest_SecretsEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodeExpandVolumeRequest_SecretsEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodeExpandVolumeRequest_SecretsEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseNodeExpandVolumeResponse(): NodeExpandVolumeResponse {
+  return {};
+}
+
+export const NodeExpandVolumeResponse: MessageFns<NodeExpandVolumeResponse> = {
+  encode(_: NodeExpandVolumeResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodeExpandVolumeResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodeExpandVolumeResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCapacityRange(): CapacityRange {
+  return { requiredBytes: 0 };
+}
+
+export const CapacityRange: MessageFns<CapacityRange> = {
+  encode(message: CapacityRange, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.requiredBytes !== 0) {
+      writer.uint32(8).int64(message.requiredBytes);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CapacityRange {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCapacityRange();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.requiredBytes = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseVolumeCapability(): VolumeCapability {
   return { accessType: undefined, accessMode: undefined };
 }
@@ -1155,7 +1443,7 @@ export const BlockVolume: MessageFns<BlockVolume> = {
 };
 
 function createBaseMountVolume(): MountVolume {
-  return { fsType: "", mountFlags: [] };
+  return { fsType: "", mountFlags: [], volumeMountGroup: "" };
 }
 
 export const MountVolume: MessageFns<MountVolume> = {
@@ -1165,6 +1453,9 @@ export const MountVolume: MessageFns<MountVolume> = {
     }
     for (const v of message.mountFlags) {
       writer.uint32(18).string(v!);
+    }
+    if (message.volumeMountGroup !== "") {
+      writer.uint32(26).string(message.volumeMountGroup);
     }
     return writer;
   },
@@ -1196,6 +1487,14 @@ export const MountVolume: MessageFns<MountVolume> = {
             }
 
             message.mountFlags.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.volumeMountGroup = reader.string();
             continue;
           }
         }
@@ -1689,6 +1988,18 @@ export const NodeService = {
       Buffer.from(NodeUnpublishVolumeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): NodeUnpublishVolumeResponse => NodeUnpublishVolumeResponse.decode(value),
   },
+  /** Lets a published volume use the room that the driver's controller has added. May be repeated. */
+  nodeExpandVolume: {
+    path: "/csi.v1.Node/NodeExpandVolume" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: NodeExpandVolumeRequest): Buffer =>
+      Buffer.from(NodeExpandVolumeRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): NodeExpandVolumeRequest => NodeExpandVolumeRequest.decode(value),
+    responseSerialize: (value: NodeExpandVolumeResponse): Buffer =>
+      Buffer.from(NodeExpandVolumeResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): NodeExpandVolumeResponse => NodeExpandVolumeResponse.decode(value),
+  },
   nodeGetCapabilities: {
     path: "/csi.v1.Node/NodeGetCapabilities" as const,
     requestStream: false as const,
@@ -1718,6 +2029,8 @@ export interface NodeServer extends UntypedServiceImplementation {
   /** Mounts a volume for one pod. Each of these may be repeated. */
   nodePublishVolume: handleUnaryCall<NodePublishVolumeRequest, NodePublishVolumeResponse>;
   nodeUnpublishVolume: handleUnaryCall<NodeUnpublishVolumeRequest, NodeUnpublishVolumeResponse>;
+  /** Lets a published volume use the room that the driver's controller has added. May be repeated. */
+  nodeExpandVolume: handleUnaryCall<NodeExpandVolumeRequest, NodeExpandVolumeResponse>;
   nodeGetCapabilities: handleUnaryCall<NodeGetCapabilitiesRequest, NodeGetCapabilitiesResponse>;
   nodeGetInfo: handleUnaryCall<NodeGetInfoRequest, NodeGetInfoResponse>;
 }
@@ -1784,6 +2097,22 @@ export interface NodeClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: NodeUnpublishVolumeResponse) => void,
+  ): ClientUnaryCall;
+  /** Lets a published volume use the room that the driver's controller has added. May be repeated. */
+  nodeExpandVolume(
+    request: NodeExpandVolumeRequest,
+    callback: (error: ServiceError | null, response: NodeExpandVolumeResponse) => void,
+  ): ClientUnaryCall;
+  nodeExpandVolume(
+    request: NodeExpandVolumeRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: NodeExpandVolumeResponse) => void,
+  ): ClientUnaryCall;
+  nodeExpandVolume(
+    request: NodeExpandVolumeRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: NodeExpandVolumeResponse) => void,
   ): ClientUnaryCall;
   nodeGetCapabilities(
     request: NodeGetCapabilitiesRequest,

@@ -68,6 +68,7 @@ export interface AgentMessage {
     | { $case: "usage"; value: NodeUsage }
     | { $case: "folder"; value: FolderReport }
     | { $case: "drivers"; value: NodeDrivers }
+    | { $case: "expansion"; value: ExpansionReport }
     | undefined;
 }
 
@@ -219,6 +220,23 @@ export interface FolderReport {
   uid: string;
   /** Nothing is left of it. Absent: it was made, and has held data since. */
   gone: boolean;
+}
+
+/**
+ * What came of expanding the volume of a claim on this node. Said again in each session; it counts only while the claim waits for that size, and a
+ * pod of the node uses it. Servers of earlier versions ignore it.
+ */
+export interface ExpansionReport {
+  /** Of the PersistentVolumeClaim. */
+  namespace: string;
+  name: string;
+  uid: string;
+  /** The capacity of its volume, as the volume says it. */
+  size: string;
+  /** The driver's words; empty when the volume has that size now. */
+  error: string;
+  /** The driver says that asking again will not help. */
+  infeasible: boolean;
 }
 
 export interface ServerMessage {
@@ -754,6 +772,9 @@ export const AgentMessage: MessageFns<AgentMessage> = {
       case "drivers":
         NodeDrivers.encode(message.message.value, writer.uint32(74).fork()).join();
         break;
+      case "expansion":
+        ExpansionReport.encode(message.message.value, writer.uint32(82).fork()).join();
+        break;
     }
     return writer;
   },
@@ -841,6 +862,14 @@ export const AgentMessage: MessageFns<AgentMessage> = {
             }
 
             message.message = { $case: "drivers", value: NodeDrivers.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.message = { $case: "expansion", value: ExpansionReport.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -2090,6 +2119,107 @@ export const FolderReport: MessageFns<FolderReport> = {
             }
 
             message.gone = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseExpansionReport(): ExpansionReport {
+  return { namespace: "", name: "", uid: "", size: "", error: "", infeasible: false };
+}
+
+export const ExpansionReport: MessageFns<ExpansionReport> = {
+  encode(message: ExpansionReport, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.namespace !== "") {
+      writer.uint32(10).string(message.namespace);
+    }
+    if (message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    if (message.uid !== "") {
+      writer.uint32(26).string(message.uid);
+    }
+    if (message.size !== "") {
+      writer.uint32(34).string(message.size);
+    }
+    if (message.error !== "") {
+      writer.uint32(42).string(message.error);
+    }
+    if (message.infeasible !== false) {
+      writer.uint32(48).bool(message.infeasible);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ExpansionReport {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseExpansionReport();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.namespace = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.uid = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.size = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.error = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.infeasible = reader.bool();
             continue;
           }
         }
@@ -4297,7 +4427,7 @@ export const AgentGatewayService = {
     responseDeserialize: (value: Buffer): TunnelFrame => TunnelFrame.decode(value),
   },
   /**
-   * A token of the service account of a pod that is bound to the caller's node, for a volume of that pod that asks for one. Asked again at four fifths of its life.
+   * A token of the service account of a pod that is bound to the caller's node, for a volume of that pod that asks for one, or whose storage driver does. Asked again at four fifths of its life.
    * Servers that do not know this call answer UNIMPLEMENTED: the volume then waits for a newer one.
    */
   issuePodToken: {
@@ -4340,7 +4470,7 @@ export interface AgentGatewayServer extends UntypedServiceImplementation {
    */
   tunnel: handleBidiStreamingCall<TunnelFrame, TunnelFrame>;
   /**
-   * A token of the service account of a pod that is bound to the caller's node, for a volume of that pod that asks for one. Asked again at four fifths of its life.
+   * A token of the service account of a pod that is bound to the caller's node, for a volume of that pod that asks for one, or whose storage driver does. Asked again at four fifths of its life.
    * Servers that do not know this call answer UNIMPLEMENTED: the volume then waits for a newer one.
    */
   issuePodToken: handleUnaryCall<PodTokenRequest, PodToken>;
@@ -4370,7 +4500,7 @@ export interface AgentGatewayClient extends Client {
   tunnel(options: Partial<CallOptions>): ClientDuplexStream<TunnelFrame, TunnelFrame>;
   tunnel(metadata: Metadata, options?: Partial<CallOptions>): ClientDuplexStream<TunnelFrame, TunnelFrame>;
   /**
-   * A token of the service account of a pod that is bound to the caller's node, for a volume of that pod that asks for one. Asked again at four fifths of its life.
+   * A token of the service account of a pod that is bound to the caller's node, for a volume of that pod that asks for one, or whose storage driver does. Asked again at four fifths of its life.
    * Servers that do not know this call answer UNIMPLEMENTED: the volume then waits for a newer one.
    */
   issuePodToken(

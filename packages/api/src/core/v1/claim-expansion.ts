@@ -1,0 +1,14 @@
+import { compareQuantities, parseQuantity } from '../../quantity/quantity.ts';
+import type { PersistentVolume } from './persistent-volume.ts';
+import type { PersistentVolumeClaim } from './persistent-volume-claim.ts';
+
+/** The size that a resizer has given the claim's volume, while it waits for a node to do the rest. Older resizers say so by the condition alone. */
+export function pendingNodeSize({ status }: PersistentVolumeClaim, { spec }: PersistentVolume): string | undefined {
+  const isNodesTurn =
+    status?.allocatedResourceStatuses?.['storage']?.startsWith('NodeResize') ??
+    status?.conditions?.some(({ type }) => type === 'FileSystemResizePending');
+  if (isNodesTurn !== true) return undefined;
+  const size = spec?.capacity?.['storage'] ?? '0';
+  const had = status?.capacity?.['storage'] ?? '0';
+  return compareQuantities(parseQuantity(size), parseQuantity(had)) > 0 ? size : undefined;
+}

@@ -1,0 +1,23 @@
+import type { World } from '@berth/world';
+import type { Logger } from 'pino';
+import type { Reporter } from './pod-status-writer.ts';
+import { mayRetry, retryPause } from './retry-pause.ts';
+
+/** Until it is written, or the session ends: the next one hears it again. `about` is for the log. */
+export async function writeReport(
+  { log, world }: { readonly log: Logger; readonly world: Pick<World, 'timers'> },
+  { nodeName, signal }: Reporter,
+  about: string,
+  write: () => Promise<unknown>,
+): Promise<void> {
+  for (let attempt = 0; !signal.aborted; attempt += 1) {
+    try {
+      await write();
+      return;
+    } catch (error) {
+      log.warn({ node: nodeName, about, err: error }, 'the report of a node was not written');
+      if (!mayRetry(error)) return;
+      await retryPause(world.timers, attempt, signal).catch(() => undefined);
+    }
+  }
+}

@@ -1,0 +1,152 @@
+import {
+  type PersistentVolume,
+  type PersistentVolumeClaim,
+  type Pod,
+  pendingNodeSize,
+  resourceAmount,
+  type Volume,
+} from '@berth/api';
+import type { agentV1 } from '@berth/wire';
+import type { World } from '@berth/world';
+import type { ConfigView } from '../container/config-store.ts';
+import { messageOf } from '../engine/engine-error.ts';
+import { PodStepError } from '../pod/pod-ports.ts';
+import type { TokenBook } from '../volume/token-book.ts';
+import { isInfeasible } from './driver-call.ts';
+import { claimedMount, inlineMount, isOwnable, secretTexts } from './driver-mount.ts';
+import type { DriverMount, DriverVolumes } from './driver-volumes.ts';
+
+/** Pause before a volume is published again, where its driver asks for that. */
+const republishMs = 60_000;
+const tokensKey = 'csi.storage.k8s.io/serviceAccount.tokens';
+/** A resizer puts it on claims for which nodes have nothing to do. */
+const notOnNodeAnnotation = 'volume.kubernetes.io/node-expansion-not-required';
+
+/** A claim with its volume. */
+export interface Claimed {
+  readonly claim: PersistentVolumeClaim;
+  readonly volume: PersistentVolume;
+}
+
+/** A volume of a pod, and what is behind it unless the pod describes it itself. */
+export interface VolumeUse {
+  readonly pod: Pod;
+  readonly volume: Volume;
+  readonly claimed: Claimed | undefined;
+}
+
+export interface DriverMounterOptions {
+  readonly volumes: DriverVolumes;
+  readonly config: ConfigView;
+  readonly tokens: Pick<TokenBook, 'forDriver'>;
+  readonly world: Pick<World, 'timers'>;
+  readonly report: (report: agentV1.ExpansionReport) => void;
+  /** The volumes of this pod have to be prepared again. */
+  readonly onDue: (podUid: string) => void;
+}
+
+/** Decides what storage drivers are asked for the volumes of pods: at first, and while these run. */
+export class DriverMounter implements Disposable {
+  readonly #options: DriverMounterOptions;
+  /** Until the next publishing, by uid of the pod. */
+  readonly #timers = new Map<string, Disposable>();
+  /** What a volume is known to have on this node, by uid of the pod and its name for the volume. */
+  readonly #sizes = new Map<string, Map<string, string>>();
+
+  constructor(options: DriverMounterOptions) {
+    this.#options = options;
+  }
+
+  [Symbol.dispose](): void {
+    for (const timer of this.#timers.values()) timer[Symbol.dispose]();
+  }
+
+  /** Answers where on the machine the volume is, and whether giving it to the pod's group is left to the agent. */
+  async mount(use: VolumeUse): Promise<{ readonly path: string; readonly isOwnable: boolean }> {
+    const { config, volumes } = this.#options;
+    const mount = await this.#withTokens(this.#mountOf(use));
+    const path = await volumes.mount(mount);
+    if (this.#republishes(use)) this.#comeBack(mount.podUid);
+    return { path, isOwnable: isOwnable(mount, config) && !volumes.setsGroup(mount) };
+  }
+
+  /** Of a mounted volume; nothing unless its driver asks for it. */
+  async republish(use: VolumeUse): Promise<void> {
+    if (!this.#republishes(use)) return;
+    const mount = this.#mountOf(use);
+    await this.#options.volumes.publish(await this.#withTokens(mount));
+    this.#comeBack(mount.podUid);
+  }
+
+  /** Of a mounted volume; nothing unless it has grown. Answers the size that it was given. */
+  async expand(use: VolumeUse): Promise<string | undefined> {
+    if (use.claimed === undefined) return undefined;
+    const { uid = '' } = use.pod.metadata;
+    const { claim, volume } = use.claimed;
+    const sizes = this.#sizes.get(uid) ?? new Map<string, string>();
+    const had = sizes.get(use.volume.name) ?? claim.status?.capacity?.['storage'] ?? '0';
+    this.#sizes.set(uid, sizes.set(use.volume.name, had));
+    const size = pendingNodeSize(claim, volume) ?? sizeOnOtherNodes(claim) ?? had;
+    if (size === had) return undefined;
+    await this.#expandTo(size, use, use.claimed);
+    sizes.set(use.volume.name, size);
+    return size;
+  }
+
+  async release(podUid: string): Promise<void> {
+    this.#timers.get(podUid)?.[Symbol.dispose]();
+    this.#timers.delete(podUid);
+    this.#sizes.delete(podUid);
+    await this.#options.volumes.release(podUid);
+  }
+
+  async #expandTo(size: string, use: VolumeUse, { claim, volume }: Claimed): Promise<void> {
+    const { config, report, volumes } = this.#options;
+    const { name = '', namespace = '', uid = '' } = claim.metadata;
+    const secret = volume.spec?.csi?.nodeExpandSecretRef;
+    try {
+      const secrets = secretTexts(config, secret?.namespace ?? '', secret?.name);
+      await volumes.expand(this.#mountOf(use), resourceAmount('storage', size), secrets);
+      report({ namespace, name, uid, size, error: '', infeasible: false });
+    } catch (cause) {
+      const error = `volume ${volume.metadata.name} could not be expanded to ${size}: ${messageOf(cause)}`;
+      report({ namespace, name, uid, size, error, infeasible: isInfeasible(cause) });
+      throw new PodStepError('VolumeResizeFailed', error, { cause });
+    }
+  }
+
+  #mountOf({ claimed, pod, volume }: VolumeUse): DriverMount {
+    const { config } = this.#options;
+    return claimed === undefined ? inlineMount(pod, volume, config) : claimedMount(pod, volume, claimed.volume, config);
+  }
+
+  async #withTokens(mount: DriverMount): Promise<DriverMount> {
+    const { config, tokens } = this.#options;
+    const wanted = config.get('CSIDriver', '', mount.driver)?.spec.tokenRequests ?? [];
+    if (wanted.length === 0) return mount;
+    const given = JSON.stringify(await tokens.forDriver(mount.podUid, wanted));
+    return { ...mount, podContext: { ...mount.podContext, [tokensKey]: given } };
+  }
+
+  #republishes({ claimed, volume }: VolumeUse): boolean {
+    const { driver = '' } = claimed?.volume.spec?.csi ?? volume.csi ?? {};
+    return this.#options.config.get('CSIDriver', '', driver)?.spec.requiresRepublish === true;
+  }
+
+  #comeBack(podUid: string): void {
+    const { onDue, world } = this.#options;
+    this.#timers.get(podUid)?.[Symbol.dispose]();
+    this.#timers.set(
+      podUid,
+      world.timers.after(republishMs, () => onDue(podUid)),
+    );
+  }
+}
+
+/** The first node that has expanded a shared volume ends the claim's wait; the others follow. */
+function sizeOnOtherNodes({ metadata, spec, status }: PersistentVolumeClaim): string | undefined {
+  const isShared = spec?.accessModes?.includes('ReadWriteMany') === true;
+  return isShared && metadata.annotations?.[notOnNodeAnnotation] === undefined
+    ? status?.capacity?.['storage']
+    : undefined;
+}
