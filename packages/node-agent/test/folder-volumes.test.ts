@@ -93,7 +93,7 @@ test('the group of a pod may read and write all that lies in its volume, and not
   expect(mode('root/inner/file')).toBe('600');
 });
 
-test('the size is kept by a quota of the file system that the folder lies on', async () => {
+test('the size is kept by a quota of the file system that the folder lies on, wherever links lead', async () => {
   const mountTable = join(dataDir, 'mountinfo');
   const lines = [
     '1 0 8:1 / / rw - ext4 /dev/a rw',
@@ -103,11 +103,12 @@ test('the size is kept by a quota of the file system that the folder lies on', a
   writeFileSync(mountTable, lines.join('\n'));
   const ran: string[] = [];
   const runOnMachine = async (program: string, args: readonly string[]) => {
+    if (program === 'readlink') return `${args[1]?.replace('/link/', '/volumes/')}\n`;
     ran.push([program, ...args].join(' ').replaceAll(/\b[12]\d{9}\b/g, 'PROJECT'));
     return '';
   };
   const quota = new FolderQuota({ mountTable, runOnMachine });
-  const path = join(dataDir, 'volumes/pvc-1');
+  const path = join(dataDir, 'link/pvc-1');
   expect(await quota.limit(path, 10 * 1024 ** 2)).toBeUndefined();
   expect(ran).toEqual([`chattr -p PROJECT +P ${path}`, `setquota -P PROJECT 0 10240 0 0 ${dataDir}/volumes`]);
   expect(await quota.limit(join(dataDir, 'elsewhere'), 1)).toMatch(/^the file system at \/ has no project quotas/);

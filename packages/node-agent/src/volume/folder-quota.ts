@@ -18,11 +18,13 @@ export class FolderQuota {
 
   /** From now on the folder takes no more than that. Resolves with half a sentence that says why not, where it cannot be had. */
   async limit(path: string, sizeBytes: number): Promise<string | undefined> {
-    const { hasQuotas, mountPoint } = await this.#fileSystemOf(path);
-    if (!hasQuotas) return `the file system at ${mountPoint} has no project quotas (mount option prjquota)`;
     const project = String(projectOf(path));
     const kibibytes = String(Math.ceil(sizeBytes / 1024));
     try {
+      // A link may lead to another disk.
+      const real = (await this.#commands.runOnMachine('readlink', ['-f', path])).trimEnd();
+      const { hasQuotas, mountPoint } = await this.#fileSystemOf(real);
+      if (!hasQuotas) return `the file system at ${mountPoint} has no project quotas (mount option prjquota)`;
       // What is made in the folder is of its project, too.
       await this.#commands.runOnMachine('chattr', ['-p', project, '+P', path]);
       await this.#commands.runOnMachine('setquota', ['-P', project, '0', kibibytes, '0', '0', mountPoint]);
