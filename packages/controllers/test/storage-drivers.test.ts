@@ -76,11 +76,21 @@ test('a provisioner of somebody else makes the volume for the node of the first 
   expect(attachments()).toEqual(['made.n2']);
 });
 
-test('the volume of a pod that has ended is detached when its node has unmounted it', () => {
+test('the volume of a pod that has ended goes to the next node when its own has unmounted it', () => {
   cluster.have(volume('v', disk), claim('data', asked), using('a', 'n1'));
   cluster.edit('pods', 'default/a', () => ({ status: { phase: 'Succeeded' } }));
   expect(attachments()).toEqual(['v.n1']);
+  cluster.have(using('b', 'n2'));
+  expect(attachments()).toEqual(['v.n1']);
   const conditions = [{ type: 'berth.dev/VolumesUnmounted', status: 'True' }];
   cluster.edit('pods', 'default/a', () => ({ status: { phase: 'Succeeded', conditions } }));
-  expect(attachments()).toEqual([]);
+  expect(attachments()).toEqual(['v.n2']);
+});
+
+test('a volume for many nodes is attached to all that use it', () => {
+  const accessModes = ['ReadWriteMany'];
+  cluster.have(volume('v', { ...disk, accessModes }), claim('data', { ...asked, accessModes }), using('a', 'n1'));
+  expect(attachments()).toEqual(['v.n1']);
+  cluster.have(using('b', 'n2'));
+  expect(attachments()).toEqual(['v.n1', 'v.n2']);
 });

@@ -25,14 +25,7 @@ export const attachmentController: Controller = {
   watches: [
     { resource: pods.resource, keys: placesOfPod },
     { resource: persistentVolumeClaims.resource, keys: placesOfClaim },
-    {
-      resource: volumeAttachments.resource,
-      keys(attachment) {
-        const { nodeName, source } = (attachment as Stored<VolumeAttachment>).spec;
-        const { persistentVolumeName } = source;
-        return persistentVolumeName === undefined ? [] : [keyOf(nodeName, persistentVolumeName)];
-      },
-    },
+    { resource: volumeAttachments.resource, keys: placesOfAttachment },
   ],
   reconcile(view, key): Plan {
     const { name: volumeName, namespace: nodeName = '' } = splitKey(key);
@@ -41,7 +34,7 @@ export const attachmentController: Controller = {
     const volume = view.of(persistentVolumes).get(volumeName);
     const { resource } = volumeAttachments;
     if (volume !== undefined && isAttached(volume, view) && isUsed(volume, nodeName, view)) {
-      if (attachment !== undefined) return { writes: [] };
+      if (attachment !== undefined || isTaken(volume, view)) return { writes: [] };
       const object: NewObject & Pick<VolumeAttachment, 'spec'> = {
         apiVersion: 'storage.k8s.io/v1',
         kind: 'VolumeAttachment',
@@ -60,6 +53,20 @@ function isAttached(volume: PersistentVolume, view: View): boolean {
   const driver = volume.spec?.csi?.driver;
   if (driver === undefined || volumeFolder(volume) !== undefined) return false;
   return view.of(csiDrivers).get(driver)?.spec.attachRequired !== false;
+}
+
+/** A volume for one node at a time has to be detached before the next gets it: not every driver refuses a second one. */
+function isTaken({ metadata, spec }: Stored<PersistentVolume>, view: View): boolean {
+  const isShared = spec?.accessModes?.some((mode) => mode.endsWith('Many')) === true;
+  return !isShared && attachedNodes(metadata.name, view).length > 0;
+}
+
+function attachedNodes(volumeName: string, view: View): readonly string[] {
+  return view
+    .of(volumeAttachments)
+    .list()
+    .filter(({ spec }) => spec.source.persistentVolumeName === volumeName)
+    .map(({ spec }) => spec.nodeName);
 }
 
 function isUsed({ spec }: PersistentVolume, nodeName: string, view: View): boolean {
@@ -82,6 +89,16 @@ function placesOfPod(object: AnyObject, view: View): readonly ReconcileKey[] {
   });
 }
 
+/** Its own, and those that may wait for it to go. */
+function placesOfAttachment(object: AnyObject, view: View): readonly ReconcileKey[] {
+  const { nodeName, source } = (object as Stored<VolumeAttachment>).spec;
+  const { persistentVolumeName } = source;
+  if (persistentVolumeName === undefined) return [];
+  const { name = '', namespace } = view.of(persistentVolumes).get(persistentVolumeName)?.spec?.claimRef ?? {};
+  const users = view.of(pods).by('claim', keyOf(namespace, name));
+  return [keyOf(nodeName, persistentVolumeName), ...users.flatMap((pod) => placesOfPod(pod, view))];
+}
+
 /** Where pods use the claim, and where its volume still is. */
 function placesOfClaim(object: AnyObject, view: View): readonly ReconcileKey[] {
   const { metadata, spec } = object as Stored<PersistentVolumeClaim>;
@@ -94,11 +111,7 @@ function placesOfClaim(object: AnyObject, view: View): readonly ReconcileKey[] {
     .list(metadata.namespace)
     .filter((pod) => podClaims(pod).some(({ name }) => name === metadata.name))
     .map((pod) => pod.spec.nodeName ?? '');
-  const attached = view
-    .of(volumeAttachments)
-    .list()
-    .filter((attachment) => attachment.spec.source.persistentVolumeName === volumeName)
-    .map((attachment) => attachment.spec.nodeName);
+  const attached = attachedNodes(volumeName, view);
   return [...new Set([...users, ...attached])]
     .filter((nodeName) => nodeName !== '')
     .map((nodeName) => keyOf(nodeName, volumeName));
