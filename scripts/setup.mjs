@@ -59,8 +59,9 @@ export async function ensurePackages() {
     const silence = registrySilence();
     const source = silence === undefined ? [] : ['--offline'];
     try {
-      if (existsSync(node)) await installAside(source);
-      await installPackages(root, source);
+      const replaces = existsSync(node);
+      if (replaces) await installAside(source);
+      await installPackages(root, replaces ? [...source, '--prefer-offline'] : source);
     } catch (error) {
       if (silence === undefined) throw error;
       const kept = existsSync(node)
