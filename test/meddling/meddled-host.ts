@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { hostNamed } from '../../packages/cli/src/dev/cluster-plan.ts';
 import { devFolder, readState } from '../../packages/cli/src/dev/cluster-state.ts';
@@ -119,7 +119,7 @@ export class MeddledHost {
     });
   }
 
-  /** The agent of another checkout, with those of today's flags that it knows; its pid on the host. */
+  /** The agent of another checkout, with those of today's flags that it knows; its pid on the host, once a server has let it in. */
   async #startEarlier(): Promise<string> {
     const { folder, plan } = this.#cluster;
     const { dataOf, logOf } = devFolder(folder);
@@ -129,7 +129,16 @@ export class MeddledHost {
     const usage = await run(program, [role, '--help']);
     const known = flags.filter((_, index) => usage.includes(`${flags[index - (index % 2)]} `));
     const start = [program, role, ...known].map((word) => `'${word}'`).join(' ');
-    return (await this.type(`setsid ${start} < /dev/null >> '${logOf(this.name)}' 2>&1 & echo $!`)).trim();
+    const log = logOf(this.name);
+    const loggedBytes = statSync(log).size;
+    const pid = await this.type(`setsid ${start} < /dev/null >> '${log}' 2>&1 & echo $!`);
+    await until({
+      what: `the earlier agent on ${this.name} has a session`,
+      withinMs: patienceMs,
+      look: () => readFileSync(log).subarray(loggedBytes).toString(),
+      isSo: (logged) => logged.includes('session opened'),
+    });
+    return pid.trim();
   }
 
   get #env(): Readonly<Record<string, string>> {
