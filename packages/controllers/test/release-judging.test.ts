@@ -63,6 +63,13 @@ describe.each([
     expect(running.serving('web')).toEqual(all('v2'));
   });
 
+  test('tells in an event that a release proves itself, and what happens if it does not', () => {
+    const running = monitored(kind, spec);
+    running.release('web', 'v2');
+    running.pass(5);
+    expect(running.told('RolloutWaiting').at(-1)).toMatch(/1 new copy to stay ready .* since .* until .* is undone/);
+  });
+
   test('keeps a release that has to prove itself for longer than the deadline', () => {
     const running = new RunningWorkloads(kind);
     running.create('web', { annotations: { 'berth.dev/auto-rollback': '15m' }, spec });

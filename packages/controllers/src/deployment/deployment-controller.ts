@@ -134,7 +134,7 @@ function rollout(family: ClaimedFamily, view: View, now: Now): Plan {
       ...(sized.length === 0 ? markWrites(family, isDone && course.undone === undefined) : []),
       ...(isComplete(family, deployment.status ?? {}) ? cleanupWrites(family) : []),
       ...statusWrites(family, finished, created || current !== undefined ? currentRevision(family) : undefined),
-      ...waitEvents(deployment, waits, inPassing),
+      ...waitEvents(deployment, waits, inPassing(deployment)),
     ],
     // Times have whole seconds: one more, so that the deadline has passed when we look again.
     ...(lookAgainMs === undefined ? {} : { requeueAfterMs: Math.max(0, lookAgainMs) + 1_000 }),

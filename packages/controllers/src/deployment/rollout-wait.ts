@@ -30,8 +30,13 @@ import { type Family, possibleSize, specSize, total, wantedReplicas } from './fa
 
 type Conditions = readonly DeploymentCondition[];
 
-/** Waits that are worth no event. */
-export const inPassing: ReadonlySet<string> = new Set(['CopiesStarting', 'CopiesProving', 'CopiesReplaced', 'Paused']);
+const briefWaits: ReadonlySet<string> = new Set(['CopiesStarting', 'CopiesReplaced', 'Paused']);
+const plainWaits: ReadonlySet<string> = new Set([...briefWaits, 'CopiesProving']);
+
+/** Waits that are worth no event. That copies prove themselves is worth one where the release may be undone. */
+export function inPassing({ metadata }: Deployment): ReadonlySet<string> {
+  return monitorSeconds(metadata) === undefined ? plainWaits : briefWaits;
+}
 
 /** Says what a rollout waits for, since when, until when, and what happens then; nothing once it is at its end. */
 export function noteWait(
