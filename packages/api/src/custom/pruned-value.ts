@@ -59,7 +59,7 @@ class PruneWalk {
       const known = Object.hasOwn(schema.properties ?? {}, name) ? schema.properties?.[name] : undefined;
       if (name === '__proto__') this.unknownFields.push(joinPath(at));
       else if (schema['x-kubernetes-embedded-resource'] === true && objectFields.has(name))
-        value[name] = name === 'metadata' ? this.#metadata(given, at) : given;
+        value[name] = name === 'metadata' ? this.#metadata(known, given, at) : given;
       else if (known !== undefined) value[name] = this.#value(known, given, at);
       else if ((schema.additionalProperties ?? false) !== false) value[name] = this.#value(valuesOf(schema), given, at);
       else if (keepsUnknown) value[name] = given;
@@ -68,8 +68,9 @@ class PruneWalk {
     return value;
   }
 
-  #metadata(given: unknown, place: Place): ObjectMeta {
-    if (given === null) return {};
+  #metadata(schema: CustomSchema | undefined, given: unknown, place: Place): ObjectMeta | undefined {
+    // Null goes where a schema forbids it, like any other; elsewhere it is read as empty.
+    if (given === null) return schema === undefined || schema.nullable === true ? {} : undefined;
     const { value, unknownFields, typeFaults } = structuralDecode(objectMeta, given);
     const prefix = joinPath(place);
     this.unknownMetadata.push(...unknownFields.map((path) => `${prefix}.${path}`));
