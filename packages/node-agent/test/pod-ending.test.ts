@@ -121,3 +121,23 @@ test('a pod is ended when its deadline is over', async () => {
   expect(node.status('web-1')).toMatchObject({ phase: 'Failed', reason: 'DeadlineExceeded' });
   expect(node.engine.calls).toContain('signal SIGTERM web/0');
 });
+
+test('how a deleted pod ended is told, however long its last words take to read', async () => {
+  await using node = new FakeNode();
+  node.readTermination = () => node.world.timers.sleep(second).then(() => 'bye');
+  const pod = await node.run(aPod());
+  node.keeper.assign(deleted(pod, 30));
+  await node.world.advance(2 * second);
+  expect(node.gone).toEqual(['u1']);
+  expect(container(node).state?.terminated).toMatchObject({ exitCode: 143, message: 'bye' });
+});
+
+test('a pod that is deleted before it ever ran has failed: its Job waits for an end', async () => {
+  await using node = new FakeNode({ images: { sandbox: {} } });
+  const pod = await node.run(aPod());
+  const phase = () => node.status(pod.metadata.name ?? '').phase;
+  expect(phase()).toBe('Pending');
+  node.keeper.assign(deleted(pod, 30));
+  await node.world.advance(2 * second);
+  expect([phase(), node.gone]).toEqual(['Failed', ['u1']]);
+});

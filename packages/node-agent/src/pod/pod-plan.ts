@@ -14,7 +14,8 @@ export function planPod(situation: PodSituation): PodPlan {
   planLastWords(draft, situation);
   const { goal } = situation;
   if (goal.kind === 'gone' || isBeingDeleted(goal.pod)) {
-    planTeardown(draft, situation, { pod: goal.pod, erase: true });
+    // A container that is removed before its end was told would look as if it had never run.
+    planTeardown(draft, situation, { pod: goal.pod, erase: unreadLastWords(situation).length === 0 });
     return draft.finish(situation.memory.busy);
   }
   const progress = podProgress(situation, goal.pod);

@@ -30,7 +30,10 @@ export function podStatus(situation: PodSituation, pod: Pod, previous: PodStatus
   const mainStatuses = statusesOf(progress, statuses, 'container');
   const debugStatuses = statusesOf(progress, statuses, 'debug');
   const running = [...statuses.values()].some(({ state }) => state?.running !== undefined);
-  const phase = podPhase(progress, mainStatuses, { ended: isBeingDeleted(pod) && !running });
+  const phase = podPhase(progress, mainStatuses, {
+    ended: isBeingDeleted(pod) && !running,
+    idle: situation.memory.busy.size === 0,
+  });
   const sandboxReady = isSandboxReady(situation, pod, previous);
   const { outcome } = progress;
   const { generation } = pod.metadata;

@@ -19,6 +19,7 @@ export class FakeNode implements AsyncDisposable {
   readonly world: FakeWorld;
   readonly engine: FakeEngine;
   readonly statuses: Map<string, PodStatus> = new Map();
+  readTermination: () => Promise<string> = async () => '';
   readonly gone: string[] = [];
   readonly events: PodEvent[] = [];
   readonly hooks: string[] = [];
@@ -120,7 +121,7 @@ export class FakeNode implements AsyncDisposable {
         prepare: async () => undefined,
         writeIdentity: async () => undefined,
         unmount: async () => undefined,
-        readTermination: async () => '',
+        readTermination: () => this.readTermination(),
         release: async () => undefined,
       },
       network: {
