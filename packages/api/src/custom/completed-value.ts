@@ -1,5 +1,6 @@
 import { isJsonObject, type JsonObject } from '../patch/patch-error.ts';
 import { type CustomSchema, fieldOf } from './custom-schema.ts';
+import { prunedDefault } from './pruned-value.ts';
 
 /**
  * A value with the defaults of its schema where a field is missing, and without null where the schema does not allow it. What needs no change stays
@@ -14,7 +15,7 @@ export function completedValue(schema: CustomSchema | undefined, value: unknown)
 function completedItems(schema: CustomSchema | undefined, items: readonly unknown[]): readonly unknown[] {
   if (schema === undefined) return items;
   const next = items.map((item) => {
-    const given = isBareNull(schema, item) ? (structuredClone(schema.default) ?? null) : item;
+    const given = isBareNull(schema, item) ? (defaultOf(schema) ?? null) : item;
     return completedValue(schema, given);
   });
   return next.every((item, index) => item === items[index]) ? items : next;
@@ -30,17 +31,22 @@ function completedFields(schema: CustomSchema, object: JsonObject): JsonObject {
   for (const [name, property] of Object.entries(properties)) {
     const initial = property.default ?? undefined;
     const isMissing = !Object.hasOwn(object, name) || object[name] === undefined || isBareNull(property, object[name]);
-    if (initial !== undefined && isMissing) change()[name] = structuredClone(initial);
+    if (initial !== undefined && isMissing) change()[name] = defaultOf(property);
   }
   for (const [name, given] of Object.entries(next ?? object)) {
     const part = fieldOf(schema, name);
     if (part === undefined) continue;
-    const value = isBareNull(part, given) ? structuredClone(part.default ?? undefined) : given;
+    const value = isBareNull(part, given) ? defaultOf(part) : given;
     const completed = completedValue(part, value);
     if (completed === undefined) delete change()[name];
     else if (completed !== given) change()[name] = completed;
   }
   return next ?? object;
+}
+
+function defaultOf(schema: CustomSchema): unknown {
+  const given = schema.default ?? undefined;
+  return typeof given === 'object' ? prunedDefault(schema).value : given;
 }
 
 function isBareNull({ nullable }: CustomSchema, value: unknown): boolean {

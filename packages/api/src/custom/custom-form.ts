@@ -4,6 +4,7 @@ import type { ObjectForm } from '../kind/object-form.ts';
 import { customMeta, type ObjectMeta, objectMeta } from '../meta/v1/object-meta.ts';
 import { isJsonObject, type JsonObject } from '../patch/patch-error.ts';
 import { canonicalOrder } from '../schema/canonical-order.ts';
+import { deepEqual } from '../schema/deep-equal.ts';
 import { validateFields } from '../schema/field-validation.ts';
 import { reference } from '../schema/openapi-schema.ts';
 import { appliedFaults } from './applied-fault.ts';
@@ -11,6 +12,7 @@ import { completedValue } from './completed-value.ts';
 import { customMergeType } from './custom-merge-type.ts';
 import type { CustomSchema } from './custom-schema.ts';
 import { checkDistinctItems } from './distinct-items.ts';
+import { checkEmbeddedObjects } from './embedded-object.ts';
 import { prunedObject } from './pruned-value.ts';
 import { publishedSchema } from './published-schema.ts';
 import { checkValue } from './value-validation.ts';
@@ -21,9 +23,23 @@ const ownFinalizers: ReadonlySet<string> = new Set(['foregroundDeletion', 'orpha
 /** How objects look that follow the schema of a custom resource. `definitionName`: of the schema in published documents. */
 export function customForm(schema: CustomSchema, definitionName: string): ObjectForm {
   const rules = schemaRules(schema, true);
-  const checkParts = (object: JsonObject, old: JsonObject | undefined, faults: FaultList): void => {
-    faults.within('metadata', () => validateFields(customMeta, metadataOf(object), faults));
-    checkValue(schema, object, old, faults);
+  const status = schema.properties?.['status'] ?? {};
+  const checkParts = (
+    part: 'whole' | 'status',
+    sent: JsonObject,
+    stored: JsonObject | undefined,
+    faults: FaultList,
+  ): void => {
+    faults.within('metadata', () => validateFields(customMeta, metadataOf(sent), faults));
+    // An update carries the status, or all but the status, as it is stored.
+    const object = stored === undefined ? sent : asRead(schema, sent);
+    const old = stored === undefined ? undefined : asRead(schema, stored);
+    if (old !== undefined && isMetadataChange(object, old)) return;
+    if (part === 'whole') {
+      checkValue(schema, object, old, faults);
+      checkEmbeddedObjects(schema, object, faults);
+    } else if (object['status'] !== undefined)
+      faults.within('status', () => checkValue(status, object['status'], old?.['status'], faults));
     checkDistinctItems(schema, object, old, faults);
     // Rules suppose that the object has the types that its schema says.
     if (faults.faults.length === 0) rules?.check(object, old, faults);
@@ -43,8 +59,8 @@ export function customForm(schema: CustomSchema, definitionName: string): Object
       Object.assign(draft, completed);
     },
     isComplete: () => true,
-    check: (object, old, faults) => checkParts(object as JsonObject, old as JsonObject | undefined, faults),
-    checkStatus: (object, old, faults) => checkParts(object as JsonObject, old as JsonObject, faults),
+    check: (object, old, faults) => checkParts('whole', object as JsonObject, old as JsonObject | undefined, faults),
+    checkStatus: (object, old, faults) => checkParts('status', object as JsonObject, old as JsonObject, faults),
     checkApplied: (object) => appliedFaults(schema, object as JsonObject),
     warn(object, warnings) {
       const { finalizers = [] } = metadataOf(object as JsonObject) as ObjectMeta;
@@ -65,6 +81,16 @@ export function customForm(schema: CustomSchema, definitionName: string): Object
       return { name: definitionName, reference: reference(definitionName) };
     },
   };
+}
+
+/** What is stored may have fields that the schema has lost since, and lack its newer defaults: neither is a change. */
+function asRead(schema: CustomSchema, { metadata, ...content }: JsonObject): JsonObject {
+  return { ...(completedValue(schema, prunedObject(schema, content).value) as JsonObject), metadata };
+}
+
+/** Such an update is not held against the schema: whatever is stored can lose its finalizers and go. */
+function isMetadataChange({ metadata, ...content }: JsonObject, { metadata: was, ...before }: JsonObject): boolean {
+  return deepEqual(content, before) && !deepEqual(metadata, was);
 }
 
 /** An object out of the store as a version with this schema shows it; the same one when nothing differs. */

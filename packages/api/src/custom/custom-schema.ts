@@ -7,7 +7,6 @@ export interface CustomSchema extends RuleSchema {
   readonly $ref?: string;
   readonly title?: string;
   readonly description?: string;
-  readonly nullable?: boolean;
   readonly pattern?: string;
   readonly minLength?: number;
   readonly minItems?: number;
@@ -32,6 +31,11 @@ export interface CustomSchema extends RuleSchema {
 /** The schema of the values of a map; undefined when nothing is said of them. */
 export function valuesOf({ additionalProperties }: CustomSchema): CustomSchema | undefined {
   return typeof additionalProperties === 'object' ? additionalProperties : undefined;
+}
+
+/** Whether every field is refused. Beside `properties`, where only a stored definition can have it, `additionalProperties: false` says nothing. */
+export function isClosed({ additionalProperties, properties = {} }: CustomSchema): boolean {
+  return additionalProperties === false && Object.keys(properties).length === 0;
 }
 
 /** The schema of a field of an object, or of an entry of a map. */

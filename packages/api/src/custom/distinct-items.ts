@@ -1,36 +1,36 @@
+import { listKeys } from '../cel/schema/ratcheting.ts';
 import type { FaultList } from '../errors/fault-list.ts';
 import { isJsonObject } from '../patch/patch-error.ts';
-import { type CustomSchema, fieldOf } from './custom-schema.ts';
+import type { CustomSchema } from './custom-schema.ts';
+import { checkNested } from './nested-values.ts';
 
 /** Sets, and lists with keys, have no item twice. As in Kubernetes, an object that had one twice anywhere `before` is not held to it. */
 export function checkDistinctItems(schema: CustomSchema, object: unknown, before: unknown, faults: FaultList): void {
   const [now, earlier] = [faults.sibling(), faults.sibling()];
-  visit(schema, object, now);
+  checkNested(schema, object, now, checkList);
   if (now.faults.length === 0) return;
-  visit(schema, before, earlier);
+  checkNested(schema, before, earlier, checkList);
   if (earlier.faults.length === 0) faults.take(now);
 }
 
-/** The fields by which the items of a list are told apart; none where only whole items are. */
-export function listKeys(schema: CustomSchema): readonly string[] {
-  return schema['x-kubernetes-list-type'] === 'map' ? (schema['x-kubernetes-list-map-keys'] ?? []) : [];
+/** The order of fields does not count. A key that is null differs from one that is missing. */
+function itemIdentity(keys: readonly string[], item: unknown): string {
+  const fields = isJsonObject(item) ? item : {};
+  const telling = keys.length === 0 ? item : Object.fromEntries(keys.map((key) => [key, fields[key]]));
+  return JSON.stringify(telling, (_, part: unknown) =>
+    isJsonObject(part)
+      ? Object.fromEntries(
+          Object.keys(part)
+            .sort()
+            .map((name) => [name, part[name]]),
+        )
+      : part,
+  );
 }
 
-export function itemIdentity(keys: readonly string[], item: unknown): string {
-  return JSON.stringify(isJsonObject(item) && keys.length > 0 ? keys.map((key) => item[key] ?? null) : item);
-}
-
-function visit(schema: CustomSchema | undefined, value: unknown, faults: FaultList): void {
-  if (schema === undefined) return;
-  if (Array.isArray(value)) {
-    if ((schema['x-kubernetes-list-type'] ?? 'atomic') !== 'atomic') checkList(listKeys(schema), value, faults);
-    for (const [index, item] of value.entries()) faults.within(index, () => visit(schema.items, item, faults));
-  } else if (isJsonObject(value))
-    for (const [name, part] of Object.entries(value))
-      if (typeof part === 'object') faults.within(name, () => visit(fieldOf(schema, name), part, faults));
-}
-
-function checkList(keys: readonly string[], items: readonly unknown[], faults: FaultList): void {
+function checkList(schema: CustomSchema, items: object, faults: FaultList): void {
+  if (!Array.isArray(items) || (schema['x-kubernetes-list-type'] ?? 'atomic') === 'atomic') return;
+  const keys = listKeys(schema);
   const seen = new Set<string>();
   for (const [index, item] of items.entries()) {
     if (keys.length > 0 && item !== null && !isJsonObject(item))

@@ -14,19 +14,21 @@ const like =
 const isDate: Test = (text) => /^\d{4}-\d{2}-\d{2}$/.test(text) && parseTime(`${text}T00:00:00Z`) !== undefined;
 const isDateTime: Test = (text) => {
   const [date = '', time = ''] = text.split(/t/i);
-  return isDate(date) && /^\d{2}:\d{2}:\d{2}(?:\.\d+)?(?:z|[-+]\d{2}:\d{2})$/i.test(time);
+  return isDate(date) && /^(?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d(?:.\d+)?(?:z|[-+]\d{2}:\d{2})$/i.test(time);
 };
-/** One label, or several of which the last has two letters at least; letters of any script. Kubernetes also takes `a-`. */
+/** One label, or several of which the last has two letters at least; letters of any script. In a single label Kubernetes takes a dash in second place alone. */
 const hostname =
-  /^(?=.{1,255}$)(?:[a-z0-9\p{S}\p{L}]-|(?!-)[a-z0-9\-\p{S}\p{L}]{1,63}(?<!-)|(?:(?!-)[a-z0-9\-\p{S}\p{L}]{1,63}(?<!-)\.)+[a-z\p{L}]{2,63})$/iu;
-const uuid = (version: string): Test =>
-  like(new RegExp(`^[0-9a-f]{8}-?[0-9a-f]{4}-?${version}[0-9a-f]{3}-?[0-9a-f]{4}-?[0-9a-f]{12}$`, 'i'));
+  /^(?=.{1,255}$)(?:[a-z0-9\p{S}\p{L}](?!.{63})-?[a-z0-9\p{S}\p{L}]*|(?:(?!-)[a-z0-9\-\p{S}\p{L}]{1,63}(?<!-)\.)+[a-z\p{L}]{2,63})$/iu;
+const uuid = (version: string, variant = '[0-9a-f]'): Test =>
+  like(new RegExp(`^[0-9a-f]{8}-?[0-9a-f]{4}-?${version}[0-9a-f]{3}-?${variant}[0-9a-f]{3}-?[0-9a-f]{12}$`, 'i'));
 
 /** Formats are older than the rule against leading zeros in addresses. */
 const withoutLeadingZeros = (text: string): string => text.replaceAll(/\b0+(?=[0-9a-f])/gi, '');
 
 const isUri: Test = (text) => {
   if (text === '*') return true;
+  // Escapes are read in host and path, not in the query.
+  if (/^(?:[a-z][a-z0-9+.-]*:)?\/[^?]*%(?![0-9a-f]{2})/i.test(text)) return false;
   // Spaces are let pass, but not in the host; of that only the shape is asked.
   const shape = /^(?:\/|[a-z][a-z0-9+.-]*:(?!\/\/)|[a-z][a-z0-9+.-]*:\/\/[\w.-]*(?::\d*)?(?:[/?]|$))/i;
   return !/[^\S ]/.test(text) && (shape.test(text) || (!text.includes(' ') && URL.canParse(text)));
@@ -35,12 +37,21 @@ const isUri: Test = (text) => {
 /** With or without a name: `Support <help@example.com>`. */
 const isEmail: Test = (text) => {
   const address = /^(?:"[^"]*" *|[^<>@,;:"]*)<([^<>]*)>$/.exec(text.trim())?.[1] ?? text.trim();
-  return /^(?:"[^"\r\n]+"|[^\s@<>()[\]\\,;:"]+)@[^\s@<>()[\]\\,;:"]+$/.test(address);
+  const hasStrayDot = /(?:^|[.@])\.|\.(?:@|$)/.test(address.replace(/^"[^"]*"/, ''));
+  return !hasStrayDot && /^(?:"[^"\r\n]+"|[^\s@<>()[\]\\,;:"]+)@[^\s@<>()[\]\\,;:"]+$/.test(address);
+};
+
+/** How the numbers of the known issuers begin, by their length. */
+const cardStarts: Readonly<Record<number, RegExp>> = {
+  13: /^4/,
+  14: /^3(?:0[0-5]|6|8)/,
+  15: /^(?:34|37|1800|2131)/,
+  16: /^(?:35|4|5[1-5]|6011|65)/,
 };
 
 const isCreditCard: Test = (text) => {
   const digits = text.replaceAll(/[^0-9]/g, '');
-  if (digits.length < 13 || digits.length > 19) return false;
+  if (cardStarts[digits.length]?.test(digits) !== true) return false;
   const sum = [...digits].reverse().reduce((total, digit, place) => {
     const value = Number(digit) * (place % 2 === 0 ? 1 : 2);
     return total + (value > 9 ? value - 9 : value);
@@ -78,16 +89,17 @@ const formats: Readonly<Record<string, Test>> = {
   ),
   uuid: uuid('[0-9a-f]'),
   uuid3: uuid('3'),
-  uuid4: uuid('4'),
-  uuid5: uuid('5'),
+  uuid4: uuid('4', '[89ab]'),
+  uuid5: uuid('5', '[89ab]'),
   isbn: (text) => isIsbn10(text) || isIsbn13(text),
   isbn10: isIsbn10,
   isbn13: isIsbn13,
   creditcard: isCreditCard,
-  ssn: like(/^\d{3}[- ]?\d{2}[- ]?\d{4}$/),
+  ssn: like(/^\d{3}[- ]\d{2}[- ]\d{4}$/),
   hexcolor: like(/^#?(?:[0-9a-f]{3}|[0-9a-f]{6})$/i),
-  rgbcolor: like(/^rgb\(\s*(?:(?:0|[1-9]\d?|1\d\d?|2[0-4]\d|25[0-5])\s*(?:,(?!\s*\))\s*|(?=\)))){3}\)$/i),
-  byte: (text) => text !== '' && base64Fault(text) === undefined,
+  rgbcolor: like(/^rgb\(\s*(?:(?:0|[1-9]\d?|1\d\d?|2[0-4]\d|25[0-5])\s*(?:,(?!\s*\))\s*|(?=\)))){3}\)$/),
+  byte: (text) => /^\S+$/.test(text) && base64Fault(text) === undefined,
+  password: () => true,
   date: isDate,
   datetime: isDateTime,
   duration: (text) => parseWordedDuration(text) !== undefined,
@@ -95,7 +107,10 @@ const formats: Readonly<Record<string, Test>> = {
   k8slongname: (text) => checkDnsSubdomain(text) === undefined,
 };
 
+export function isKnownFormat(format: string): boolean {
+  return Object.hasOwn(formats, format.replaceAll('-', ''));
+}
+
 export function hasFormat(format: string, text: string): boolean {
-  const name = format.replaceAll('-', '');
-  return Object.hasOwn(formats, name) ? (formats[name]?.(text) ?? true) : true;
+  return !isKnownFormat(format) || formats[format.replaceAll('-', '')]?.(text) === true;
 }

@@ -2,16 +2,21 @@ import { joinPath } from '../errors/fault-list.ts';
 import { type ObjectMeta, objectMeta } from '../meta/v1/object-meta.ts';
 import { isJsonObject, type JsonObject } from '../patch/patch-error.ts';
 import { type Decoded, structuralDecode, type TypeFault } from '../schema/structural-decode.ts';
-import { type CustomSchema, valuesOf } from './custom-schema.ts';
+import { type CustomSchema, isClosed, valuesOf } from './custom-schema.ts';
 
-type Place = readonly (string | number)[];
+type Place = readonly (string | number | { readonly key: string })[];
+
+/** Kubernetes writes the key of a map in brackets on the way to metadata, and like a field elsewhere. */
+function pathOf(place: Place, keyText = (key: string): string => key): string {
+  return joinPath(place.map((step) => (typeof step === 'object' ? keyText(step.key) : step)));
+}
 
 /** Fields of every object, whatever its schema says. */
 const objectFields: ReadonlySet<string> = new Set(['apiVersion', 'kind', 'metadata']);
 
 /** A copy of a custom object without what its schema does not know. Metadata, also that of objects within it, has the form that it has everywhere. */
 export function prunedObject(schema: CustomSchema, sent: JsonObject): Decoded<object> {
-  const walk = new PruneWalk();
+  const walk = new PruneWalk('object');
   const value = walk.object({ ...schema, 'x-kubernetes-embedded-resource': true }, sent, []);
   const [own = [], embedded = []] = [true, false].map((isOwn) =>
     walk.unknownMetadata.filter((path) => path.startsWith('metadata.') === isOwn),
@@ -24,10 +29,22 @@ export function prunedObject(schema: CustomSchema, sent: JsonObject): Decoded<ob
   };
 }
 
+/** A copy of a schema's default, pruned like any value. Unknown fields of metadata are not named. */
+export function prunedDefault(schema: CustomSchema): Omit<Decoded<object>, 'value'> & { readonly value: unknown } {
+  const walk = new PruneWalk('default');
+  const pruned = walk.object({ properties: { default: schema } }, { default: structuredClone(schema.default) }, []);
+  return { value: pruned['default'], unknownFields: walk.unknownFields, typeFaults: walk.typeFaults };
+}
+
 class PruneWalk {
   readonly unknownFields: string[] = [];
   readonly unknownMetadata: string[] = [];
   readonly typeFaults: TypeFault[] = [];
+  readonly #subject: 'object' | 'default';
+
+  constructor(subject: 'object' | 'default') {
+    this.#subject = subject;
+  }
 
   #value(schema: CustomSchema | undefined, sent: unknown, place: Place): unknown {
     if (Array.isArray(sent)) {
@@ -57,22 +74,24 @@ class PruneWalk {
     for (const [name, given] of Object.entries(sent)) {
       const at = [...place, name];
       const known = Object.hasOwn(schema.properties ?? {}, name) ? schema.properties?.[name] : undefined;
-      if (name === '__proto__') this.unknownFields.push(joinPath(at));
+      if (name === '__proto__') this.unknownFields.push(pathOf(at));
       else if (schema['x-kubernetes-embedded-resource'] === true && objectFields.has(name))
         value[name] = name === 'metadata' ? this.#metadata(known, given, at) : given;
       else if (known !== undefined) value[name] = this.#value(known, given, at);
-      else if ((schema.additionalProperties ?? false) !== false) value[name] = this.#value(valuesOf(schema), given, at);
+      else if ((schema.additionalProperties ?? false) !== false || isClosed(schema))
+        value[name] = this.#value(valuesOf(schema), given, [...place, { key: name }]);
       else if (keepsUnknown) value[name] = given;
-      else this.unknownFields.push(joinPath(at));
+      else this.unknownFields.push(pathOf(at));
     }
     return value;
   }
 
   #metadata(schema: CustomSchema | undefined, given: unknown, place: Place): ObjectMeta | undefined {
-    // Null goes where a schema forbids it, like any other; elsewhere it is read as empty.
-    if (given === null) return schema === undefined || schema.nullable === true ? {} : undefined;
+    // Null goes where a schema forbids it, like any other; elsewhere, and in a default, it is read as empty.
+    if (given === null)
+      return schema === undefined || schema.nullable === true || this.#subject === 'default' ? {} : undefined;
     const { value, unknownFields, typeFaults } = structuralDecode(objectMeta, given);
-    const prefix = joinPath(place);
+    const prefix = pathOf(place, (key) => `[${key}]`);
     this.unknownMetadata.push(...unknownFields.map((path) => `${prefix}.${path}`));
     this.typeFaults.push(...typeFaults.map(({ path, message }) => ({ path: `${prefix}.${path}`, message })));
     return value;

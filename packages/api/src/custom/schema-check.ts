@@ -1,13 +1,11 @@
 import { checkRuleDefinitions } from '../cel/schema/rule-definition.ts';
+import { rulesCostMax } from '../cel/schema/schema-rules.ts';
 import type { FaultList } from '../errors/fault-list.ts';
-import { isJsonObject } from '../patch/patch-error.ts';
 import { deepEqual } from '../schema/deep-equal.ts';
 import { linearPattern } from '../text/linear-pattern.ts';
-import { completedValue } from './completed-value.ts';
 import { type CustomSchema, valuesOf } from './custom-schema.ts';
+import { checkDefault, checkDefaultRules } from './default-check.ts';
 import { checkListType, checkMapType } from './list-type-check.ts';
-import { prunedObject } from './pruned-value.ts';
-import { checkValue } from './value-validation.ts';
 
 const types: readonly string[] = ['array', 'boolean', 'integer', 'number', 'object', 'string'];
 
@@ -27,6 +25,7 @@ export function checkSchema(schema: CustomSchema, faults: FaultList): void {
   }
   new SchemaCheck(faults).root(schema);
   if (faults.faults.length === before) checkRuleDefinitions(schema, faults);
+  if (faults.faults.length === before) checkDefaultRules(schema, faults, rulesCostMax);
 }
 
 /** Where a schema lies. `metadata` is that of the whole object; `map`: anywhere below `additionalProperties`. */
@@ -93,7 +92,8 @@ class SchemaCheck {
         ),
       );
     const values = valuesOf(schema);
-    const isMap = values !== undefined || (place === 'root' && additionalProperties === true);
+    const isMap =
+      values !== undefined || additionalProperties === false || (place === 'root' && additionalProperties === true);
     if (isMap && Object.keys(properties ?? {}).length > 0)
       faults.forbidden('additionalProperties', 'additionalProperties and properties are mutual exclusive');
     else if (values !== undefined) faults.within('additionalProperties', () => this.#value(values, 'map'));
@@ -124,22 +124,8 @@ class SchemaCheck {
     // Kubernetes does not look at defaults within maps, so definitions with unfit ones are about.
     if (given === undefined || given === null || place === 'map') return;
     const faults = this.#faults;
-    if (place === 'metadata') {
-      faults.forbidden('default', 'must not be set in metadata');
-      return;
-    }
-    if (isJsonObject(given) && schema['x-kubernetes-embedded-resource'] !== true) {
-      const { value } = prunedObject({ type: 'object', properties: { default: schema } }, { default: given });
-      if (!deepEqual((value as { readonly default: unknown }).default, given)) {
-        faults.invalid('default', given, 'must not have unknown fields');
-        return;
-      }
-    }
-    // It may fit as it is written, or with the defaults of its parts.
-    const asWritten = faults.sibling();
-    checkValue(schema, given, undefined, asWritten);
-    if (asWritten.faults.length === 0) return;
-    faults.within('default', () => checkValue(schema, completedValue(schema, given), undefined, faults));
+    if (place === 'metadata') faults.forbidden('default', 'must not be set in metadata');
+    else faults.within('default', () => checkDefault(schema, faults));
   }
 
   /** Within `anyOf` and its like a schema may only say more of a value that is described outside. */

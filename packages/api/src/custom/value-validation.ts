@@ -1,33 +1,41 @@
+import { earlierItems, isUnchanged } from '../cel/schema/ratcheting.ts';
 import type { FaultList } from '../errors/fault-list.ts';
-import { customMeta } from '../meta/v1/object-meta.ts';
 import { isJsonObject, type JsonObject } from '../patch/patch-error.ts';
 import { deepEqual } from '../schema/deep-equal.ts';
-import { validateFields } from '../schema/field-validation.ts';
 import { linearPattern } from '../text/linear-pattern.ts';
-import { checkDns1035Label } from '../text/name-format.ts';
-import { type CustomSchema, fieldOf } from './custom-schema.ts';
-import { itemIdentity, listKeys } from './distinct-items.ts';
-import { hasFormat } from './named-format.ts';
+import { type CustomSchema, fieldOf, isClosed } from './custom-schema.ts';
+import { hasFormat, isKnownFormat } from './named-format.ts';
+import { checkNumber } from './number-validation.ts';
 
 /**
- * Holds a value of a custom resource against its schema, rules in CEL and repeated items apart. What is as it was in `before` refuses nothing: a schema may become stricter
+ * Holds a value of a custom resource against its schema, rules in CEL, embedded objects and repeated items apart. What is as it was in `before` refuses nothing: a schema may become stricter
  * than objects that are there.
  */
 export function checkValue(schema: CustomSchema, value: unknown, before: unknown, faults: FaultList): void {
-  if (before !== undefined && deepEqual(value, before)) return;
-  checkType(schema, value, faults);
+  if (isUnchanged(schema, value, before)) return;
+  // Kubernetes lets a list pass for a text with a format.
+  if (!(Array.isArray(value) && schema.type === 'string' && isKnownFormat(schema.format ?? '')))
+    checkType(schema, value, faults);
   // Of null only the type is asked, and whether it is listed.
   if (value !== null) checkCombinations(schema, value, faults);
   if (typeof value === 'string') checkText(schema, value, faults);
   if (typeof value === 'number') checkNumber(schema, value, faults);
-  if (schema.enum !== undefined && schema.enum.length > 0 && !schema.enum.some((allowed) => deepEqual(allowed, value)))
+  if (schema.enum !== undefined && schema.enum.length > 0 && !schema.enum.some((allowed) => countsAs(allowed, value)))
     faults.unsupported(
       '',
       value,
-      schema.enum.map((allowed) => (typeof allowed === 'string' ? allowed : JSON.stringify(allowed))),
+      schema.enum
+        .filter((allowed) => allowed !== null)
+        .map((allowed) => (typeof allowed === 'string' ? allowed : JSON.stringify(allowed))),
     );
   if (Array.isArray(value)) checkItems(schema, value, Array.isArray(before) ? before : [], faults);
   else if (isJsonObject(value)) checkFields(schema, value, isJsonObject(before) ? before : {}, faults);
+}
+
+/** As in Kubernetes, null is never among the values of `enum`, and a number loses its fraction beside a whole one. */
+function countsAs(allowed: unknown, value: unknown): boolean {
+  if (typeof value === 'number' && Number.isInteger(allowed)) return Math.trunc(value) === allowed;
+  return value !== null && deepEqual(allowed, value);
 }
 
 function typeNames(schema: CustomSchema): readonly string[] {
@@ -138,19 +146,6 @@ function matches(pattern: string, text: string): boolean {
   return 'fault' in compiled || compiled.test(text);
 }
 
-function checkNumber(schema: CustomSchema, value: number, faults: FaultList): void {
-  const { exclusiveMaximum, exclusiveMinimum, format, maximum, minimum, multipleOf } = schema;
-  if (maximum !== undefined && (exclusiveMaximum === true ? value >= maximum : value > maximum))
-    faults.invalid('', value, `should be less than ${exclusiveMaximum === true ? '' : 'or equal to '}${maximum}`);
-  if (minimum !== undefined && (exclusiveMinimum === true ? value <= minimum : value < minimum))
-    faults.invalid('', value, `should be greater than ${exclusiveMinimum === true ? '' : 'or equal to '}${minimum}`);
-  if (multipleOf !== undefined && multipleOf > 0 && !Number.isInteger(Number((value / multipleOf).toPrecision(15))))
-    faults.invalid('', value, `should be a multiple of ${multipleOf}`);
-  const isInt32 = value >= -(2 ** 31) && value < 2 ** 31;
-  if (schema.type === 'integer' && format === 'int32' && Number.isInteger(value) && !isInt32)
-    faults.general(`${JSON.stringify(faults.place)} must be a valid int32: ${value}`);
-}
-
 function checkItems(
   schema: CustomSchema,
   items: readonly unknown[],
@@ -163,9 +158,7 @@ function checkItems(
     faults.invalid('', items.length, `should have at least ${minItems} items`);
   if (uniqueItems === true && new Set(items.map((item) => JSON.stringify(item))).size < items.length)
     faults.invalid('', items.length, "shouldn't contain duplicates");
-  const keys = listKeys(schema);
-  const old = new Map(keys.length === 0 ? [] : before.map((item) => [itemIdentity(keys, item), item]));
-  const earlier = (item: unknown): unknown => (old.size === 0 ? undefined : old.get(itemIdentity(keys, item)));
+  const earlier = earlierItems(schema, before);
   const part = schema.items;
   if (part !== undefined)
     for (const [index, item] of items.entries())
@@ -179,22 +172,10 @@ function checkFields(schema: CustomSchema, object: JsonObject, before: JsonObjec
   if (minProperties !== undefined && names.length < minProperties)
     faults.invalid('', names.length, `should have at least ${minProperties} properties`);
   for (const name of required) if (!Object.hasOwn(object, name)) faults.required(name);
-  if (schema['x-kubernetes-embedded-resource'] === true) checkEmbedded(object, faults);
+  if (isClosed(schema))
+    for (const name of names) faults.invalid('', name, 'is a forbidden property: additionalProperties is false');
   for (const name of names) {
     const part = fieldOf(schema, name);
     if (part !== undefined) faults.within(name, () => checkValue(part, object[name], before[name], faults));
   }
-}
-
-/** An object within another one has kind, version and metadata like any. */
-function checkEmbedded({ apiVersion, kind, metadata }: JsonObject, faults: FaultList): void {
-  if (apiVersion === undefined || apiVersion === '') faults.required('apiVersion', 'must not be empty');
-  else if (typeof apiVersion !== 'string' || apiVersion.split('/').length > 2)
-    faults.invalid('apiVersion', apiVersion, `unexpected GroupVersion string: ${String(apiVersion)}`);
-  if (kind === undefined || kind === '') faults.required('kind', 'must not be empty');
-  else {
-    const fault = typeof kind === 'string' ? checkDns1035Label(kind.toLowerCase()) : 'must be a text';
-    if (fault !== undefined) faults.invalid('kind', kind, `may have mixed case, but should otherwise match: ${fault}`);
-  }
-  if (isJsonObject(metadata)) faults.within('metadata', () => validateFields(customMeta, metadata, faults));
 }

@@ -171,6 +171,26 @@ test('a definition that is deleted takes its objects along, and waits for their 
   await expect.poll(async () => (await server.call('GET', widgets)).code).toBe(404);
 });
 
+test('an object that its schema has come to refuse is read, labelled and deleted', async () => {
+  const open = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
+  const subresources = { status: {} };
+  await server.define(widget({ subresources, schema: { openAPIV3Schema: open } }));
+  const metadata = { name: 'a', finalizers: ['example.com/wait'] };
+  await server.call('POST', widgets, { metadata, spec: { part: { x: 1 }, dropped: 1 } });
+  const patch = async (body: object, below = ''): Promise<number> =>
+    (await server.call('PATCH', `${widgets}/a${below}`, body, merge)).code;
+  expect(await patch({ status: { dropped: 1 } }, '/status')).toBe(200);
+  const schema = spec({ part: { ...open, required: ['y'] }, colour: { ...text, default: 'red' } });
+  await server.call('PATCH', `${definitions}/widgets.example.com`, widget({ subresources, schema }), merge);
+  await expect.poll(async () => (await server.call('GET', `${widgets}/a`)).json.spec.colour).toBe('red');
+  expect(await patch({ spec: { colour: 'blue' } })).toBe(422);
+  expect(await patch({ metadata: { labels: { a: 'b' } } })).toBe(200);
+  expect(await patch({ status: { replicas: 1 } }, '/status')).toBe(200);
+  await server.call('DELETE', `${widgets}/a`);
+  expect(await patch({ metadata: { finalizers: null } })).toBe(200);
+  expect((await server.call('GET', `${widgets}/a`)).code).toBe(404);
+});
+
 test('a name that another definition has is not given twice', async () => {
   await server.define(widget());
   const other = {

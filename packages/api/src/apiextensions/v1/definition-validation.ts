@@ -19,7 +19,7 @@ export function checkDefinition({ metadata, spec, status }: CustomResourceDefini
     faults.within('metadata', () =>
       faults.required(`annotations[${approval}]`, 'protected groups must have an approval annotation'),
     );
-  faults.within('spec', () => checkSpec(spec, faults));
+  faults.within('spec', () => checkSpec(spec, [], faults));
   if (status !== undefined) faults.within('status', () => checkStoredVersions(spec, status.storedVersions, faults));
 }
 
@@ -46,7 +46,7 @@ export function checkDefinitionUpdate(
       }
   });
   if (faults.faults.length > before) return;
-  if (!deepEqual(spec, old.spec)) faults.within('spec', () => checkSpec(spec, faults));
+  if (!deepEqual(spec, old.spec)) faults.within('spec', () => checkSpec(spec, old.spec.versions, faults));
   if (status !== undefined) faults.within('status', () => checkStoredVersions(spec, status.storedVersions, faults));
 }
 
@@ -70,7 +70,12 @@ function checkStoredVersions(
       faults.invalid(`storedVersions[${index}]`, name, 'must appear in spec.versions');
 }
 
-function checkSpec(spec: CustomResourceDefinitionSpec, faults: FaultList): void {
+/** A schema that one of the `stored` versions has is not judged again. */
+function checkSpec(
+  spec: CustomResourceDefinitionSpec,
+  stored: readonly CustomResourceDefinitionVersion[],
+  faults: FaultList,
+): void {
   const { conversion, group, scope, versions } = spec;
   if (group === '') faults.required('group');
   else {
@@ -104,7 +109,7 @@ function checkSpec(spec: CustomResourceDefinitionSpec, faults: FaultList): void 
           faults.invalid('deprecationWarning', deprecationWarning, 'can only be set for deprecated versions');
       }),
     );
-  checkVersions(versions, faults);
+  checkVersions(versions, stored, faults);
   if (conversion !== undefined) faults.within('conversion', () => checkConversion(conversion, faults));
 }
 
@@ -135,7 +140,11 @@ function checkNames({ names }: CustomResourceDefinitionSpec, faults: FaultList):
  * What all versions say alike is told as a fault of the definition, as with Kubernetes, where it once stood there alone: a client that shows faults
  * beside their fields knows these paths.
  */
-function checkVersions(versions: readonly CustomResourceDefinitionVersion[], faults: FaultList): void {
+function checkVersions(
+  versions: readonly CustomResourceDefinitionVersion[],
+  stored: readonly CustomResourceDefinitionVersion[],
+  faults: FaultList,
+): void {
   const isShared = (part: (version: CustomResourceDefinitionVersion) => unknown): boolean =>
     versions.every((version) => deepEqual(part(version), part(versions[0] as CustomResourceDefinitionVersion)));
   const hasOneSchema = isShared(({ schema }) => schema);
@@ -149,7 +158,7 @@ function checkVersions(versions: readonly CustomResourceDefinitionVersion[], fau
     const root = schema?.openAPIV3Schema;
     if (root === undefined)
       faults.required(`${isOne ? 'versions[0].' : ''}schema.openAPIV3Schema`, 'schemas are required');
-    else
+    else if (!stored.some((version) => deepEqual(version.schema, schema)))
       faults.within(isOne ? 'validation' : 'schema', () =>
         faults.within('openAPIV3Schema', () => checkSchema(root, faults)),
       );

@@ -7,6 +7,11 @@ export interface DataType {
   readonly sizeMax: number;
   /** The fewest bytes that a value takes as JSON. */
   readonly bytesMin: number;
+  readonly isNullable?: boolean;
+  /** Of timestamps: written without a time of day. */
+  readonly isDate?: boolean;
+  /** Of objects: all fields that the schema names, as JSON writes them; without a type where expressions do not see them. */
+  readonly properties?: ReadonlyMap<string, DataType | undefined>;
   /** Of lists and maps. */
   readonly element?: DataType;
   /** Of objects, by the name that expressions use. */

@@ -1,7 +1,7 @@
 import { boolType, type CelType } from '../check/cel-type.ts';
 import { type CelValue, Duration, Failure, type Timestamp, Uint } from '../value/cel-value.ts';
 import { timestampAt } from '../value/moment-text.ts';
-import { compareValues, equalValues, joinLists } from '../value/value-order.ts';
+import { compareValues, equality, equalValues, joinLists } from '../value/value-order.ts';
 import {
   a,
   b,
@@ -105,7 +105,7 @@ export const operators: readonly Overload[] = [
   ...comparison('_<=_', (order) => order <= 0),
   ...comparison('_>_', (order) => order > 0),
   ...comparison('_>=_', (order) => order >= 0),
-  fn('_==_', [a, a], boolType, equalValues),
+  fn('_==_', [a, a], boolType, equality),
   fn('_!=_', [a, a], boolType, (left, right) => !equalValues(left, right)),
   fn('@in', [a, listOf(a)], boolType, (item, list) => {
     for (const one of list) if (equalValues(one, item)) return true;

@@ -253,7 +253,8 @@ function presence(run: Run, value: CelValue, field: string): CelValue {
   run.meter.charge(1);
   const inner = value instanceof Optional ? value.value : value;
   if (inner === undefined) return false;
-  return inner instanceof MapValue ? member(inner, field) !== undefined : noOverload;
+  const found = inner instanceof MapValue ? member(inner, field) : noOverload;
+  return found instanceof Failure ? found : found !== undefined;
 }
 
 /** `&&` and `||`: a fault on one side does not count when the other settles the matter. */

@@ -83,10 +83,12 @@ class DefinitionCheck {
       count: place.count === undefined || count === undefined ? undefined : place.count * count,
       ...(place.uncorrelated === undefined ? {} : { uncorrelated: true }),
     });
+    // Beside `additionalProperties: true`, Kubernetes counts each field like the values of a map.
+    const fieldCount = schema.type === 'object' && schema.additionalProperties === true ? schema.maxProperties : 1;
     for (const [name, part] of Object.entries(schema.properties ?? {}))
       this.#faults.within('properties', () =>
         this.#faults.within(`[${name}]`, () =>
-          this.#visit(inner(part, data?.fields?.get(expressionName(name) ?? '')?.data, 1)),
+          this.#visit(inner(part, data?.fields?.get(expressionName(name) ?? '')?.data, fieldCount)),
         ),
       );
     const values = valueSchema(schema);

@@ -11,6 +11,7 @@ export interface ValidationRule {
 /** What rules need to know of a structural schema (`JSONSchemaProps` of a CustomResourceDefinition). */
 export interface RuleSchema {
   readonly type?: string;
+  readonly nullable?: boolean;
   readonly format?: string;
   readonly properties?: Readonly<Record<string, RuleSchema>>;
   readonly additionalProperties?: boolean | RuleSchema;

@@ -1,15 +1,15 @@
 import type { FaultList } from '../../errors/fault-list.ts';
-import { deepEqual } from '../../schema/deep-equal.ts';
 import type { DataType } from '../check/data-type.ts';
 import { expressionCostMax } from '../expression-program.ts';
 import { type CelValue, Failure, Optional } from '../value/cel-value.ts';
 import { jsonValue } from '../value/json-value.ts';
+import { earlierItems, isUnchanged } from './ratcheting.ts';
 import { type RuleProgram, ruleProgram } from './rule-program.ts';
 import { type RuleSchema, valueSchema } from './rule-schema.ts';
 import { expressionName, schemaType } from './schema-type.ts';
 
 /** What all rules over one object may cost together: the limit of Kubernetes. */
-const rulesCostMax = 10_000_000;
+export const rulesCostMax = 10_000_000;
 /** Longer messages that a rule makes are not told. */
 const madeMessageMax: number = 5 * 1024;
 
@@ -87,17 +87,14 @@ class RuleRun {
   }
 
   whole(root: RuleNode, value: unknown, before: unknown): RuleOutcome {
-    this.#visit(
-      root,
-      value,
-      before,
-      sameAs(value, before, () => false),
-    );
+    this.#visit(root, value, before, () => false);
     return { cost: rulesCostMax - this.#left, warnings: this.#warnings };
   }
 
-  #visit(node: RuleNode, value: unknown, before: unknown, isSame: Sameness): void {
+  /** A value that replaces none is as unchanged as the nearest one around it that does: `outer`. */
+  #visit(node: RuleNode, value: unknown, before: unknown, outer: Sameness): void {
     if (value === undefined || value === null || this.#left < 0) return;
+    const isSame = before === undefined ? outer : (): boolean => isUnchanged(node.schema, value, before);
     if (node.rules.length > 0) this.#rules(node, value, before ?? undefined, isSame);
     for (const part of node.all) this.#visit(part, value, before, isSame);
     if (Array.isArray(value)) this.#items(node, value, Array.isArray(before) ? before : [], isSame);
@@ -108,7 +105,7 @@ class RuleRun {
         if (inner === undefined) continue;
         const was: unknown = Object.hasOwn(old, name) ? (old as Readonly<Record<string, unknown>>)[name] : undefined;
         const step = node.properties.has(name) ? name : `[${name}]`;
-        this.#faults.within(step, () => this.#visit(inner, part, was, sameAs(part, was, isSame)));
+        this.#faults.within(step, () => this.#visit(inner, part, was, isSame));
       }
     }
   }
@@ -116,14 +113,9 @@ class RuleRun {
   /** Items of lists with keys have a value before; those of others do not. */
   #items({ items, schema }: RuleNode, value: readonly unknown[], before: readonly unknown[], isSame: Sameness): void {
     if (items === undefined) return;
-    const keys = schema['x-kubernetes-list-type'] === 'map' ? (schema['x-kubernetes-list-map-keys'] ?? []) : [];
-    const identity = (item: unknown): string =>
-      JSON.stringify(keys.map((key) => (item as Readonly<Record<string, unknown>> | null)?.[key] ?? null));
-    const known = new Map(keys.length === 0 ? [] : before.map((item) => [identity(item), item]));
-    for (const [index, item] of value.entries()) {
-      const was = keys.length === 0 ? undefined : known.get(identity(item));
-      this.#faults.within(index, () => this.#visit(items, item, was, sameAs(item, was, isSame)));
-    }
+    const earlier = earlierItems(schema, before);
+    for (const [index, item] of value.entries())
+      this.#faults.within(index, () => this.#visit(items, item, earlier(item), isSame));
   }
 
   #rules(node: RuleNode, value: unknown, before: unknown, isSame: Sameness): void {
@@ -215,8 +207,4 @@ class RuleRun {
     }
     for (const _ of outer) this.#faults.leave();
   }
-}
-
-function sameAs(value: unknown, before: unknown, outer: Sameness): Sameness {
-  return () => outer() || (before !== undefined && deepEqual(value, before));
 }

@@ -70,7 +70,8 @@ export function schemaType(schema: RuleSchema, isRoot: boolean, name = 'self'): 
 }
 
 function partType(schema: RuleSchema, name: string): DataType | undefined {
-  return schemaType(schema, schema['x-kubernetes-embedded-resource'] === true, name);
+  const data = schemaType(schema, schema['x-kubernetes-embedded-resource'] === true, name);
+  return data !== undefined && schema.nullable === true ? { ...data, isNullable: true } : data;
 }
 
 function listData(schema: RuleSchema, items: RuleSchema, name: string): DataType | undefined {
@@ -100,9 +101,11 @@ function objectData(schema: RuleSchema, isRoot: boolean, name: string): DataType
   const own = schema.properties ?? {};
   const properties = isRoot ? { ...own, apiVersion: anyText, kind: anyText, metadata } : own;
   const fields = new Map<string, { readonly name: string; readonly data: DataType }>();
+  const all = new Map<string, DataType | undefined>();
   let bytesMin = 2;
   for (const [field, part] of Object.entries(properties)) {
     const data = partType(part, `${name}.${field}`);
+    all.set(field, data);
     if (data === undefined) continue;
     const written = expressionName(field);
     if (written !== undefined) fields.set(written, { name: field, data });
@@ -110,7 +113,7 @@ function objectData(schema: RuleSchema, isRoot: boolean, name: string): DataType
       bytesMin += field.length + data.bytesMin + 4;
   }
   const types = new Map([...fields].map(([field, { data }]) => [field, data.type]));
-  return { type: { kind: 'object', name, fields: types }, fields, bytesMin, sizeMax: 0 };
+  return { type: { kind: 'object', name, fields: types }, fields, properties: all, bytesMin, sizeMax: 0 };
 }
 
 function textData({ enum: values, format, maxLength }: RuleSchema): DataType {
@@ -120,7 +123,7 @@ function textData({ enum: values, format, maxLength }: RuleSchema): DataType {
     case 'duration':
       return simple(durationType, 3, 32);
     case 'date':
-      return simple(timestampType, 12, 12);
+      return { ...simple(timestampType, 12, 12), isDate: true };
     case 'date-time':
       return simple(timestampType, 21, 32);
     default: {

@@ -83,6 +83,11 @@ export abstract class OpaqueValue {
 export abstract class ListValue implements Iterable<CelValue> {
   abstract readonly size: number;
 
+  /** Why it can be neither compared nor added to. */
+  get setFailure(): Failure | undefined {
+    return undefined;
+  }
+
   /** The item at a place between 0 and `size`. */
   abstract at(index: number): CelValue;
 
@@ -123,6 +128,11 @@ export abstract class MapValue {
 
   abstract get(key: CelValue): CelValue | undefined;
   abstract keys(): Iterable<CelValue>;
+
+  /** Whether it equals another, where that depends on more than expressions see. */
+  equality(_other: MapValue): boolean | Failure | undefined {
+    return undefined;
+  }
 }
 
 /** A map as an expression writes it. Keys are equal across the types of numbers. */

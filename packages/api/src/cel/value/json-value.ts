@@ -1,13 +1,18 @@
 import { base64Decode, base64Encode, base64Fault } from '../../schema/base64.ts';
+import { deepEqual } from '../../schema/deep-equal.ts';
 import type { DataType } from '../check/data-type.ts';
-import { type CelValue, Duration, Failure, ListValue, MapValue, Timestamp, Uint } from './cel-value.ts';
+import { type CelValue, Duration, Failure, ListValue, MapValue, Timestamp, typeNameOf, Uint } from './cel-value.ts';
 import { durationText, parseTimestamp, parseWordedDuration, timestampText } from './moment-text.ts';
-import { identityText } from './value-order.ts';
+import { allEqual, equality, identityText } from './value-order.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
 /** Shows JSON to expressions without copying it. `data` is what the schema says of it, where there is one. */
 export function jsonValue(value: unknown, data?: DataType): CelValue {
+  if (data !== undefined && !hasType(value, data))
+    return new Failure(
+      `invalid data, expected ${data.type.kind === 'dyn' ? 'int or string' : data.type.kind}, got ${typeNameOf(jsonValue(value))}`,
+    );
   switch (typeof value) {
     case 'boolean':
       return value;
@@ -22,6 +27,17 @@ export function jsonValue(value: unknown, data?: DataType): CelValue {
     default:
       return null;
   }
+}
+
+/** What was stored under an earlier schema may not. */
+function hasType(value: unknown, { isNullable, type: { kind } }: DataType): boolean {
+  if (value === null) return isNullable === true;
+  if (Array.isArray(value)) return kind === 'list';
+  if (typeof value === 'object') return kind === 'map' || kind === 'object';
+  if (typeof value === 'boolean') return kind === 'bool';
+  if (typeof value === 'number')
+    return kind === 'double' || (Number.isInteger(value) && (kind === 'int' || kind === 'dyn'));
+  return ['string', 'dyn', 'bytes', 'timestamp', 'duration'].includes(kind);
 }
 
 /** The way back; undefined for what JSON cannot say. */
@@ -40,19 +56,25 @@ export function plainJson(value: CelValue): unknown {
 }
 
 /** Texts of some formats are more than texts. */
-function textValue(text: string, { type: { kind } }: DataType): CelValue {
+function textValue(text: string, { isDate, type: { kind } }: DataType): CelValue {
   switch (kind) {
-    case 'bytes':
-      return base64Fault(text) === undefined ? base64Decode(text) : new Failure(`invalid base64: ${text}`);
+    case 'bytes': {
+      const standard = text.replaceAll('-', '+').replaceAll('_', '/');
+      return base64Fault(standard) === undefined ? base64Decode(standard) : new Failure(`invalid base64: ${text}`);
+    }
     case 'timestamp':
-      return (
-        parseTimestamp(/^[0-9-]{10}$/.test(text) ? `${text}T00:00:00Z` : text) ?? new Failure(`invalid time: ${text}`)
-      );
+      return timeValue(isDate === true ? `${text}T00:00:00Z` : text) ?? new Failure(`invalid time: ${text}`);
     case 'duration':
       return parseWordedDuration(text) ?? new Failure(`invalid duration: ${text}`);
     default:
       return text;
   }
+}
+
+/** Rules read a time otherwise than its format does: the zone or all of it may be missing, and letters must be capitals. */
+function timeValue(text: string): Timestamp | undefined {
+  if (text === '') return new Timestamp(0n);
+  return /[tz]/.test(text) ? undefined : (parseTimestamp(text) ?? parseTimestamp(`${text}Z`));
 }
 
 class JsonMap extends MapValue {
@@ -82,7 +104,7 @@ class JsonMap extends MapValue {
   }
 }
 
-/** An object whose schema names its fields: expressions see those, under names that they can write. */
+/** An object whose schema names its fields: expressions see those, under names that they can write, unless they are null. */
 class JsonObject extends MapValue {
   override readonly type = 'object';
   readonly #values: Fields;
@@ -102,11 +124,27 @@ class JsonObject extends MapValue {
     const field = typeof key === 'string' ? this.#data.fields?.get(key) : undefined;
     if (field === undefined || !Object.hasOwn(this.#values, field.name)) return undefined;
     const value = this.#values[field.name];
-    return value === undefined ? undefined : jsonValue(value, field.data);
+    return value === undefined || value === null ? undefined : jsonValue(value, field.data);
+  }
+
+  /** As in Kubernetes, all fields are counted, and one that the schema does not name is compared where both have it. */
+  override equality(other: MapValue): boolean | Failure | undefined {
+    if (!(other instanceof JsonObject)) return undefined;
+    const { properties } = this.#data;
+    const names = Object.keys(this.#values);
+    if (names.length !== Object.keys(other.#values).length) return false;
+    return allEqual(names, (name) => {
+      const [own, theirs] = [this.#values[name], other.#values[name]];
+      if (properties?.has(name) !== true) return theirs === undefined || deepEqual(own, theirs);
+      const data = properties.get(name);
+      if (data === undefined || own === null || (theirs ?? null) === null)
+        return deepEqual(own ?? null, theirs ?? null);
+      return equality(jsonValue(own, data), jsonValue(theirs, data));
+    });
   }
 
   *keys(): Iterable<CelValue> {
-    for (const [name, field] of this.#data.fields ?? []) if (this.#values[field.name] !== undefined) yield name;
+    for (const [name, field] of this.#data.fields ?? []) if ((this.#values[field.name] ?? null) !== null) yield name;
   }
 }
 
@@ -126,6 +164,11 @@ class JsonList extends ListValue {
 
   at(index: number): CelValue {
     return jsonValue(this.#items[index], this.#data?.element);
+  }
+
+  override get setFailure(): Failure | undefined {
+    const isUnfit = this.#data?.itemKeys === 'whole' && this.#items.some((item) => typeof item === 'object');
+    return isUnfit ? new Failure('only sets of scalar values can be compared or added') : undefined;
   }
 
   override itemKey(item: CelValue): string | undefined {

@@ -1,6 +1,7 @@
 import {
   type CelValue,
   Duration,
+  Failure,
   ListValue,
   MapValue,
   OpaqueValue,
@@ -12,14 +13,19 @@ import {
   Uint,
 } from './cel-value.ts';
 
-/** Values of different types are different, but numbers are compared by what they say: `dyn(1) == 1.0`. */
 export function equalValues(left: CelValue, right: CelValue): boolean {
+  return equality(left, right) === true;
+}
+
+/** `left == right`. Values of different types are different, but numbers are compared by what they say: `dyn(1) == 1.0`. */
+export function equality(left: CelValue, right: CelValue): boolean | Failure {
+  if (left instanceof Failure) return left;
   if (left === right) return true;
   const [one, other] = [numberIn(left), numberIn(right)];
   if (one !== undefined || other !== undefined)
     return one !== undefined && other !== undefined && one >= other && one <= other;
   if (left instanceof ListValue) return right instanceof ListValue && equalLists(left, right);
-  if (left instanceof MapValue) return right instanceof MapValue && equalMaps(left, right);
+  if (left instanceof MapValue) return right instanceof MapValue && (left.equality(right) ?? equalMaps(left, right));
   if (left instanceof OpaqueValue)
     return right instanceof OpaqueValue && left.type === right.type && left.identity === right.identity;
   if (left instanceof Optional && right instanceof Optional)
@@ -74,19 +80,33 @@ function compareBytes(left: Uint8Array, right: Uint8Array): number {
   return (left[at] ?? -1) - (right[at] ?? -1);
 }
 
-function equalLists(left: ListValue, right: ListValue): boolean {
-  if (left.size !== right.size) return false;
-  const keyed = itemsByKey(left);
-  if (keyed !== undefined) {
-    for (const item of right) if (!equalValues(keyed.get(left.itemKey(item) ?? '') ?? null, item)) return false;
-    return true;
+/** The first answer that is not true. */
+export function allEqual<T>(parts: Iterable<T>, compare: (part: T) => boolean | Failure): boolean | Failure {
+  for (const part of parts) {
+    const answer = compare(part);
+    if (answer !== true) return answer;
   }
-  for (let index = 0; index < left.size; index += 1) if (!equalValues(left.at(index), right.at(index))) return false;
   return true;
 }
 
+function equalLists(left: ListValue, right: ListValue): boolean | Failure {
+  if (left.size !== right.size) return false;
+  if (left.setFailure !== undefined) return left.setFailure;
+  const keyed = itemsByKey(left);
+  let index = 0;
+  if (keyed === undefined) return allEqual(left, (item) => equality(item, right.at(index++)));
+  const unmatched = new Set(keyed.keys());
+  const answer = allEqual(right, (item) => {
+    const key = left.itemKey(item) ?? '';
+    unmatched.delete(key);
+    return keyed.has(key) && equality(keyed.get(key) ?? null, item);
+  });
+  return answer === true ? unmatched.size === 0 : answer;
+}
+
 /** `left + right`. */
-export function joinLists(left: ListValue, right: ListValue): ListValue {
+export function joinLists(left: ListValue, right: ListValue): ListValue | Failure {
+  if (left.setFailure !== undefined) return left.setFailure;
   const keyed = itemsByKey(left);
   if (keyed === undefined) return new PlainList([...left, ...right]);
   for (const item of right) keyed.set(left.itemKey(item) ?? '', item);
@@ -112,11 +132,10 @@ export function identityText(value: CelValue): string {
   return value instanceof Uint || typeof value === 'bigint' ? `${numberIn(value)}` : `${value}`;
 }
 
-function equalMaps(left: MapValue, right: MapValue): boolean {
+function equalMaps(left: MapValue, right: MapValue): boolean | Failure {
   if (left.size !== right.size) return false;
-  for (const key of left.keys()) {
+  return allEqual(left.keys(), (key) => {
     const [one, other] = [left.get(key), right.get(key)];
-    if (one === undefined || other === undefined || !equalValues(one, other)) return false;
-  }
-  return true;
+    return one !== undefined && other !== undefined && equality(one, other);
+  });
 }

@@ -1,0 +1,94 @@
+import {
+  type CustomResourceDefinition,
+  customForm,
+  type Fault,
+  FaultList,
+  resources,
+  validateStatusUpdate,
+  validateUpdate,
+} from '@berth/api';
+import { describe, expect, test } from 'vitest';
+import { createFaultList, draftOf } from './definitions.ts';
+import { acceptedSchemas, objectCases, refusedSchemas } from './schema-cases.ts';
+
+const definitions = resources.customResourceDefinitions;
+const rootOf = (spec: object): object => ({ type: 'object', properties: { spec, status: { type: 'integer' } } });
+const told = (faults: readonly Fault[]): string => faults.flatMap((fault) => Object.values(fault)).join(' ');
+
+function definitionOf(spec: object, shortNames: readonly string[] = []): CustomResourceDefinition {
+  const versions = [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: rootOf(spec) } }];
+  const names = { plural: 'things', kind: 'Thing', shortNames };
+  return draftOf({
+    metadata: { name: 'things.example.com' },
+    spec: { group: 'example.com', scope: 'Cluster', names, versions },
+  });
+}
+
+function refusalOf(schema: object, sent: object, old?: object, how: 'check' | 'checkStatus' = 'check'): string {
+  const form = customForm(rootOf(schema), 'Thing');
+  const faults = new FaultList();
+  const { value } = form.decode(sent);
+  form.applyDefaults(value);
+  if (old === undefined) form.check(value, undefined, faults);
+  else form[how](value, { metadata: {}, ...old }, faults);
+  return told(faults.faults);
+}
+
+describe('as in Kubernetes', () => {
+  test.for(objectCases)('%j answers %j with %j', ([schema, spec, refusal, old]) => {
+    const answer = refusalOf(schema, { spec }, old === undefined ? undefined : { spec: old });
+    expect(answer).toEqual(refusal === '' ? '' : expect.stringContaining(refusal));
+  });
+
+  test('unknown metadata within a map is named with the key in brackets', () => {
+    const schema = { type: 'object', additionalProperties: { type: 'object', 'x-kubernetes-embedded-resource': true } };
+    const { unknownFields } = customForm(rootOf(schema), 'Thing').decode({ spec: { a: { b: 1, metadata: { c: 1 } } } });
+    expect(unknownFields).toEqual(['spec.a.b', 'spec[a].metadata.c']);
+  });
+
+  test.each(refusedSchemas)('a definition with %j is refused: %s', (schema, refusal) => {
+    expect(told(createFaultList(definitions, definitionOf(schema)))).toContain(refusal);
+  });
+
+  test.each(acceptedSchemas)('a definition with %j is accepted', (schema) => {
+    expect(createFaultList(definitions, definitionOf(schema))).toEqual([]);
+  });
+});
+
+describe('what is stored and would be refused today', () => {
+  test.each(refusedSchemas)('a definition with %j changes in all but its schema', (schema, refusal) => {
+    const old = definitionOf(schema);
+    const held = { ...old, metadata: { ...old.metadata, finalizers: ['example.com/a'] } };
+    expect(validateUpdate(definitions, old, held)).toEqual([]);
+    expect(validateStatusUpdate(definitions, old, old)).toEqual([]);
+    expect(validateUpdate(definitions, definitionOf(schema, ['th']), old)).toEqual([]);
+    expect(told(validateUpdate(definitions, definitionOf({ ...schema, title: 'New' }), old))).toContain(refusal);
+  });
+
+  test('`additionalProperties: false` beside `properties` drops unknown fields', () => {
+    const schema = { type: 'object', properties: { a: { type: 'integer' } }, additionalProperties: false };
+    const sent = { spec: { a: 1, b: 2 } };
+    expect(customForm(rootOf(schema), 'Thing').decode(sent).value).toEqual({ spec: { a: 1 } });
+    expect(refusalOf(schema, sent)).toBe('');
+  });
+
+  test.for(objectCases.filter(([, , refusal]) => refusal !== ''))(
+    'under %j, %j changes its metadata',
+    ([schema, spec]) => {
+      expect(refusalOf(schema, { spec }, { metadata: { finalizers: ['example.com/a'] }, spec })).toBe('');
+      expect(refusalOf(schema, { metadata: { labels: { a: 'b' } }, spec }, { spec })).toBe('');
+      expect(refusalOf(schema, { metadata: { labels: { 'a b': '' } }, spec }, { spec })).toContain('metadata.labels');
+    },
+  );
+
+  test('a change of metadata excuses no other change', () => {
+    const sent = { metadata: { labels: { a: 'b' } }, spec: 'x' };
+    expect(refusalOf({ type: 'integer' }, sent, { spec: 1 })).toContain('must be of type integer');
+  });
+
+  test('a status is held against its own schema alone', () => {
+    const [schema, old] = [{ type: 'object', additionalProperties: false }, { spec: { a: 1 } }];
+    expect(refusalOf(schema, { ...old, status: 1 }, old, 'checkStatus')).toBe('');
+    expect(refusalOf(schema, { ...old, status: 'x' }, old, 'checkStatus')).toContain('must be of type integer');
+  });
+});
