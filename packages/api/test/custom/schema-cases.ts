@@ -14,6 +14,7 @@ const set = {
   'x-kubernetes-list-type': 'set',
   items: { ...holding(integer), 'x-kubernetes-map-type': 'atomic' },
 };
+const fixedSet = ruled(holding({ ...set, items: { 'x-kubernetes-preserve-unknown-fields': true } }), 'self == oldSelf');
 const keyed = {
   type: 'array',
   'x-kubernetes-list-type': 'map',
@@ -75,6 +76,8 @@ export const objectCases: readonly ObjectCase[] = [
   [holding(ruled(open, 'false')), { a: { y: 1 }, b: 1 }, 'failed rule', { a: { y: 1 } }],
   [holding(embedded), { a: {}, b: 1 }, 'spec.a.kind', { a: {} }],
   [ruled(holding(integer), 'self == oldSelf'), { a: 1 }, '', { a: 1, dropped: 1 }],
+  [fixedSet, { a: [1, []] }, '', { a: [[], 1] }],
+  [fixedSet, { a: [null] }, 'got null', { a: [null] }],
   [ruled(open, 'self == oldSelf'), { a: 1 }, 'failed rule', { a: 2 }],
   [ruled(set, 'self == oldSelf'), [{ a: 1 }], 'only sets of scalar values', [{ a: 1 }]],
   [ruled(integer, 'self >= oldSelf'), 1, 'expected int, got double', 0.5],

@@ -8,10 +8,12 @@ export interface DataType {
   /** The fewest bytes that a value takes as JSON. */
   readonly bytesMin: number;
   readonly isNullable?: boolean;
+  /** The schema names no type. */
+  readonly isOpen?: boolean;
   /** Of timestamps: written without a time of day. */
   readonly isDate?: boolean;
-  /** Of objects: all fields that the schema names, as JSON writes them; without a type where expressions do not see them. */
-  readonly properties?: ReadonlyMap<string, DataType | undefined>;
+  /** Of objects: all fields that the schema names, as JSON writes them, also those that expressions do not see. */
+  readonly properties?: ReadonlyMap<string, DataType>;
   /** Of lists and maps. */
   readonly element?: DataType;
   /** Of objects, by the name that expressions use. */

@@ -74,6 +74,16 @@ function partType(schema: RuleSchema, name: string): DataType | undefined {
   return data !== undefined && schema.nullable === true ? { ...data, isNullable: true } : data;
 }
 
+/** A value without a type, or a list or map of such. Expressions cannot name it, but it counts when the objects around it are compared. */
+function unseenData(schema: RuleSchema): DataType {
+  const isNullable = schema.nullable === true;
+  const part = schema.items ?? valueSchema(schema);
+  if (schema.type === undefined || part === undefined) return { ...simple(dynType, 1), isNullable, isOpen: true };
+  const type = schema.type === 'array' ? listType(dynType) : mapType(stringType, dynType);
+  const data = { ...simple(type, 2), isNullable, element: unseenData(part) };
+  return schema['x-kubernetes-list-type'] === 'set' ? { ...data, itemKeys: 'whole' } : data;
+}
+
 function listData(schema: RuleSchema, items: RuleSchema, name: string): DataType | undefined {
   const element = partType(items, `${name}.@idx`);
   if (element === undefined) return undefined;
@@ -101,11 +111,11 @@ function objectData(schema: RuleSchema, isRoot: boolean, name: string): DataType
   const own = schema.properties ?? {};
   const properties = isRoot ? { ...own, apiVersion: anyText, kind: anyText, metadata } : own;
   const fields = new Map<string, { readonly name: string; readonly data: DataType }>();
-  const all = new Map<string, DataType | undefined>();
+  const all = new Map<string, DataType>();
   let bytesMin = 2;
   for (const [field, part] of Object.entries(properties)) {
     const data = partType(part, `${name}.${field}`);
-    all.set(field, data);
+    all.set(field, data ?? unseenData(part));
     if (data === undefined) continue;
     const written = expressionName(field);
     if (written !== undefined) fields.set(written, { name: field, data });

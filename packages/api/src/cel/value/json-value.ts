@@ -9,6 +9,7 @@ type Fields = Readonly<Record<string, unknown>>;
 
 /** Shows JSON to expressions without copying it. `data` is what the schema says of it, where there is one. */
 export function jsonValue(value: unknown, data?: DataType): CelValue {
+  if (data?.isOpen === true && value !== null) return jsonValue(value);
   if (data !== undefined && !hasType(value, data))
     return new Failure(
       `invalid data, expected ${data.type.kind === 'dyn' ? 'int or string' : data.type.kind}, got ${typeNameOf(jsonValue(value))}`,
@@ -135,10 +136,9 @@ class JsonObject extends MapValue {
     if (names.length !== Object.keys(other.#values).length) return false;
     return allEqual(names, (name) => {
       const [own, theirs] = [this.#values[name], other.#values[name]];
-      if (properties?.has(name) !== true) return theirs === undefined || deepEqual(own, theirs);
-      const data = properties.get(name);
-      if (data === undefined || own === null || (theirs ?? null) === null)
-        return deepEqual(own ?? null, theirs ?? null);
+      const data = properties?.get(name);
+      if (data === undefined) return theirs === undefined || deepEqual(own, theirs);
+      if (own === null || (theirs ?? null) === null) return own === (theirs ?? null);
       return equality(jsonValue(own, data), jsonValue(theirs, data));
     });
   }
@@ -167,7 +167,10 @@ class JsonList extends ListValue {
   }
 
   override get setFailure(): Failure | undefined {
-    const isUnfit = this.#data?.itemKeys === 'whole' && this.#items.some((item) => typeof item === 'object');
+    const isUnfit =
+      this.#data?.itemKeys === 'whole' &&
+      this.#data.element?.isOpen !== true &&
+      this.#items.some((item) => typeof item === 'object');
     return isUnfit ? new Failure('only sets of scalar values can be compared or added') : undefined;
   }
 
