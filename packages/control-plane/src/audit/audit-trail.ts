@@ -138,7 +138,14 @@ function userOf(requester: Requester | undefined): object {
 }
 
 function objectRefOf({ group, name, namespace, plural, subresource, version }: AccessedResource): object {
-  return { resource: plural, apiGroup: group === '' ? undefined : group, apiVersion: version, namespace, name, subresource };
+  return {
+    resource: plural,
+    apiGroup: group === '' ? undefined : group,
+    apiVersion: version,
+    namespace,
+    name,
+    subresource,
+  };
 }
 
 function parsed(payload: unknown): unknown {

@@ -123,12 +123,12 @@ interface OwnRouteParts extends Pick<StreamRouteOptions, 'exchange'> {
 }
 
 function openAudit(
-  { log, options: { audit: settings }, world: { clock } }: ServerGround,
+  { log, options: { audit: settings }, world: { clock, timers } }: ServerGround,
   { registry: { kinds } }: ServerState,
   starting: AsyncDisposableStack,
 ): Pick<ApiServerOptions, 'audit'> {
   if (settings === undefined) return {};
-  const file = starting.use(new AuditFile(settings, log));
+  const file = starting.use(new AuditFile(settings, timers, log));
   return { audit: new AuditTrail({ policy: settings.policy, file, kinds, clock }) };
 }
 

@@ -1,4 +1,4 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -107,6 +107,22 @@ test('begins a new file when one is full, and keeps so many as it should', async
     await admin.send(`${core}/configmaps`, { method: 'POST', body: { metadata: { name: `large-${at}` }, data } });
   await expect.poll(async () => (await linesAbout(core, 'audit.log.2')).length).toBeGreaterThan(0);
   expect(await linesAbout(core, 'audit.log.3')).toEqual([]);
+});
+
+test('goes on in a new file when the full one was taken away', async () => {
+  const create = (name: string, length: number) =>
+    admin.send(`${core}/configmaps?fieldManager=${name}`, {
+      method: 'POST',
+      body: { metadata: { generateName: name }, data: { x: 'x'.repeat(length) } },
+    });
+  const isWritten = (name: string) => async () => {
+    await create(name, 1);
+    return (await linesAbout(`${core}/configmaps?fieldManager=${name}`)).length > 0;
+  };
+  await expect.poll(isWritten('before')).toBe(true);
+  await rm(join(folder.path, 'audit.log'));
+  await create('filling', 600_000);
+  await expect.poll(isWritten('after')).toBe(true);
 });
 
 test.each([
