@@ -10,6 +10,7 @@ import {
   volumeFolder,
   volumesUnmountedCondition,
 } from '@berth/api';
+import { findCondition } from '../conditions.ts';
 import type { AnyObject, Controller, NewObject, Plan, ReconcileKey, View } from '../controller.ts';
 import { keyOf, splitKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
@@ -74,7 +75,7 @@ function isUsed({ spec }: PersistentVolume, nodeName: string, view: View): boole
   return view
     .of(pods)
     .by('node', nodeName)
-    .filter(({ status }) => status?.conditions?.some(({ type }) => type === volumesUnmountedCondition) !== true)
+    .filter(({ status }) => findCondition(status?.conditions, volumesUnmountedCondition)?.status !== 'True')
     .some((pod) => pod.metadata.namespace === namespace && podClaims(pod).some((claim) => claim.name === name));
 }
 
