@@ -36,13 +36,16 @@ export function claimDependents<T extends ApiObject>(
   const kept = held.filter(
     (object) => isDeleting(object) || (matchesLabels(terms, object.metadata.labels) && suits(object)),
   );
-  const strays = held.filter((object) => !kept.includes(object));
+  const strays = kept.length === held.length ? [] : [...new Set(held).difference(new Set(kept))];
   const orphans = dependents
     .labelled(owner.metadata.namespace ?? '', selector.matchLabels ?? {})
     .filter((object) => controllerOf(object) === undefined && !isDeleting(object))
     .filter((object) => matchesLabels(terms, object.metadata.labels) && suits(object));
   return {
-    owned: [...kept, ...orphans].sort((left, right) => (left.metadata.name < right.metadata.name ? -1 : 1)),
+    owned:
+      orphans.length === 0
+        ? kept
+        : [...kept, ...orphans].sort((left, right) => (left.metadata.name < right.metadata.name ? -1 : 1)),
     writes: [
       ...orphans.map((object): Write => {
         return { kind: 'update', resource, object: withOwner(object, controllerReference(owner)) };

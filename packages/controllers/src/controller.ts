@@ -204,6 +204,8 @@ export interface Controller {
     readonly resource: Resource | typeof everyKind;
     keys(object: AnyObject, view: View, resource: Resource): readonly ReconcileKey[];
   }[];
+  /** How many times as long as a look at a key took it rests before the next; ten, unless nobody waits for this loop. */
+  readonly restPerPlan?: number;
   /** Reconciled at the start whatever exists. */
   readonly standingKeys?: readonly ReconcileKey[];
   /** Also woken for these keys when a node's session changes. */

@@ -23,6 +23,8 @@ const { resourceQuotas } = resources;
 export const resourceQuotaController: Controller = {
   name: 'resource-quota',
   watches: [{ resource: everyKind, keys: quotasBeside }],
+  // Every change in the namespace has all of it counted, and hardly one changes the sum.
+  restPerPlan: 100,
   reconcile(view, key): Plan {
     const quota = view.of(resourceQuotas).get(key);
     if (quota === undefined || isDeleting(quota)) return { writes: [] };

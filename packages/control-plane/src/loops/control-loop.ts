@@ -60,8 +60,8 @@ const slowKeysMax = 256;
  * A key that takes long to decide on, such as a service with thousands of pods, then rests ten times as long: meanwhile
  * changes gather, and one look serves them all. It costs at most a tenth of the processor however many changes come.
  */
-const longPlanMs = 1;
-const restPerPlan = 10;
+const usualRestPerPlan = 10;
+const shortestRestMs = 10;
 const longestRestMs = 2_000;
 
 /** Conflicts and an unavailable store pass: a key waits no longer than this, so that all goes on soon afterwards. */
@@ -245,7 +245,8 @@ export class ControlLoop implements AsyncDisposable {
   #finish(key: string, reason: WokenBy, { planMs, requeueAfterMs, result }: Look): void {
     this.#reign.metrics.reconciliations.inc({ loop: this.name, result });
     const { aborted } = this.#reign.signal;
-    this.#queue.done(key, planMs < longPlanMs || aborted ? 0 : Math.min(planMs * restPerPlan, longestRestMs));
+    const restMs = Math.min(planMs * (this.#controller.restPerPlan ?? usualRestPerPlan), longestRestMs);
+    this.#queue.done(key, restMs < shortestRestMs || aborted ? 0 : restMs);
     if (aborted) return;
     // Others may have waited only because too many keys were in work.
     if (this.#queue.depth > 0) this.#onArrival();

@@ -109,7 +109,7 @@ export class PlanExecution {
       kind.isCustom === true
         ? await registry.modify(kind, nameOf(object), part, (now) => ({ ...now, metadata: latest.metadata }), context)
         : await registry.replace(kind, nameOf(object), part, latest, context);
-    return this.#note(written);
+    return this.#note(written, object.metadata);
   }
 
   async #finalize(namespace: AnyObject): Promise<string> {
@@ -131,7 +131,7 @@ export class PlanExecution {
         throw error;
       });
     if (outcome === undefined) this.#departed.push({ resource, key, uid });
-    else this.#note(outcome.written);
+    else this.#note(outcome.written, { name, uid });
     return name;
   }
 
@@ -145,8 +145,11 @@ export class PlanExecution {
     };
   }
 
-  #note(written: Written): string {
-    const { name, uid } = written.object().metadata;
+  /** Who knows the object says so, and saves parsing it. */
+  #note(
+    written: Written,
+    { name, uid }: Pick<AnyObject['metadata'], 'name' | 'uid'> = written.object().metadata,
+  ): string {
     this.#versions.set(uid, String(written.modRevision));
     this.#revision = Math.max(this.#revision, written.modRevision);
     return name;

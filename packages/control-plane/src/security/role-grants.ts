@@ -39,14 +39,23 @@ export function* grantsOf(
     for (const binding of here.by('subject', `${namespace}/${key}`)) yield grantOf(cache, binding);
 }
 
-function grantOf(cache: RoleCache, { kind, metadata, roleRef }: ClusterRoleBinding | RoleBinding): Grant {
+/** Objects of the cache never change, and every request walks through all grants of its sender. */
+const knownGrants = new WeakMap<ClusterRoleBinding | RoleBinding, Grant>();
+
+function grantOf(cache: RoleCache, binding: ClusterRoleBinding | RoleBinding): Grant {
+  const { kind, metadata, roleRef } = binding;
   const { name = '', namespace } = metadata;
-  return {
+  const rules = roleOf(cache, roleRef, namespace)?.rules;
+  const known = knownGrants.get(binding);
+  if (known !== undefined && known.rules === rules) return known;
+  const grant = {
     binding: `${kind} ${JSON.stringify(namespace === undefined ? name : `${namespace}/${name}`)}`,
     roleName: `${roleRef.kind} ${JSON.stringify(roleRef.name)}`,
-    rules: roleOf(cache, roleRef, namespace)?.rules,
+    rules,
     isEverywhere: namespace === undefined,
   };
+  knownGrants.set(binding, grant);
+  return grant;
 }
 
 function roleOf(

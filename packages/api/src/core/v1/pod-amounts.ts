@@ -24,7 +24,9 @@ export function podAmounts(spec: Partial<PodSpec>, part: 'limits' | 'requests'):
     if (container.restartPolicy === 'Always') running = together;
   }
   for (const container of spec.containers ?? []) running = sumOf(running, amountsOf(container));
-  const needed = new Map([...largest(peak, running), ...parsed(spec.resources?.[part])]);
+  const ofContainers = largest(peak, running);
+  if (spec.resources === undefined && spec.overhead === undefined) return ofContainers;
+  const needed = new Map([...ofContainers, ...parsed(spec.resources?.[part])]);
   const overhead = [...parsed(spec.overhead)].filter(([name]) => part === 'requests' || needed.has(name));
   return sumOf(needed, new Map(overhead));
 }
@@ -38,6 +40,7 @@ export function printed(amounts: Amounts): Readonly<Record<string, string>> {
 }
 
 export function sumOf(left: Amounts, right: Amounts): Amounts {
+  if (left.size === 0) return right;
   const sum = new Map(left);
   for (const [name, amount] of right) {
     const before = sum.get(name);
@@ -48,6 +51,7 @@ export function sumOf(left: Amounts, right: Amounts): Amounts {
 
 /** Of each resource the larger amount. */
 export function largest(left: Amounts, right: Amounts): Amounts {
+  if (left.size === 0) return right;
   const result = new Map(left);
   for (const [name, amount] of right) {
     const before = result.get(name);
