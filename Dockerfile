@@ -17,5 +17,6 @@ COPY packages packages
 RUN npm ci --omit=dev --omit=optional --no-audit --no-fund
 COPY --from=dashboard /opt/berth/packages/dashboard/lib packages/dashboard/lib
 COPY berth LICENSE ./
-RUN ln -s /opt/berth/berth /usr/local/bin/berth
+# Loaded once here, the sources are compiled for every container of this image.
+RUN ln -s /opt/berth/berth /usr/local/bin/berth && berth server --help >/dev/null && berth agent --help >/dev/null
 ENTRYPOINT ["/usr/local/bin/berth"]
