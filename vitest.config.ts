@@ -10,7 +10,7 @@ const config: ViteUserConfig = defineConfig({
         test: {
           name: 'unit',
           env,
-          include: ['packages/*/test/**/*.test.ts', 'test/house/**/*.test.ts'],
+          include: ['packages/*/test/**/*.test.ts', 'test/{house,packaging}/**/*.test.ts'],
           // Vitest would leave one core idle, which is half of a small machine.
           maxWorkers: '100%',
           // To load the modules anew for each file would take half of the time; hardly one of them keeps anything between tests.

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { makeMachineBase } from '../images/machine-base.ts';
+import { copyCheckout } from '../packaging/checkout-copy.ts';
 import { attempt, run } from './support/command.ts';
 import { expectNoTraces } from './support/lasting-traces.ts';
 import { tracesOfBerth } from './support/leftovers.ts';
@@ -30,10 +31,13 @@ async function removeContainers(): Promise<void> {
 beforeAll(async () => {
   await removeContainers();
   before = await tracesOfBerth(podFolders);
-  await makeMachineBase(image);
-  await run('npm', ['pack', '--pack-destination', folder], { timeoutMs });
+  await Promise.all([
+    run('npm', ['pack', '--pack-destination', folder], { cwd: copyCheckout(folder), timeoutMs }),
+    makeMachineBase(image),
+  ]);
+  const packed = readdirSync(folder).find((name) => name.endsWith('.tgz')) ?? '';
   await run('docker', ['run', '--detach', '--name', first, ...volume, image, ...idle]);
-  await run('docker', ['cp', join(folder, readdirSync(folder)[0] ?? ''), `${first}:/berth.tgz`]);
+  await run('docker', ['cp', join(folder, packed), `${first}:/berth.tgz`]);
 }, timeoutMs);
 
 afterAll(async () => {

@@ -26,17 +26,29 @@ const cluster = suiteWithCluster(async (each) => {
   shortLivedToken = (await each.berth('token', 'create', '--role', 'agent', '--ttl', '1m')).trim();
 });
 
+/** Stories that keep to their namespaces run at the same time, each with its tests in their order. */
+function sideBySide(title: string, stories: Readonly<Record<string, () => void>>): void {
+  describe(title, () => {
+    for (const [name, story] of Object.entries(stories))
+      describe(name, { concurrent: true }, () => void describe('in turn', { concurrent: false }, story));
+  });
+}
+
 describe('npm run up', () => start(cluster, () => printed));
-describe('rollouts', () => rollouts(cluster));
 describe('self-healing', () => selfHealing(cluster));
 describe('scheduling', () => scheduling(cluster));
-describe('services', () => services(cluster));
-describe('pods', () => podFeatures(cluster));
-describe('logs', () => logs(cluster));
-describe('workloads', () => workloads(cluster));
+sideBySide('applications', {
+  rollouts: () => rollouts(cluster),
+  services: () => services(cluster),
+  workloads: () => workloads(cluster),
+});
+sideBySide('containers', {
+  pods: () => podFeatures(cluster),
+  logs: () => logs(cluster),
+  stacks: () => stacks(cluster),
+  streams: () => streams(cluster),
+});
 describe('volumes', () => volumes(cluster));
-describe('stacks', () => stacks(cluster));
-describe('streams', () => streams(cluster));
 describe('kubectl', () => kubectlCommands(cluster));
 describe('what the API refuses', () => refusals(cluster));
 describe('removal', () => removal(cluster));

@@ -7,9 +7,9 @@ import { joinFirewalld, leaveFirewalld } from '../src/network/firewalld.ts';
 import { allowForwarding, isForwardingLost, withdrawForwarding } from '../src/network/forward-rules.ts';
 
 const names = {
-  machine: `berth-fw-${process.pid}`,
-  pod: `berth-fw-pod-${process.pid}`,
-  other: `berth-fw-far-${process.pid}`,
+  machine: `test-fw-${process.pid}`,
+  pod: `test-fw-pod-${process.pid}`,
+  other: `test-fw-far-${process.pid}`,
 };
 
 function run(...command: readonly string[]): void {

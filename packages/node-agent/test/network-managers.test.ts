@@ -61,7 +61,7 @@ describe('systemd-networkd', () => {
 });
 
 test('a wire that somebody took out of its bridge comes back, without the address it was given', async () => {
-  const [name, far] = [`berth-wires-${process.pid}`, `berth-wires-far-${process.pid}`];
+  const [name, far] = [`test-wires-${process.pid}`, `test-wires-far-${process.pid}`];
   const ip = (...args: readonly string[]): string => execFileSync('ip', args, { encoding: 'utf8', stdio: 'pipe' });
   const commands = new (class extends HostCommands {
     override run(program: string, args: readonly string[], input?: string): Promise<string> {

@@ -1,12 +1,16 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Cluster } from '../support/cluster.ts';
 import { run } from '../support/command.ts';
+import { ask } from '../support/http-answers.ts';
 import { image, newerImage } from '../support/test-image.ts';
 
 const port = 18_080;
+const url = `http://localhost:${port}/`;
+const requestGapMs = 10;
 
 /** A file as people have it. */
 function composeFile(webImage: string): string {
@@ -52,7 +56,7 @@ export function stacks(cluster: Cluster): void {
     await writeFile(file(), content);
     return cluster.attemptBerth(['stack', 'deploy', '-c', file(), 'shop']);
   };
-  const answer = (): Promise<string> => run('curl', ['--silent', '--fail', `http://localhost:${port}/`]);
+  const answer = (): Promise<string> => run('curl', ['--silent', '--fail', url]);
   const inWeb = (script: string): Promise<string> =>
     cluster.kubectl.run('exec', '-n', 'shop', 'deployment/web', '--', 'sh', '-c', script);
 
@@ -76,7 +80,7 @@ export function stacks(cluster: Cluster): void {
     const update = deploy(smaller).finally(() => {
       isOver = true;
     });
-    while (!isOver) await answer();
+    for (; !isOver; await pause(requestGapMs)) expect((await ask(url, 10_000)).status).toBe(200);
     const { code, stdout } = await update;
     expect(code).toBe(0);
     expect(stdout).toContain('deployment.apps/my-db deleted: it is no longer in the file');

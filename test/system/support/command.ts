@@ -6,6 +6,8 @@ import { fileURLToPath } from 'node:url';
 export const root: string = fileURLToPath(new URL('../../../', import.meta.url));
 
 export interface CommandOptions {
+  /** The root of the checkout by default. */
+  readonly cwd?: string;
   /** Added to this process's environment. */
   readonly env?: Readonly<Record<string, string>>;
   /** Standard input; none by default. */
@@ -29,7 +31,7 @@ export async function attempt(
   options: CommandOptions = {},
 ): Promise<CommandResult> {
   const child = spawn(program, args, {
-    cwd: root,
+    cwd: options.cwd ?? root,
     env: { ...process.env, ...options.env },
     stdio: [options.input === undefined ? 'ignore' : 'pipe', 'pipe', 'pipe'],
     timeout: options.timeoutMs ?? defaultTimeoutMs,
@@ -57,7 +59,7 @@ export class RunningCommand implements AsyncDisposable {
 
   constructor(program: string, args: readonly string[], options: CommandOptions = {}) {
     this.#child = spawn(program, args, {
-      cwd: root,
+      cwd: options.cwd ?? root,
       env: { ...process.env, ...options.env },
       stdio: ['ignore', 'pipe', 'pipe'],
     });

@@ -9,13 +9,15 @@ export interface Awaited<T> {
   isSo(seen: T): boolean;
 }
 
-const lookEveryMs = 50;
+/** Between two looks lies twice what one took, within these bounds: most start a program, and would take a core from what they wait for. */
+const [pauseMsMin, pauseMsMax] = [50, 300];
 
 /** Looks until it is so and answers what was seen. A look that fails counts as "not yet". When time is up, tells what was seen last. */
 export async function until<T>({ what, withinMs, look, isSo }: Awaited<T>): Promise<T> {
   const deadline = performance.now() + withinMs;
   let last = 'nothing';
   for (;;) {
+    const begin = performance.now();
     try {
       const seen = await look();
       if (isSo(seen)) return seen;
@@ -24,7 +26,7 @@ export async function until<T>({ what, withinMs, look, isSo }: Awaited<T>): Prom
       last = String(error);
     }
     if (performance.now() > deadline) throw new Error(`${what}: not within ${seconds(withinMs)}; last seen: ${last}`);
-    await pause(lookEveryMs);
+    await pause(Math.min(Math.max(2 * (performance.now() - begin), pauseMsMin), pauseMsMax));
   }
 }
 

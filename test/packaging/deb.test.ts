@@ -2,14 +2,16 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { run } from './support/command.ts';
+import { run } from '../system/support/command.ts';
+import { copyCheckout } from './checkout-copy.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'berth-deb-'));
 const root = join(folder, 'root');
 let file = '';
 
 beforeAll(async () => {
-  await run('npm', ['run', 'deb', '--', folder]);
+  const env = { DPKG_DEB_COMPRESSOR_LEVEL: '1' };
+  await run('npm', ['run', 'deb', '--', folder], { cwd: copyCheckout(folder), env });
   file = join(folder, readdirSync(folder).find((name) => name.endsWith('.deb')) ?? '');
   await run('dpkg-deb', ['--extract', file, root]);
 });
