@@ -1,4 +1,5 @@
-import { type Pod, parseTime, resources, type Stored } from '@berth/api';
+import { formatTime, type Pod, parseTime, resources, type Stored } from '@berth/api';
+import { withCondition } from './conditions.ts';
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write } from './controller.ts';
 import { compareAge, objectKey } from './object-key.ts';
 import { isDeleting } from './ownership.ts';
@@ -47,13 +48,13 @@ function podsOfGoneNode({ metadata }: AnyObject, view: View): readonly ObjectKey
 }
 
 function collect(pod: Stored<Pod>, view: View, now: Now, settings: Settings): Plan {
-  // Removed already, and only held by somebody's finalizer.
-  if (isDeleting(pod) && pod.metadata.deletionGracePeriodSeconds === 0) return { writes: [] };
+  const end = { writes: [...failure(pod, now), ...(isRemoved(pod) ? [] : [removal(pod)])] };
   const nodeName = pod.spec.nodeName ?? '';
-  if (nodeName === '') return { writes: isDeleting(pod) ? [removal(pod)] : [] };
-  if (view.of(resources.nodes).get(nodeName) === undefined) return { writes: [removal(pod)] };
+  if (nodeName === '') return isDeleting(pod) ? end : { writes: [] };
+  if (view.of(resources.nodes).get(nodeName) === undefined) return end;
   const disconnected = disconnection(pod);
   if (disconnected === undefined) return { writes: [] };
+  if (isRemoved(pod) && !writesAlone(pod, view)) return end;
   const tolerated = toleratedMs(pod.spec.tolerations, { key: unreachableTaint, effect: 'NoExecute' });
   // Whoever took over its volume would be the second to write it: only its node can say that it has ended, or an administrator that the node has.
   if (tolerated === Number.POSITIVE_INFINITY || writesAlone(pod, view)) return { writes: [] };
@@ -62,7 +63,28 @@ function collect(pod: Stored<Pod>, view: View, now: Now, settings: Settings): Pl
     since + Math.max(settings.lostPodLifetimeMs, tolerated ?? 0) - now.wallMs,
     commonSilenceMs(view, now, settings.lostPodLifetimeMs),
   );
-  return remainingMs <= 0 ? { writes: [removal(pod)] } : { writes: [], requeueAfterMs: remainingMs };
+  return remainingMs <= 0 ? end : { writes: [], requeueAfterMs: remainingMs };
+}
+
+/** Only somebody's finalizer holds it. */
+function isRemoved(pod: Stored<Pod>): boolean {
+  return isDeleting(pod) && pod.metadata.deletionGracePeriodSeconds === 0;
+}
+
+/** Whoever holds a pod by a finalizer, as a Job does, waits to hear of its end. */
+function failure(pod: Stored<Pod>, now: Now): readonly Write[] {
+  const { metadata, spec, status } = pod;
+  if (isFinished(pod) || (metadata.finalizers ?? []).length === 0) return [];
+  const conditions = withCondition(status?.conditions, {
+    type: 'DisruptionTarget',
+    status: 'True',
+    reason: 'DeletionByPodGC',
+    message: `node ${spec.nodeName} is gone or stays away`,
+    lastTransitionTime: formatTime(now.wallMs),
+  });
+  const disrupted = (spec.nodeName ?? '') === '' ? {} : { conditions };
+  const object: Stored<Pod> = { ...pod, status: { ...status, ...disrupted, phase: 'Failed' } };
+  return [{ kind: 'updateStatus', resource: 'pods', object }];
 }
 
 /** At once: there is nobody who could end its containers gracefully and say so. */

@@ -94,6 +94,25 @@ test('a finalizer holds a removed pod without the loop asking again', () => {
   expect(cluster.at('pods', 'default/held').metadata).toMatchObject({ deletionGracePeriodSeconds: 0 });
 });
 
+test.each([
+  ['its node is gone', 'n9', [], 'DeletionByPodGC'],
+  ['its node is lost', 'n1', [{ type: 'berth.dev/Disconnected', status: 'True' }], 'DeletionByPodGC'],
+  ['it never had a node', '', [], undefined],
+])('a removed pod that a Job waits for has failed when %s', (_, nodeName, conditions, reason) => {
+  const metadata = {
+    finalizers: ['batch.kubernetes.io/job-tracking'],
+    deletionTimestamp: '2026-01-01T00:00:00Z',
+    deletionGracePeriodSeconds: 0,
+  };
+  cluster.create('pods', pod('held', { metadata, spec: { nodeName }, status: { phase: 'Pending', conditions } }));
+  cluster.create('pods', pod('cared-for', { metadata, spec: { nodeName: 'n1' }, status: { phase: 'Running' } }));
+  loops.settle();
+  const { status } = cluster.at('pods', 'default/held');
+  expect(status?.phase).toBe('Failed');
+  expect(status?.conditions?.find(({ type }) => type === 'DisruptionTarget')?.reason).toBe(reason);
+  expect(cluster.at('pods', 'default/cared-for').status?.phase).toBe('Running');
+});
+
 test('of the finished pods only the youngest are kept', () => {
   for (const [at, name] of ['c', 'a', 'd', 'b'].entries()) {
     const creationTimestamp = `2023-11-14T22:00:0${at}Z`;
