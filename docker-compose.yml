@@ -17,6 +17,8 @@ x-berth: &berth
 
 x-server: &server
   <<: *berth
+  # As process 1, a server that is still starting would not get the signal to stop.
+  init: true
   stop_grace_period: 15s
 
 # An agent works on the machine itself: its engine, its network, its processes, its files: those by way of its
@@ -61,6 +63,7 @@ services:
   # Makes the join tokens once server-1 answers; they reach the others through a volume that nobody else sees.
   join-tokens:
     <<: *berth
+    init: true
     restart: "no"
     entrypoint: ["/bin/sh", "-ec"]
     command:

@@ -123,6 +123,15 @@ test('with one server stopped changes are still made', async () => {
   await compose('start', 'server-2');
 });
 
+test('a server that has only just been started stops when it is asked to', async () => {
+  const docker = new Docker();
+  const id = (await compose('ps', '--quiet', 'server-2')).trim();
+  await docker.run('restart', id);
+  await docker.run('stop', id);
+  const killed = '137';
+  expect((await docker.run('inspect', '--format', '{{.State.ExitCode}}', id)).trim()).not.toBe(killed);
+});
+
 test('taken down as documented, it leaves nothing on the machine', async () => {
   await takeDown();
   await expectNoTraces(agentsFolder, before);
