@@ -1,15 +1,30 @@
+import { fileURLToPath } from 'node:url';
 import { defineConfig, type ViteUserConfig } from 'vitest/config';
+import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 /** Every test runs behind a proxy that is not there: nothing inside a cluster may go through one. Nothing but gRPC reads this variable. */
 const env = { grpc_proxy: 'http://127.0.0.1:9' };
 
+/** Where the launcher keeps compiled code: without it, every thread and process that a test starts strips all types anew. */
+const compileCache = fileURLToPath(new URL('node_modules/.cache/berth', import.meta.url));
+
+/** The local cluster keeps all cores busy by itself: it comes last, when the unit tests beside the system tests are over. */
+class BusiestLast extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const rank = ({ moduleId }: TestSpecification): number =>
+      Number(moduleId.endsWith('/system/local-cluster.test.ts'));
+    return (await super.sort(files)).toSorted((left, right) => rank(left) - rank(right));
+  }
+}
+
 const config: ViteUserConfig = defineConfig({
   test: {
+    sequence: { sequencer: BusiestLast },
     projects: [
       {
         test: {
           name: 'unit',
-          env,
+          env: { ...env, NODE_COMPILE_CACHE: compileCache },
           include: ['packages/*/test/**/*.test.ts', 'test/{house,packaging}/**/*.test.ts'],
           // Vitest would leave one core idle, which is half of a small machine.
           maxWorkers: '100%',
