@@ -162,6 +162,26 @@ test('a copy that never became ready is replaced as soon as the template is corr
   expect(['db-0', 'db-1', 'db-2'].map(imageOf)).toEqual(['db:3', 'db:3', 'db:3']);
 });
 
+test.each(['OrderedReady', 'Parallel'])(
+  '%s: a copy that fails its probe for a while is not given the revision that another one is stuck in',
+  (podManagementPolicy) => {
+    const release = (image: string): void => {
+      cluster.edit(resource, key, ({ spec }) => ({ spec: { ...spec, template: template(image) } }));
+      loops.settle();
+    };
+    create({ podManagementPolicy });
+    run();
+    release('db:broken');
+    step();
+    cluster.editStatus('pods', 'default/db-1', { conditions: [{ type: 'Ready', status: 'False' }] });
+    loops.settle();
+    expect(names().map(imageOf)).toEqual(['db:1', 'db:1', 'db:broken']);
+    release('db:3');
+    run();
+    expect(names().map(imageOf)).toEqual(['db:3', 'db:3', 'db:3']);
+  },
+);
+
 test('each pod has claims of its own, which stay when it goes', () => {
   const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
   create({ replicas: 1, volumeClaimTemplates: [{ metadata: { name: 'data' }, spec }] });

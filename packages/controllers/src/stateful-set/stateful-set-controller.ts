@@ -156,7 +156,7 @@ function nextSteps(
     else if (isFinished(replica.pod) && !isDeleting(replica.pod))
       steps.push(...(replica.restMs > 0 ? [] : [podDeletion(statefulSet, replica.pod)]));
     else if (replica.isAvailable || !isOrdered) continue;
-    else if (isStuckInOldRevision(statefulSet, replica)) steps.push(podDeletion(statefulSet, replica.pod));
+    else if (isStuckInOldRevision(statefulSet, replica, replicas)) steps.push(podDeletion(statefulSet, replica.pod));
     if (isOrdered) return steps;
   }
   const condemned = replicas.filter(({ ordinal }) => ordinal < first || ordinal >= end).toReversed();
@@ -202,9 +202,23 @@ function partitionOf({ spec }: StatefulSet): number {
 }
 
 /** A pod that does not become ready holds up all others; when the template was corrected since, there is nothing to wait for. */
-function isStuckInOldRevision(statefulSet: Stored<StatefulSet>, { isUpdated, ordinal, pod }: Replica): boolean {
+function isStuckInOldRevision(
+  statefulSet: Stored<StatefulSet>,
+  replica: Replica,
+  replicas: readonly Replica[],
+): boolean {
+  const { isUpdated, ordinal, pod } = replica;
   const isRolling = statefulSet.spec.updateStrategy?.type !== 'OnDelete';
-  return isRolling && !isUpdated && !isDeleting(pod) && !isReady(pod) && ordinal >= partitionOf(statefulSet);
+  const isStuck = isRolling && !isUpdated && !isDeleting(pod) && !isReady(pod) && ordinal >= partitionOf(statefulSet);
+  return isStuck && revisionOfPod(pod) !== sparedRevision(statefulSet, replicas);
+}
+
+/**
+ * While a new copy is not well, those of the revision that served keep it, ready or not: one that fails a probe or has lost its node may recover, and would
+ * not with a broken revision. That would be the second copy that a database misses.
+ */
+function sparedRevision({ status }: Stored<StatefulSet>, replicas: readonly Replica[]): string | undefined {
+  return replicas.some(({ isAvailable, isUpdated }) => isUpdated && !isAvailable) ? status?.currentRevision : undefined;
 }
 
 /** From the last to the first, and no more missing at a time than the strategy allows. */
@@ -225,7 +239,9 @@ function updates(
     replicas.length >= wanted &&
     replicas.every(({ isAvailable, isUpdated, pod }) => isAvailable || !(isUpdated || isDeleting(pod)));
   const inTurn = copiesInTurn(old, domainOf, { isWell, nodeOf: ({ pod }) => pod.spec.nodeName });
+  const spared = sparedRevision(statefulSet, replicas);
   for (const replica of old.toReversed()) {
+    if (!replica.isAvailable && revisionOfPod(replica.pod) === spared) continue;
     if (replica.isAvailable) {
       if (!inTurn.includes(replica)) continue;
       if (unavailable >= maxUnavailable) break;
