@@ -87,6 +87,26 @@ test('`kubectl rollout undo` writes down what serves, without touching a pod', (
   expect(condition(rollout.deployment, 'Progressing')?.reason).toBe('NewReplicaSetAvailable');
 });
 
+test.each([
+  ['one that was good', 'web:1', 'bad:2', { 'web:1': 2 }],
+  ['one that was undone', 'bad:1', 'web:2', { 'web:2': 2 }],
+])(
+  'the marks of %s, which `kubectl rollout undo` copies, do not pass to the next release',
+  (_which, image, next, left) => {
+    const rollout = monitored(2);
+    rollout.setImage('bad:1');
+    live(rollout, 6);
+    const set = rollout.cluster
+      .all('replicasets.apps')
+      .find(({ spec }) => spec.template?.spec?.containers[0]?.image === image);
+    const marks = Object.entries(set?.metadata.annotations ?? {}).filter(([name]) => name.startsWith('berth.dev/'));
+    annotate(rollout, Object.fromEntries(marks));
+    rollout.setImage(next);
+    live(rollout, 6);
+    expect(rollout.images).toEqual(left);
+  },
+);
+
 test('it can be scaled while the last good revision serves', () => {
   const rollout = monitored(2);
   rollout.setImage('bad:1');

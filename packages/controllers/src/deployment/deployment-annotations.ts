@@ -1,4 +1,5 @@
 import type { ObjectMeta, ReplicaSet, Stored } from '@berth/api';
+import { provenAnnotation, undoneAnnotation } from '../release/release-marks.ts';
 
 /** What `kubectl rollout history` and `undo` read. */
 const revisionAnnotation = 'deployment.kubernetes.io/revision';
@@ -14,6 +15,9 @@ const notCopied: ReadonlySet<string> = new Set([
   revisionHistoryAnnotation,
   desiredReplicasAnnotation,
   maxReplicasAnnotation,
+  // They speak of one release alone, and `kubectl rollout undo` copies them from its ReplicaSet.
+  provenAnnotation,
+  undoneAnnotation,
 ]);
 
 const historyLengthMax = 2_000;
