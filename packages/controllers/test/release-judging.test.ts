@@ -1,3 +1,4 @@
+import { formatTime } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import type { ProbeTimes } from '../src/controller.ts';
 import { condition } from './fixtures.ts';
@@ -92,6 +93,60 @@ describe.each([
     running.pass(3);
     expect(undone(running)).toBeUndefined();
     expect(condition(running.at('web'), 'Waiting')?.message).toContain('the deadline has passed');
+  });
+});
+
+describe('what containers have been through', () => {
+  const since = ({ cluster }: RunningWorkloads) => ({ running: { startedAt: formatTime(cluster.now.wallMs) } });
+  const tell = (running: RunningWorkloads, image: string, status: object): void => {
+    for (const { metadata } of running.pods('web').filter((pod) => imageOf(pod) === image))
+      running.cluster.editStatus('pods', `default/${metadata.name}`, status);
+  };
+  const unready = ({ cluster }: RunningWorkloads) => [
+    { type: 'Ready', status: 'False', lastTransitionTime: formatTime(cluster.now.wallMs) },
+  ];
+
+  test.each([
+    ['before the release do not excuse it', false, 'Crash'],
+    ['beside the release excuse it', true, undefined],
+  ])('ends of old copies %s', (_when, endAgain, signal) => {
+    const running = monitored('Deployment');
+    const restart = () =>
+      tell(running, 'v1', { containerStatuses: [{ name: 'c', restartCount: 2, state: since(running) }] });
+    restart();
+    running.pass(5);
+    running.release('web', 'unready');
+    running.pass(3);
+    if (endAgain) restart();
+    tell(running, 'unready', { containerStatuses: [{ name: 'c', restartCount: 2, state: since(running) }] });
+    running.pass(3);
+    expect(undone(running)?.reason).toBe(signal);
+  });
+
+  test('a copy that stops being ready within its window has one more window, not the whole deadline', () => {
+    const running = monitored('Deployment');
+    running.release('web', 'v2');
+    running.pass(7);
+    tell(running, 'v2', { conditions: unready(running) });
+    running.pass(8);
+    expect(undone(running)).toBeUndefined();
+    running.pass(5);
+    expect(undone(running)?.reason).toBe('LostReadiness');
+  });
+
+  test('a copy that starts anew, as after a restart of its machine, may take as long as at first', () => {
+    const running = monitored('Deployment');
+    running.release('web', 'unready');
+    running.pass(40);
+    const [lost] = unready(running);
+    tell(running, 'unready', { conditions: [{ ...lost, status: 'True' }] });
+    running.pass(3);
+    const containerStatuses = [{ name: 'c', restartCount: 1, state: since(running) }];
+    tell(running, 'unready', { conditions: unready(running), containerStatuses });
+    running.pass(40);
+    expect(undone(running)).toBeUndefined();
+    running.wait(600);
+    expect(undone(running)?.reason).toBe('LostReadiness');
   });
 });
 

@@ -125,7 +125,13 @@ export class RunningWorkloads {
         phase: 'Running',
         startTime,
         conditions: [{ type: 'Ready', status, lastTransitionTime: startTime }],
-        containerStatuses: [{ name: 'c', restartCount: imageOf(pod) === 'crashing' ? 2 : 0 }],
+        containerStatuses: [
+          {
+            name: 'c',
+            restartCount: imageOf(pod) === 'crashing' ? 2 : 0,
+            state: { running: { startedAt: startTime } },
+          },
+        ],
       });
     }
   }

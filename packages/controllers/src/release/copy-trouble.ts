@@ -28,6 +28,8 @@ export interface CopyLimits {
   /** A copy has so long to become available. */
   readonly deadlineMs: number;
   readonly minReadySeconds: number;
+  /** Containers that have been left in peace since this time are not held to have crashed, however often they ended before. */
+  readonly endsSinceMs?: number;
 }
 
 /** Also that of the kinds that have no `progressDeadlineSeconds`. */
@@ -87,20 +89,23 @@ export function copyState(pod: Stored<Pod>, limits: CopyLimits, view: View, now:
     const signal = signalByReason[reason] ?? 'Configuration';
     return after(limits.monitorMs - ageMs, signal, `${name}: ${[reason, message].filter(Boolean).join(': ')}`);
   }
-  const crashed = statuses.find(({ restartCount }) => restartCount > endsMax);
+  const crashed = statuses.find(
+    (each) => each.restartCount > endsMax && !isSettledBefore(each, limits.endsSinceMs ?? 0),
+  );
   if (crashed !== undefined) return troubled('Crash', `${name}: ${lastEnd(crashed)}`);
   if (availableInMs(pod, limits.minReadySeconds, now) === 0) return { kind: 'fine' };
   const ready = readyCondition(pod);
   const changedMs = parseTime(ready?.lastTransitionTime ?? '') ?? startedMs;
   // It became ready in time, and only has to stay so.
   if (ready?.status === 'True' && changedMs - startedMs < limits.deadlineMs) return { kind: 'fine' };
-  // Whoever was ready once needs less patience: it has shown that it can be.
-  if (ready?.status === 'False' && changedMs - startedMs > limits.monitorMs)
-    return after(
-      limits.monitorMs - Math.min(now.wallMs - changedMs, seenMs),
-      'LostReadiness',
-      `${name}: it was ready, and is not any more`,
-    );
+  // The condition is as old as the pod until that is ready for the first time; times have whole seconds.
+  if (ready?.status === 'False' && changedMs - startedMs > 1_000) {
+    // Whoever was ready once needs less patience, unless it has to start all over.
+    const startsAnew = statuses.some((each) => !isSettledBefore(each, changedMs));
+    const patienceMs = startsAnew ? limits.deadlineMs : limits.monitorMs;
+    const detail = `${name}: it was ready, and is not any more`;
+    return after(patienceMs - Math.min(now.wallMs - changedMs, seenMs), 'LostReadiness', detail);
+  }
   return after(
     limits.deadlineMs - Math.min(ageMs, seenMs),
     'NeverReady',
@@ -113,6 +118,12 @@ function watchedMs({ spec }: Stored<Pod>, view: View, now: Now): number {
   const session = view.nodeSession(spec.nodeName ?? '');
   if (session?.connected === false) return 0;
   return now.monotonicMs - (session?.sinceMonotonicMs ?? now.hearingSinceMonotonicMs);
+}
+
+/** It has been running since before that time, or had done its work by then. */
+function isSettledBefore({ state }: ContainerStatus, timeMs: number): boolean {
+  const since = state?.terminated?.exitCode === 0 ? state.terminated.finishedAt : state?.running?.startedAt;
+  return (parseTime(since ?? '') ?? timeMs) < timeMs;
 }
 
 function statusesOf(status: Pod['status']): readonly ContainerStatus[] {

@@ -1,4 +1,4 @@
-import type { Pod, Stored } from '@berth/api';
+import { type Pod, parseTime, type Stored } from '@berth/api';
 import type { Now, View } from '../controller.ts';
 import { type CopyLimits, copyState, type Signal, type Trouble } from './copy-trouble.ts';
 import { slownessOf } from './probe-latency.ts';
@@ -41,7 +41,12 @@ interface Copies {
  */
 export function judge(trial: Trial, view: View, now: Now): Verdict {
   const fresh = lookAt(trial.fresh, trial.limits, view, now);
-  const old = lookAt(trial.old, trial.limits, view, now);
+  // Old copies may be months old: only what befalls them beside the new ones excuses those.
+  const endsSinceMs = trial.fresh.reduce(
+    (first, { metadata }) => Math.min(first, parseTime(metadata.creationTimestamp) ?? first),
+    now.wallMs,
+  );
+  const old = lookAt(trial.old, { ...trial.limits, endsSinceMs }, view, now);
   const [trouble] = fresh.troubles;
   const [freshCount, oldCount] = [fresh.judged.length, old.judged.length];
   const isMany = fresh.troubles.length * 2 >= freshCount;
