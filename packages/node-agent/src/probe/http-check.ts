@@ -61,7 +61,8 @@ function headersOf({ httpHeaders }: HttpTarget): Readonly<Record<string, string>
 /** The certificate is not verified: the probe asks whether the program lives, not who it is. */
 function fetchOnce(url: URL, headers: Readonly<Record<string, string>>, signal: AbortSignal): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
-    const options = { headers, signal, agent: false as const, rejectUnauthorized: false };
+    // Scripts end their lines without a carriage return, which Kubernetes takes. The connection carries this one answer, so a lenient parser confuses none.
+    const options = { headers, signal, agent: false as const, rejectUnauthorized: false, insecureHTTPParser: true };
     const call = (url.protocol === 'https:' ? httpsRequest : httpRequest)(url, options, (answer) => {
       // The status is all that counts.
       answer.on('error', () => undefined);
