@@ -1,6 +1,7 @@
 import {
   type ApiObject,
   type ConfigReference,
+  configKey,
   type PodTemplateSpec,
   podReferences,
   podTemplateHash,
@@ -15,6 +16,8 @@ import { isDeleting } from './ownership.ts';
 const followAnnotation = 'berth.dev/follow-config';
 /** On the workload: the configuration that its pods were last rolled out for. */
 const seenAnnotation = 'berth.dev/config-seen';
+/** Beside it: which objects that is made of. */
+const sourcesAnnotation = 'berth.dev/config-sources';
 /** In the template, where another value makes another revision. */
 const hashAnnotation = 'berth.dev/config-hash';
 
@@ -41,14 +44,23 @@ export const configFollowingController: Controller = {
     const now = configurationOf(workload, view);
     const { annotations } = workload.metadata;
     const seen = annotations?.[seenAnnotation];
-    if (now === undefined || now === seen) return { writes: [] };
-    const metadata = { ...workload.metadata, annotations: { ...annotations, [seenAnnotation]: now } };
-    // What the pods were first made with needs no second start.
-    const object: Workload =
-      seen === undefined ? { ...workload, metadata } : { ...workload, metadata, spec: rolledOut(workload.spec, now) };
+    const sources = podTemplateHash(referencesOf(workload).map(configKey));
+    const seenSources = annotations?.[sourcesAnnotation];
+    if (now === undefined || (now === seen && sources === seenSources)) return { writes: [] };
+    const metadata = {
+      ...workload.metadata,
+      annotations: { ...annotations, [seenAnnotation]: now, [sourcesAnnotation]: sources },
+    };
+    // What the pods were first made with needs no second start, nor does a template that names other objects: it is rolled out as it is.
+    const hasChanged = (seen ?? now) !== now && (seenSources ?? sources) === sources;
+    const object: Workload = {
+      ...workload,
+      metadata,
+      spec: hasChanged ? rolledOut(workload.spec, now) : workload.spec,
+    };
     const message = 'rolls out the present ConfigMaps and Secrets, since they have changed';
     const event = { about: workload, type: 'Normal', reason: 'ConfigurationChanged', message } as const;
-    return { writes: [{ kind: 'update', resource, object, ...(seen === undefined ? {} : { event }) }] };
+    return { writes: [{ kind: 'update', resource, object, ...(hasChanged ? { event } : {}) }] };
   },
 };
 
@@ -75,23 +87,26 @@ function followersOf({ metadata }: AnyObject, kind: ConfigReference['kind'], vie
   );
 }
 
-function referencesOf({ metadata, spec }: Workload): readonly ConfigReference[] {
+function referencesOf({ metadata, spec }: Workload, options = { withOptional: true }): readonly ConfigReference[] {
   if (spec.template.spec === undefined) return [];
   const { namespace = '' } = metadata;
   const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { namespace }, spec: spec.template.spec };
-  return podReferences(pod).filter(({ kind }) => kind === 'ConfigMap' || kind === 'Secret');
+  return podReferences(pod, options).filter(({ kind }) => kind === 'ConfigMap' || kind === 'Secret');
 }
 
 /**
- * A short text that changes with the contents. Undefined while something is missing: it may be on its way. That of a Secret begins with its uid, which nobody
+ * A short text that changes with the contents. Undefined while something is missing that the pods need: it may be on its way. That of a Secret begins with its uid, which nobody
  * knows who may not read it, so that the text does not help to guess what is inside.
  */
 function configurationOf(workload: Workload, view: View): string | undefined {
   const contents: unknown[] = [];
-  for (const { kind, name, namespace } of referencesOf(workload)) {
+  const needed = new Set(referencesOf(workload, { withOptional: false }).map(configKey));
+  for (const reference of referencesOf(workload)) {
+    const { kind, name, namespace } = reference;
     const at = keyOf(namespace, name);
     const found = kind === 'Secret' ? view.of(secrets).get(at) : view.of(configMaps).get(at);
-    if (found === undefined) return undefined;
+    if (found === undefined && needed.has(configKey(reference))) return undefined;
+    if (found === undefined) continue;
     const { data, metadata } = found;
     const binaryData = 'binaryData' in found ? found.binaryData : undefined;
     contents.push([kind === 'Secret' ? metadata.uid : '', name, data ?? {}, binaryData ?? {}]);

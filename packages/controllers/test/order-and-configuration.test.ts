@@ -108,6 +108,37 @@ describe('a workload that follows its configuration', () => {
     expect(loops.leftUndone()).toEqual([]);
   });
 
+  function refer(spec: object, envFrom: readonly object[]): void {
+    const podSpec = { ...spec, containers: [{ name: 'c', image: 'i', envFrom }] };
+    cluster.edit('deployments.apps', key, (old) => ({
+      spec: { ...old.spec, template: { ...old.spec.template, spec: podSpec } },
+    }));
+    loops.settle();
+  }
+
+  test('is not rolled out a second time when its template names other ones', () => {
+    refer({}, [{ configMapRef: { name: 'other' } }]);
+    expect(hash()).toBeUndefined();
+    cluster.edit('configmaps', 'default/other', () => ({ data: { a: '2' } }));
+    loops.settle();
+    expect(hash()).toBeDefined();
+  });
+
+  test.each([
+    [{}, [{ secretRef: { name: 'none', optional: true } }]],
+    [{ volumes: [{ name: 'v', secret: { secretName: 'none', optional: true } }] }, []],
+    [{ imagePullSecrets: [{ name: 'none' }] }, []],
+  ])('does not wait for what its pods do without: %j %j', (spec, envFrom) => {
+    refer(spec, [{ configMapRef: { name: 'settings' } }, ...envFrom]);
+    cluster.edit('configmaps', 'default/settings', () => ({ data: { a: '2' } }));
+    loops.settle();
+    const first = hash();
+    expect(first).toBeDefined();
+    cluster.create('secrets', { metadata: { name: 'none', namespace: 'default' }, data: { a: '1' } });
+    loops.settle();
+    expect(hash()).not.toBe(first);
+  });
+
   test('waits for what is missing', () => {
     cluster.delete('secrets', 'default/password');
     loops.settle();

@@ -34,25 +34,29 @@ export function configKey(reference: ConfigReference): string {
 
 /**
  * Everything that a pod refers to by name, each once. This is also the limit of what its node may see: an agent gets no other object of these
- * kinds, but for the volumes of these claims, the trust bundles that its volumes select, and its own requests for certificates.
+ * kinds, but for the volumes of these claims, the trust bundles that its volumes select, and its own requests for certificates. Without `withOptional`, what the pod
+ * starts without is left out.
  */
-export function podReferences(pod: Pod): readonly ConfigReference[] {
+export function podReferences(
+  pod: Pod,
+  { withOptional = true }: { readonly withOptional?: boolean } = {},
+): readonly ConfigReference[] {
   const namespace = pod.metadata.namespace ?? '';
   const found = new Map<string, ConfigReference>();
-  const add = (kind: ConfigKind, name: string | undefined): void => {
-    if (name === undefined || name === '') return;
+  const add: Add = (kind, { name, optional = false } = {}) => {
+    if (name === undefined || name === '' || (optional && !withOptional)) return;
     const reference: ConfigReference = { kind, namespace, name };
     found.set(configKey(reference), reference);
   };
   const { spec } = pod;
-  add('ServiceAccount', spec.serviceAccountName ?? 'default');
-  for (const secret of spec.imagePullSecrets ?? []) add('Secret', secret.name);
+  add('ServiceAccount', { name: spec.serviceAccountName ?? 'default' });
+  for (const secret of spec.imagePullSecrets ?? []) add('Secret', { name: secret.name, optional: true });
   for (const container of containersOf(pod)) {
     for (const source of container.envFrom ?? []) addEnvFrom(source, add);
     for (const variable of container.env ?? []) addEnv(variable, add);
   }
   for (const volume of spec.volumes ?? []) addVolume(volume, add);
-  for (const claim of podClaims(pod)) add('PersistentVolumeClaim', claim.name);
+  for (const claim of podClaims(pod)) add('PersistentVolumeClaim', { name: claim.name });
   for (const { name } of bundleProjections(pod)) if (name !== undefined) addHere(found, 'ClusterTrustBundle', name);
   for (const { csi } of spec.volumes ?? []) if (csi !== undefined) addHere(found, 'CSIDriver', csi.driver);
   if ((spec.runtimeClassName ?? '') !== '') addHere(found, 'RuntimeClass', spec.runtimeClassName ?? '');
@@ -87,30 +91,33 @@ function addHere(found: Map<string, ConfigReference>, kind: ConfigKind, name: st
   found.set(configKey(reference), reference);
 }
 
-type Add = (kind: ConfigKind, name: string | undefined) => void;
+type Add = (
+  kind: ConfigKind,
+  source: { readonly name?: string | undefined; readonly optional?: boolean | undefined } | undefined,
+) => void;
 
 function containersOf(pod: Pod): readonly Container[] {
   return [...(pod.spec.initContainers ?? []), ...pod.spec.containers];
 }
 
 function addEnvFrom(source: EnvFromSource, add: Add): void {
-  add('ConfigMap', source.configMapRef?.name);
-  add('Secret', source.secretRef?.name);
+  add('ConfigMap', source.configMapRef);
+  add('Secret', source.secretRef);
 }
 
 function addEnv(variable: EnvVar, add: Add): void {
-  add('ConfigMap', variable.valueFrom?.configMapKeyRef?.name);
-  add('Secret', variable.valueFrom?.secretKeyRef?.name);
+  add('ConfigMap', variable.valueFrom?.configMapKeyRef);
+  add('Secret', variable.valueFrom?.secretKeyRef);
 }
 
 function addVolume(volume: Volume, add: Add): void {
-  add('ConfigMap', volume.configMap?.name);
-  add('Secret', volume.secret?.secretName);
-  add('Secret', volume.csi?.nodePublishSecretRef?.name);
+  add('ConfigMap', volume.configMap);
+  add('Secret', { name: volume.secret?.secretName, optional: volume.secret?.optional });
+  add('Secret', volume.csi?.nodePublishSecretRef);
   for (const source of volume.projected?.sources ?? []) {
-    add('ConfigMap', source.configMap?.name);
-    add('Secret', source.secret?.name);
+    add('ConfigMap', source.configMap);
+    add('Secret', source.secret);
     // The agent mounts the cluster's CA beside the token.
-    if (source.serviceAccountToken !== undefined) add('ConfigMap', 'kube-root-ca.crt');
+    if (source.serviceAccountToken !== undefined) add('ConfigMap', { name: 'kube-root-ca.crt' });
   }
 }
