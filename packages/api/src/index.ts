@@ -276,6 +276,7 @@ export {
 } from './kind/object-validation.ts';
 export { objectWarnings } from './kind/object-warnings.ts';
 export { type OpenApiDocument, openApiDocument } from './kind/openapi-document.ts';
+export { patchMediaTypes } from './kind/patch-media-types.ts';
 export { decodeProtobufBody } from './kind/protobuf-envelope.ts';
 export { fieldReader, unselectableFields } from './kind/selectable-fields.ts';
 export type { Cell, Column } from './kind/table-column.ts';

@@ -15,7 +15,7 @@ export function pathParameters(kind: Kind, target: 'collection' | 'item'): reado
 }
 
 /** kubectl looks for `fieldValidation` here: a server that has it is trusted to validate. */
-export const queryParameters: Readonly<Record<'write' | 'list' | 'delete', readonly Parameter[]>> = {
+export const queryParameters: Readonly<Record<'write' | 'patch' | 'list' | 'delete', readonly Parameter[]>> = {
   write: [
     inQuery('dryRun', 'string', 'With All nothing is stored; the answer shows what would have been.'),
     inQuery('fieldManager', 'string', 'Name of the client, for the record of who set which field.'),
@@ -25,6 +25,7 @@ export const queryParameters: Readonly<Record<'write' | 'list' | 'delete', reado
       'What happens with unknown and duplicate fields: Ignore drops them, Warn tells, Strict refuses.',
     ),
   ],
+  patch: [inQuery('force', 'boolean', 'Whether an apply takes fields that others own.')],
   list: [
     inQuery('allowWatchBookmarks', 'boolean', 'Whether a watch tells how far it is while nothing happens.'),
     inQuery('continue', 'string', 'The token of the page before.'),

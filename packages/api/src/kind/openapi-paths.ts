@@ -2,6 +2,7 @@ import type { OpenApiSchema } from '../schema/openapi-schema.ts';
 import type { GroupVersionKind, Kind, Subresource, Verb } from './kind.ts';
 import { type Parameter, pathParameters, queryParameters } from './openapi-parameters.ts';
 import { type OperationPlace, operationId, operationTag } from './operation-id.ts';
+import { patchMediaTypes } from './patch-media-types.ts';
 
 /** References to the bodies of one kind. */
 export interface BodySchemas {
@@ -27,11 +28,6 @@ interface Operation {
 
 const jsonTypes: readonly string[] = ['application/json', 'application/yaml'];
 const bodyTypes: readonly string[] = ['*/*'];
-const patchTypes: readonly string[] = [
-  'application/json-patch+json',
-  'application/merge-patch+json',
-  'application/strategic-merge-patch+json',
-];
 
 /** All paths of a kind, each with its operations. */
 export function kindPaths(kind: Kind, schemas: BodySchemas): Readonly<Record<string, PathItem>> {
@@ -109,7 +105,7 @@ function itemOperations(kind: Kind, schemas: BodySchemas): PathItem {
   const described: readonly (readonly [Verb, string, Operation])[] = [
     ['get', 'get', { action: 'get', description: `Read one ${kind.kind}.`, answer: schemas.object }],
     ['update', 'put', putOperation(`Replace one ${kind.kind}.`, schemas.object)],
-    ['patch', 'patch', patchOperation(`Change parts of one ${kind.kind}.`, schemas.object)],
+    ['patch', 'patch', patchOperation(kind, `Change parts of one ${kind.kind}.`, schemas.object)],
     [
       'delete',
       'delete',
@@ -130,10 +126,10 @@ function putOperation(description: string, schema: OpenApiSchema): Operation {
   return { action: 'put', description, parameters: queryParameters.write, body: schema, answer: schema };
 }
 
-function patchOperation(description: string, schema: OpenApiSchema): Operation {
+function patchOperation(kind: Kind, description: string, schema: OpenApiSchema): Operation {
   const body = { description: 'The change, in the form that the content type says.', type: 'object' };
-  const parameters = queryParameters.write;
-  return { action: 'patch', description, parameters, body, bodyTypes: patchTypes, answer: schema };
+  const parameters = [...queryParameters.write, ...queryParameters.patch];
+  return { action: 'patch', description, parameters, body, bodyTypes: patchMediaTypes(kind), answer: schema };
 }
 
 function subresourceOperations(kind: Kind, subresource: Subresource, schemas: BodySchemas): PathItem {
@@ -143,7 +139,7 @@ function subresourceOperations(kind: Kind, subresource: Subresource, schemas: Bo
   const describe: Readonly<Partial<Record<Verb, readonly [string, Operation]>>> = {
     get: ['get', { action: 'get', description: `Read ${what}.`, answer: schema }],
     update: ['put', putOperation(`Replace ${what}.`, schema)],
-    patch: ['patch', patchOperation(`Change parts of ${what}.`, schema)],
+    patch: ['patch', patchOperation(kind, `Change parts of ${what}.`, schema)],
     create: [
       'post',
       {

@@ -1,4 +1,4 @@
-import { unsupportedMediaType } from '@berth/api';
+import { patchMediaTypes, unsupportedMediaType } from '@berth/api';
 import type { ObjectPatch, PatchType } from '@berth/registry';
 import type { ApiCall } from './api-call.ts';
 import { parseJson } from './json-text.ts';
@@ -20,12 +20,10 @@ export function isApply(call: ApiCall): boolean {
 
 /** The patch in the body; 415 for types that are not served. */
 export function patchOf(call: ApiCall): ObjectPatch & Pick<ParsedBody, 'repeatedKeys'> {
-  const type = typeByContent[parseMediaType(call.request.headers['content-type'] ?? '').type];
-  const served = Object.keys(typeByContent).filter(
-    (each) => call.kind.isCustom !== true || typeByContent[each] !== 'strategic',
-  );
-  if (type === undefined || (type === 'strategic' && call.kind.isCustom === true))
-    throw unsupportedMediaType([...served, applyType]);
+  const sent = parseMediaType(call.request.headers['content-type'] ?? '').type;
+  const served = patchMediaTypes(call.kind);
+  const type = served.includes(sent) ? typeByContent[sent] : undefined;
+  if (type === undefined) throw unsupportedMediaType(served);
   const { json, repeatedKeys } = textOf(call, 'json');
   return { type, value: parseJson(json, 'error decoding patch'), repeatedKeys };
 }

@@ -61,6 +61,15 @@ test('a kind that somebody brings along is served, discovered and described', as
   });
 });
 
+test('the forms of patches that are published are those that are served: kubectl apply chooses among them', async () => {
+  await server.define(widget());
+  await server.call('POST', widgets, { apiVersion: 'example.com/v1', kind: 'Widget', metadata: { name: 'a' } });
+  const { paths } = (await server.call('GET', '/openapi/v3/apis/example.com/v1')).json;
+  const published = Object.keys(paths[`${widgets.replace('default', '{namespace}')}/{name}`].patch.requestBody.content);
+  const { message } = (await server.call('PATCH', `${widgets}/a`, {}, { 'content-type': 'text/plain' })).json;
+  expect(published).toEqual(message.match(/application\/[\w+-]+/g));
+});
+
 test('what breaks its schema is refused by the field', async () => {
   await server.define(widget());
   const { code, json } = await server.call('POST', widgets, {
