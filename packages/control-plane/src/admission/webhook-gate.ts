@@ -107,7 +107,7 @@ export class WebhookGate {
     role: Role,
   ): Promise<WebhookAnswer | undefined> {
     const question = questionOf(await scene.shown(version), scene.attributes);
-    const key = `${role}/${configuration}/${webhook.name}/${JSON.stringify(question)}`;
+    const key = `${role}/${configuration}/${webhook.name}/${JSON.stringify(question, timeless)}`;
     const known = this.#answers.get(key) ?? this.#call(webhook, question, scene.attributes.operation, role);
     this.#answers.set(key, known);
     try {
@@ -170,6 +170,11 @@ export class WebhookGate {
       throw internalError(`admission webhook ${JSON.stringify(name)}: ${error.message}`, error);
     }
   }
+}
+
+/** When a field got its owner is noted anew each time that a write is decided on, and makes no other question. */
+function timeless(this: object, key: string, value: unknown): unknown {
+  return key === 'time' && 'fieldsType' in this ? undefined : value;
 }
 
 async function isMeant(

@@ -1,4 +1,5 @@
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { realWorld } from '@berth/world';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { type GuardedCluster, openGuardedCluster } from './guarded-cluster.ts';
 import { patched, WebhookServer } from './webhook-server.ts';
 
@@ -114,6 +115,22 @@ describe('a validating webhook', () => {
     expect(await cluster.metrics.metrics()).toContain(
       'berth_admission_webhook_failures_total{name="gate.example.com",type="validating"} 2',
     );
+  });
+
+  test('is asked once about a pod, though the write is decided on again at a later time', async () => {
+    await using server = await WebhookServer.open(() => ({ allowed: false }));
+    await cluster.put(validating, gate('one', webhook(server, { rules: [{ ...rule, resources: ['pods'] }] })));
+    using _clock = vi
+      .spyOn(realWorld.clock, 'wallMs')
+      .mockImplementation(() => Date.now() + server.asked.length * 5000);
+    const pod = { metadata: { name: 'p' }, spec: { containers: [{ name: 'main', image: 'main:1' }] } };
+    await refusal(
+      cluster.objects.create('pods', 'default', pod, {
+        ...cluster.context,
+        fieldManager: { name: 'ann', subresource: '' },
+      }),
+    );
+    expect(server.asked).toHaveLength(1);
   });
 
   test('warns, and has things noted', async () => {

@@ -82,9 +82,9 @@ function foundClass({ metadata: { name }, preemptionPolicy, value }: Stored<Prio
 export const podServiceAccount: AdmissionStep = {
   name: 'service-account',
   concerns: concernsNewPods,
-  async complete(draft, { companions: { integer, reader } }) {
+  async complete(draft, { reader }) {
     const spec = podSpecOf(draft);
-    const { namespace = '', name = '' } = draft.metadata;
+    const { namespace = '', name = '', uid = '' } = draft.metadata;
     const account = spec.serviceAccountName ?? spec.serviceAccount ?? defaultServiceAccount;
     const kv = await reader.get(storageKey(resources.serviceAccounts, { namespace, name: account }));
     if (kv === undefined && account !== defaultServiceAccount)
@@ -96,7 +96,7 @@ export const podServiceAccount: AdmissionStep = {
     const found = kv === undefined ? undefined : decodeStored<ServiceAccount>(kv);
     const { imagePullSecrets } = found ?? {};
     draft['spec'] = {
-      ...withTokenVolume(spec, found, integer),
+      ...withTokenVolume(spec, found, uid),
       serviceAccountName: account,
       serviceAccount: account,
       ...((spec.imagePullSecrets?.length ?? 0) === 0 && imagePullSecrets !== undefined ? { imagePullSecrets } : {}),

@@ -13,13 +13,13 @@ const namePrefix = 'kube-api-access-';
 export function withTokenVolume(
   spec: Partial<PodSpec>,
   account: Pick<ServiceAccount, 'automountServiceAccountToken'> | undefined,
-  integer: (below: number) => number,
+  podUid: string,
 ): Partial<PodSpec> {
   const isWanted = spec.automountServiceAccountToken ?? account?.automountServiceAccountToken ?? true;
   const { containers, initContainers } = spec;
   if (!isWanted || [...(initContainers ?? []), ...(containers ?? [])].every(isMounted)) return spec;
   const present = spec.volumes?.find((volume) => volume.name.startsWith(namePrefix))?.name;
-  const name = present ?? `${namePrefix}${nameSuffix(integer)}`;
+  const name = present ?? `${namePrefix}${suffixOf(podUid)}`;
   const mounted = (container: Container): Container =>
     isMounted(container)
       ? container
@@ -31,6 +31,16 @@ export function withTokenVolume(
     ...(initContainers === undefined ? {} : { initContainers: initContainers.map(mounted) }),
     ...(containers === undefined ? {} : { containers: containers.map(mounted) }),
   };
+}
+
+/** The same however often the pod's creation is decided on: webhooks are asked again about whatever differs. */
+function suffixOf(uid: string): string {
+  let rest = Number.parseInt(uid.slice(0, 8), 16);
+  return nameSuffix((below) => {
+    const digit = rest % below;
+    rest = (rest - digit) / below;
+    return digit;
+  });
 }
 
 function isMounted({ volumeMounts = [] }: Container): boolean {
