@@ -30,6 +30,9 @@ type Stage = 'ResponseStarted' | 'ResponseComplete';
 /** What passwords and tokens travel in: of these no more than who did what is written, whatever the policy says. */
 const confidential: ReadonlySet<string> = new Set(['secrets', 'serviceaccounts/token', 'tokenreviews']);
 
+/** No valid name is longer; of others so much is written. */
+const sentNameLengthMax = 253;
+
 /** Writes down who did what, as far as the policy says: events of `audit.k8s.io/v1`, one a line. */
 export class AuditTrail {
   readonly #options: AuditTrailOptions;
@@ -69,7 +72,7 @@ export class AuditTrail {
     const { clock, file, policy } = this.#options;
     const rule = this.#ruleOf(request);
     if (rule === undefined || policy.omitStages?.includes(stage) || rule.omitStages?.includes(stage)) return;
-    const { impersonator, notes, requester, startedMs, target } = stateOf(request);
+    const { impersonator, notes, requester, sentName, startedMs, target } = stateOf(request);
     const nowMs = clock.wallMs();
     const { resource, verb } = target.attributes;
     const { plural, subresource } = resource ?? {};
@@ -89,7 +92,7 @@ export class AuditTrail {
       impersonatedUser: impersonator === undefined ? undefined : userOf(requester),
       sourceIPs: [request.ip],
       userAgent: request.headers['user-agent'],
-      objectRef: resource === undefined ? undefined : objectRefOf(resource),
+      objectRef: resource === undefined ? undefined : objectRefOf(resource, sentName),
       responseStatus: code === undefined ? undefined : { metadata: {}, code },
       requestObject: hasBodies ? shown(this.#sentIn(request)) : undefined,
       responseObject: hasBodies ? shown(parsed(this.#answers.get(request))) : undefined,
@@ -137,13 +140,16 @@ function userOf(requester: Requester | undefined): object {
   return { username, ...others };
 }
 
-function objectRefOf({ group, name, namespace, plural, subresource, version }: AccessedResource): object {
+function objectRefOf(
+  { group, name, namespace, plural, subresource, version }: AccessedResource,
+  sentName: unknown,
+): object {
   return {
     resource: plural,
     apiGroup: group === '' ? undefined : group,
     apiVersion: version,
     namespace,
-    name,
+    name: name ?? (typeof sentName === 'string' ? sentName.slice(0, sentNameLengthMax) : undefined),
     subresource,
   };
 }

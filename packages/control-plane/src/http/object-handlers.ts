@@ -18,6 +18,7 @@ import { listAnswer, objectAnswer } from './object-answer.ts';
 import { isApply, patchOf } from './patch-body.ts';
 import { getConsistency, readConsistency } from './read-consistency.ts';
 import { parsedBody, textOf } from './request-body.ts';
+import { stateOf } from './request-state.ts';
 import { writeContext } from './write-context.ts';
 
 /** The verbs that every kind has, on its objects and collections. Parts other than `object` are those of `/status`. */
@@ -46,6 +47,7 @@ export async function listObjects(call: ApiCall): Promise<Answer> {
 export async function createObject(call: ApiCall): Promise<Answer> {
   const { kind, path, server } = call;
   const { value, ...text } = parsedBody(call, kind);
+  stateOf(call.request).sentName = (value as { readonly metadata?: ObjectMeta } | null)?.metadata?.name;
   const context = { ...writeContext(call), ...text };
   return objectAnswer(call, await server.registry.create(kind, path.namespace, value, context), 201);
 }

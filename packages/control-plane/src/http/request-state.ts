@@ -13,6 +13,8 @@ export interface RequestState {
   readonly notes: Map<string, string>;
   /** The body, once its handler has read it as text. Not known to be valid. */
   sentJson?: string;
+  /** Of an object that is to be created: its path has none. Not known to be valid. */
+  sentName?: unknown;
   /** Among the requests at work; left when the response is closed. */
   place: Disposable | undefined;
 }

@@ -70,7 +70,7 @@ test('says who did what, with what was sent and answered where the policy asks f
       verb: 'create',
       user: { username: 'berth-admin@s1' },
       impersonatedUser: { username: 'jane' },
-      objectRef: { resource: 'configmaps', namespace: 'default', apiVersion: 'v1' },
+      objectRef: { resource: 'configmaps', namespace: 'default', name: 'a', apiVersion: 'v1' },
       responseStatus: { code: 201 },
       requestObject: body,
       responseObject: { metadata: { name: 'a', uid: expect.any(String) } },
@@ -87,7 +87,9 @@ test('leaves out what the policy leaves out, and never tells a secret', async ()
   await untilWritten('/openapi/v3');
   expect(await linesAbout(`${core}/pods`)).toEqual([]);
   expect(await linesAbout(`${core}/configmaps`)).toHaveLength(1);
-  expect(await linesAbout(`${core}/secrets`)).toMatchObject([{ level: 'Metadata', verb: 'create' }]);
+  expect(await linesAbout(`${core}/secrets`)).toMatchObject([
+    { level: 'Metadata', verb: 'create', objectRef: { name: 's' } },
+  ]);
   expect(await readFile(join(folder.path, 'audit.log'), 'utf8')).not.toContain('do not tell');
 });
 
