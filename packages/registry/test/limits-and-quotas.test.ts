@@ -78,6 +78,9 @@ describe('the limits of a namespace', () => {
 describe('a quota', () => {
   const quota = (hard: object, spec: object = {}) =>
     create('resourcequotas', { metadata: { name: 'team' }, spec: { hard, ...spec } });
+  const selecting = (scopeName: string, operator: string, ...values: readonly string[]) => ({
+    scopeSelector: { matchExpressions: [{ scopeName, operator, values }] },
+  });
   const used = async () =>
     at(
       await engine.registry.get({ resource: 'resourcequotas', namespace: 'default', name: 'team' }, newest),
@@ -160,6 +163,49 @@ describe('a quota', () => {
     await quota({ pods: '0' }, { scopes: ['BestEffort'] });
     await create('pods', pod('asks', asking({ requests: { cpu: '1m' } })));
     expect(await refusalOf(create('pods', pod('asks-nothing')))).toMatchObject({ code: 403 });
+  });
+
+  test('counts a pod that comes into its scope by a deadline', async () => {
+    await quota({ pods: '1' }, { scopes: ['Terminating'] });
+    const end = async (name: string) => {
+      const made = await create('pods', pod(name));
+      const ending = { ...made, spec: { ...(made['spec'] as object), activeDeadlineSeconds: 60 } };
+      return await engine.registry.update({ resource: 'pods', namespace: 'default', name }, ending, admin);
+    };
+    await end('first');
+    expect(await refusalOf(end('second'))).toMatchObject({ message: expect.stringContaining('used: pods=1') });
+  });
+
+  test('with the scope VolumeAttributesClass is about the claims of these classes', async () => {
+    await quota({ 'requests.storage': '1Gi' }, selecting('VolumeAttributesClass', 'In', 'fast'));
+    const claim = (name: string) =>
+      create('persistentvolumeclaims', {
+        metadata: { name },
+        spec: {
+          accessModes: ['ReadWriteOnce'],
+          resources: { requests: { storage: '2Gi' } },
+          volumeAttributesClassName: name,
+        },
+      });
+    await claim('slow');
+    expect(await refusalOf(claim('fast'))).toMatchObject({ code: 403 });
+  });
+
+  test.each<[hard: object, spec: object, why: string]>([
+    [{ 'request.cpu': '1' }, {}, 'spec.hard[request.cpu]: Invalid value: "request.cpu": must be a standard resource'],
+    [{ pods: '1' }, { scopes: ['Besteffort'] }, 'spec.scopes[0]: Unsupported value: "Besteffort"'],
+    [{ pods: '1' }, { scopes: ['BestEffort', 'NotBestEffort'] }, 'conflicting scopes'],
+    [{ secrets: '1' }, { scopes: ['Terminating'] }, 'unsupported scope applied to resource secrets'],
+    [{ cpu: '1' }, { scopes: ['BestEffort'] }, 'unsupported scope applied to resource cpu'],
+    [
+      { pods: '1' },
+      selecting('Terminating', 'DoesNotExist'),
+      'operator: Invalid value: "DoesNotExist": must be Exists',
+    ],
+    [{ pods: '1' }, selecting('PriorityClass', 'In'), 'matchExpressions[0].values: Required value'],
+    [{ pods: '1' }, selecting('PriorityClass', 'Exists', 'high'), 'matchExpressions[0].values: Forbidden'],
+  ])('of %j with %j would not limit what it seems to, and is refused', async (hard, spec, why) => {
+    expect(await refusalOf(quota(hard, spec))).toMatchObject({ code: 422, message: expect.stringContaining(why) });
   });
 
   test('counts what an existing service comes to need', async () => {

@@ -9,6 +9,7 @@ import {
   isInScope,
   isMeasuredIn,
   type Kind,
+  type Pod,
   type PodSpec,
   parseQuantity,
   type Quantity,
@@ -27,8 +28,8 @@ import { type Foreseen, forgetChains, QuotasUnderWay } from './quotas-under-way.
 
 const { resourceQuotas: quotaKind } = resources;
 
-/** Kinds whose objects can come to need more while they exist. */
-const growing: ReadonlySet<string> = new Set(['persistentvolumeclaims', 'services']);
+/** Kinds whose objects can come to need more while they exist, or come into a scope. */
+const growing: ReadonlySet<string> = new Set(['persistentvolumeclaims', 'pods', 'services']);
 /** With a quota for one of these, no container may leave it open. */
 const mustBeNamed = /^((requests|limits)\.)?(cpu|memory)$/;
 
@@ -50,6 +51,7 @@ export function resourceQuotas(): AdmissionStep {
     async admit(draft, request) {
       const { before, companions, kind, name, operation } = request;
       if (operation === 'delete') return;
+      if (operation === 'update' && kind.resource === 'pods' && hasDeadline(draft) === hasDeadline(before)) return;
       const { namespace = '' } = name;
       const range = storageRange(quotaKind, namespace);
       if ((await companions.reader.keys(range)).length === 0) return;
@@ -81,6 +83,11 @@ export function resourceQuotas(): AdmissionStep {
   };
 }
 
+/** The one thing that an update changes of a pod's scopes. */
+function hasDeadline(pod: ApiObject | undefined): boolean {
+  return (pod as Pod | undefined)?.spec.activeDeadlineSeconds !== undefined;
+}
+
 /** What the quota's status says once the write is done; undefined where it does not concern the quota. Refuses what is too much. */
 async function usedWith(
   quota: Stored<ResourceQuota>,
@@ -95,7 +102,8 @@ async function usedWith(
   const open = kind.resource === 'pods' ? leftOpen(draft, hard) : [];
   if (open.length > 0) throw refuse(`failed quota: ${quota.metadata.name}: must specify ${open.join('; ')}`);
 
-  const [wanted, held] = [quotaUsage(kind, draft), before === undefined ? undefined : quotaUsage(kind, before)];
+  const wanted = quotaUsage(kind, draft);
+  const held = before !== undefined && isInScope(spec, kind, before) ? quotaUsage(kind, before) : undefined;
   const grown = hard.flatMap(([resource, most]) => {
     const more = difference(wanted.get(resource), held?.get(resource));
     return more.nanos > 0n ? [{ resource, more, most: parseQuantity(most) }] : [];

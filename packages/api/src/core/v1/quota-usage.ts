@@ -77,19 +77,41 @@ export function isMeasuredIn({ resource }: Kind, name: string): boolean {
   return !isOfClaims && (/^(requests|limits)\.|^hugepages-/.test(name) || name === 'pods' || plainRequests.has(name));
 }
 
-/** Whether an object is among those that a quota is about: one with scopes is about some pods. */
+/** Whether an object is among those that a quota is about: one with scopes is about some pods, or some claims. */
 export function isInScope({ scopeSelector, scopes = [] }: ResourceQuotaSpec, kind: Kind, object: ApiObject): boolean {
   const conditions = [
     ...scopes.map((scopeName) => ({ scopeName, operator: 'Exists' })),
     ...(scopeSelector?.matchExpressions ?? []),
   ];
   if (conditions.length === 0) return true;
+  if (kind.resource === 'persistentvolumeclaims')
+    return conditions.every((condition) => claimMeets(object as PersistentVolumeClaim, condition));
   return kind.resource === 'pods' && conditions.every((condition) => meets(object as Pod, condition));
 }
 
+/** While its class is being changed, a claim counts for the old one and for the new. */
+function claimMeets({ spec, status }: PersistentVolumeClaim, condition: ScopedResourceSelectorRequirement): boolean {
+  if (condition.scopeName !== 'VolumeAttributesClass') return false;
+  const classes = [
+    spec?.volumeAttributesClassName,
+    status?.currentVolumeAttributesClassName,
+    status?.modifyVolumeStatus?.targetVolumeAttributesClassName,
+  ].filter((name) => name !== undefined && name !== '');
+  return classes.length === 0 ? isSelected('', condition) : classes.some((name) => isSelected(name, condition));
+}
+
+function isSelected(
+  className: string | undefined,
+  { operator, values = [] }: ScopedResourceSelectorRequirement,
+): boolean {
+  const name = className ?? '';
+  if (operator === 'Exists') return name !== '';
+  if (operator === 'DoesNotExist') return name === '';
+  return values.includes(name) === (operator === 'In');
+}
+
 function meets({ spec }: Pod, condition: ScopedResourceSelectorRequirement): boolean {
-  const { operator, scopeName, values = [] } = condition;
-  switch (scopeName) {
+  switch (condition.scopeName) {
     case 'Terminating':
       return spec.activeDeadlineSeconds !== undefined;
     case 'NotTerminating':
@@ -100,12 +122,8 @@ function meets({ spec }: Pod, condition: ScopedResourceSelectorRequirement): boo
       return qosClass(spec) !== 'BestEffort';
     case 'CrossNamespacePodAffinity':
       return namesOtherNamespaces(spec);
-    case 'PriorityClass': {
-      const name = spec.priorityClassName ?? '';
-      if (operator === 'Exists') return name !== '';
-      if (operator === 'DoesNotExist') return name === '';
-      return values.includes(name) === (operator === 'In');
-    }
+    case 'PriorityClass':
+      return isSelected(spec.priorityClassName, condition);
     default:
       return false;
   }

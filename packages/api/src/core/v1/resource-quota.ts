@@ -1,11 +1,13 @@
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
+import { deepEqual } from '../../schema/deep-equal.ts';
 import { required } from '../../schema/field.ts';
 import { list, nested, quantityMap, text, texts } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
+import { checkQuotaSpec } from './quota-rules.ts';
 
 export interface ScopedResourceSelectorRequirement {
   readonly scopeName: string;
@@ -97,6 +99,11 @@ export const resourceQuota: Kind<ResourceQuota> = kind({
   nameFault: checkDnsSubdomain,
   prepareForCreate: (object) => {
     object.status = {};
+  },
+  checkCreate: ({ spec = {} }, faults) => faults.within('spec', () => checkQuotaSpec(spec, faults)),
+  checkUpdate({ spec = {} }, old, faults) {
+    // One that an earlier version took can still be labelled and lose its finalizers.
+    if (!deepEqual(spec, old.spec)) faults.within('spec', () => checkQuotaSpec(spec, faults));
   },
   columns: [
     nameColumn,
