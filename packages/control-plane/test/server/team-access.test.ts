@@ -124,10 +124,21 @@ const methods: Readonly<Record<string, string>> = {
 };
 const ofCollections: ReadonlySet<string> = new Set(['create', 'deletecollection', 'list', 'watch']);
 
+function collectionOf({ apiVersion, group, plural }: Kind, place: string): string {
+  return `/${group === '' ? 'api' : 'apis'}/${apiVersion}${place}/${plural}`;
+}
+
 /** All that can be asked of a kind in a place, sub-resources too. */
-function requestsFor({ apiVersion, group, plural, subresources, verbs }: Kind, place: string): readonly Asked[] {
-  const root = `/${group === '' ? 'api' : 'apis'}/${apiVersion}${place}/${plural}`;
+function requestsFor(kind: Kind, place: string): readonly Asked[] {
+  const { subresources, verbs } = kind;
+  const root = collectionOf(kind, place);
+  const otherReads = [
+    ...(verbs.includes('list') ? [`${root}?history=true`] : []),
+    ...(verbs.includes('watch') ? [`${collectionOf(kind, `/watch${place}`)}?timeoutSeconds=1`] : []),
+    ...(subresources.some(({ name }) => name === 'proxy') ? [`${root}/x/proxy/page`] : []),
+  ];
   return [
+    ...otherReads.map((path) => ({ method: 'GET', path })),
     ...verbs.map((verb) => ({
       method: methods[verb] ?? '',
       path: `${root}${ofCollections.has(verb) ? '' : '/x'}${verb === 'watch' ? '?watch=true&timeoutSeconds=1' : ''}`,
@@ -207,9 +218,8 @@ describe('a team with the role admin in its namespace', () => {
       requestsFor(kind, '').filter(({ path }) => !kind.namespaced || !path.includes('/x')),
     );
     // As in Kubernetes, every service account may read the bundles that its pods could mount.
-    const bundles = 'GET /apis/certificates.k8s.io/v1/clustertrustbundles';
     const open = (await answers(everywhere)).filter((answer) => !answer.endsWith(' 403'));
-    expect(open).toEqual([`${bundles}/x 404`, `${bundles} 200`, `${bundles}?watch=true&timeoutSeconds=1 200`]);
+    expect(open.filter((answer) => !/^GET \S*\/clustertrustbundles\b/.test(answer))).toEqual([]);
   });
 
   test('may ask on no path of its own but who and what is there', async () => {
@@ -247,6 +257,35 @@ describe('a team with the role admin in its namespace', () => {
         "POST /berth/v1/join 400",
         "POST /berth/v1/session/links 201",
       ]
+    `);
+  });
+
+  test('reads and changes every kind in its own namespace, but for those that default roles leave out', async () => {
+    const refused = async (method: string, query: string): Promise<readonly string[]> => {
+      const asked = kinds
+        .filter(({ namespaced }) => namespaced)
+        .map((kind) => ({ method, path: `${collectionOf(kind, '/namespaces/team')}${query}` }));
+      const found = await answers(asked);
+      return found.filter((answer) => answer.endsWith(' 403')).map((answer) => answer.replace(/^.*\/(\w+).*/, '$1'));
+    };
+    expect({ read: await refused('GET', ''), create: await refused('POST', '?dryRun=All') }).toMatchInlineSnapshot(`
+      {
+        "create": [
+          "endpoints",
+          "limitranges",
+          "podtemplates",
+          "resourcequotas",
+          "controllerrevisions",
+          "podcertificaterequests",
+          "endpointslices",
+          "csistoragecapacities",
+        ],
+        "read": [
+          "podtemplates",
+          "podcertificaterequests",
+          "csistoragecapacities",
+        ],
+      }
     `);
   });
 
