@@ -136,6 +136,7 @@ function handlerFor({ kind, path }: ApiCall, verb: string): Handler {
     const review = verb === 'create' ? reviewHandlers[kind.resource] : undefined;
     const handler = review ?? (path.name === undefined ? collection : object)[verb];
     const placeless = verb === 'create' && kind.namespaced && path.namespace === undefined;
+    if (placeless && kind.isCustom === true) throw routeNotFound();
     const allowed = kind.verbs.includes(verb as Verb) && !placeless;
     if (handler === undefined || !allowed) throw methodNotAllowed(resource, verb);
     return handler;
