@@ -27,16 +27,18 @@ export async function runServer(argv: readonly string[]): Promise<void> {
 
 async function serveUntilStopped(options: ServerOptions): Promise<void> {
   const stopping = stopSignal();
+  const server = await Promise.race([startServer(options), stopping]);
   // A server that still waits for somebody to let it join has nothing to put in order.
-  const server = await Promise.race([startServer(options), stopping.then(() => process.exit(0))]);
+  if (server === undefined) process.exit(0);
   // At once: later, those who are served by then would wait for it.
   keepCompiledCode(0);
   void announce(server);
   await stopping;
-  const limit = setTimeout(() => process.exit(1), stopLimitMs);
+  setTimeout(() => process.exit(1), stopLimitMs);
   process.once('SIGTERM', () => process.exit(1)).once('SIGINT', () => process.exit(1));
   await server[Symbol.asyncDispose]();
-  clearTimeout(limit);
+  // Connections to peers that hang would keep the process.
+  process.exit(0);
 }
 
 /** One line for people and scripts that wait for it; none if the server is stopped before it was ready. */
@@ -50,10 +52,9 @@ async function announce(server: Server): Promise<void> {
   );
 }
 
-function stopSignal(): Promise<NodeJS.Signals> {
+function stopSignal(): Promise<undefined> {
   return new Promise((resolve) => {
-    process.once('SIGTERM', resolve);
-    process.once('SIGINT', resolve);
+    for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => resolve(undefined));
   });
 }
 

@@ -1,7 +1,10 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import type { Socket } from 'node:net';
 import { agentV1, serverV1 } from '@berth/wire';
 import type { World } from '@berth/world';
 import { type handleUnaryCall, Server, type ServerCredentials } from '@grpc/grpc-js';
 import type { AgentGateway } from '../gateway/agent-gateway.ts';
+import { OpenConnections } from '../http/open-connections.ts';
 import type { RpcDoor } from './rpc-door.ts';
 import type { ServerService } from './server-service.ts';
 
@@ -31,6 +34,8 @@ const serverOptions = {
 } as const;
 
 const closeMs = 1_000;
+/** grpc-js keeps its sockets to itself; here Node tells of every one that a listener of this thread accepts. */
+const acceptedChannel = 'net.server.socket';
 
 /** Everything that speaks gRPC to this server: agents, and the other servers. */
 export async function openRpcListener(options: RpcListenerOptions): Promise<RpcListener> {
@@ -52,11 +57,21 @@ export async function openRpcListener(options: RpcListenerOptions): Promise<RpcL
   const { promise, resolve, reject } = Promise.withResolvers<number>();
   server.bindAsync(address, credentials, (error, port) => (error === null ? resolve(port) : reject(error)));
   const port = await promise;
+  const connections = new OpenConnections();
+  const note = (message: unknown): void => {
+    const { socket } = message as { readonly socket: Socket };
+    if (socket.localPort === port) connections.add(socket);
+  };
+  subscribe(acceptedChannel, note);
   return {
     port,
     async [Symbol.asyncDispose]() {
       const closed = new Promise<void>((done) => server.tryShutdown(() => done()));
-      using _limit = world.timers.after(closeMs, () => server.forceShutdown());
+      unsubscribe(acceptedChannel, note);
+      using _limit = world.timers.after(closeMs, () => {
+        server.forceShutdown();
+        connections.cutAll();
+      });
       await closed;
     },
   };

@@ -13,6 +13,7 @@ import { healthRoutes } from './health-routes.ts';
 import { sendInPieces, zipForBrowsers } from './large-answer.ts';
 import { LargeBodies } from './large-bodies.ts';
 import { listeningApp, secureContext, trackSessions } from './listening-app.ts';
+import { OpenConnections } from './open-connections.ts';
 import { OpenStreams } from './open-streams.ts';
 import { openApiRoutes } from './openapi-routes.ts';
 import { type RequestHooks, requestHooks } from './request-hooks.ts';
@@ -36,6 +37,8 @@ export interface ApiServer extends AsyncDisposable {
 
 /** What is at work when the server closes is given this long to end. */
 const closingGraceMs = 2_000;
+/** Connections that are open still after so long are cut. */
+const closingLimitMs = closingGraceMs + 500;
 
 /** The HTTPS edge: every route of the API on one listener. */
 export async function createApiServer(options: ApiServerOptions): Promise<ApiServer> {
@@ -72,6 +75,8 @@ export async function createApiServer(options: ApiServerOptions): Promise<ApiSer
   await app.register(scoped((guarded) => guardedRoutes(guarded, options, server, hooks)));
 
   const sessions = trackSessions(app);
+  const connections = new OpenConnections();
+  app.server.on('connection', (socket) => connections.add(socket));
   app.addHook('preClose', async () => {
     streams.endAll();
     sessions.endAll();
@@ -92,7 +97,11 @@ export async function createApiServer(options: ApiServerOptions): Promise<ApiSer
       return { host: address, port: bound };
     },
     replaceCertificate: (tls) => (app.server as unknown as TlsServer).setSecureContext(secureContext(tls)),
-    [Symbol.asyncDispose]: () => app.close(),
+    async [Symbol.asyncDispose]() {
+      // Again and again: on a busy machine the port may be open for longer.
+      using _limit = options.world.timers.every(closingLimitMs, () => connections.cutAll());
+      await app.close();
+    },
   };
 }
 

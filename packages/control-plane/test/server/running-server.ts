@@ -178,7 +178,7 @@ export class ApiClient {
   }
 }
 
-async function adminIdentity(kubeconfigPath: string): Promise<AgentIdentity> {
+export async function adminIdentity(kubeconfigPath: string): Promise<AgentIdentity> {
   const { clusters, users } = parse(await readFile(kubeconfigPath, 'utf8'));
   const text = (base64: string): string => Buffer.from(base64, 'base64').toString();
   return {

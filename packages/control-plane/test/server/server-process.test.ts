@@ -1,8 +1,11 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { connect, type Socket } from 'node:net';
+import { PassThrough } from 'node:stream';
+import { connect as connectSecurely } from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { ApiClient, freePorts, temporaryFolder } from './running-server.ts';
+import { ApiClient, adminIdentity, freePorts, temporaryFolder } from './running-server.ts';
 
 // Whole servers, with threads and processes of their own, on a machine that may have other things to do.
 
@@ -37,6 +40,18 @@ function run(...flags: readonly string[]): Run {
   };
 }
 
+/** What machines that hang leave at a port: a connection before its handshake and one after it, neither of which ever ends. */
+async function hangingConnections(port: number, kubeconfigPath: string): Promise<readonly Socket[]> {
+  const { certificate: cert, privateKey: key } = await adminIdentity(kubeconfigPath);
+  const open = (): Socket => connect({ host: '127.0.0.1', port, allowHalfOpen: true }).on('error', () => undefined);
+  const plain = open();
+  await once(plain, 'connect');
+  const ALPNProtocols = ['h2', 'http/1.1'];
+  const secured = connectSecurely({ socket: open(), cert, key, ALPNProtocols, rejectUnauthorized: false });
+  await once(secured, 'secureConnect');
+  return [plain, secured.on('error', () => undefined)];
+}
+
 test('a mistake on the command line ends with code 2 and a sentence', async () => {
   const server = run('--listen', 'nowhere');
   expect(await server.end()).toBe(2);
@@ -45,7 +60,7 @@ test('a mistake on the command line ends with code 2 and a sentence', async () =
   );
 });
 
-test('a server says when it is ready, keeps what it acknowledged through SIGKILL, and ends in order on SIGTERM', async () => {
+test('a server says when it is ready, keeps what it acknowledged through SIGKILL, and ends in order on SIGTERM, also when its peers hang', async () => {
   await using folder = await temporaryFolder();
   const [api, gateway, peer] = await freePorts(3);
   const flags = ['--name', 's1', '--data-dir', folder.path, '--listen', `127.0.0.1:${api}`, '--log-level', 'warn'];
@@ -66,7 +81,16 @@ test('a server says when it is ready, keeps what it acknowledged through SIGKILL
   const second = run(...flags);
   await second.ready();
   expect((await admin.get(`${path}/kept`)).status).toBe(200);
+  using hanging = new DisposableStack();
+  for (const port of [api, gateway, peer])
+    for (const socket of await hangingConnections(port as number, kubeconfigPath))
+      hanging.defer(() => socket.destroy());
+  const events = new PassThrough();
+  const watched = admin.download(`${path}?watch=true`, events);
+  await once(events, 'data');
   second.process.kill('SIGTERM');
+  // A watch that is broken off is an error to its client.
+  await expect(watched).resolves.toBeUndefined();
   expect(await second.end()).toBe(0);
 
   const other = run(...flags, '--pod-cidr', '10.9.0.0/16');
