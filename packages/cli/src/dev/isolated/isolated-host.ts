@@ -81,8 +81,10 @@ function startInit(plan: ClusterPlan, host: HostPlan, folders: HostFolders, cgro
 /** Pid of the host's first process as this namespace numbers it; undefined when the host is down. */
 export function initPid(folders: HostFolders): number | undefined {
   try {
-    const outer = readFileSync(join(folders.run, 'outer.pid'), 'utf8');
-    const [child] = childrenOf(Number(outer));
+    const outer = Number(readFileSync(join(folders.run, 'outer.pid'), 'utf8'));
+    // The file outlives the host, and its pid is given away again: a stranger's child would be killed, or its namespaces entered.
+    if (!readFileSync(`/proc/${outer}/cmdline`, 'utf8').split('\0').includes(folders.run)) return undefined;
+    const [child] = childrenOf(outer);
     return child;
   } catch {
     return undefined;

@@ -1,0 +1,35 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { type HostFolders, initPid } from '../src/dev/isolated/isolated-host.ts';
+
+function hostFolders(): HostFolders {
+  const run = mkdtempSync(join(tmpdir(), 'berth-host-'));
+  onTestFinished(() => rmSync(run, { recursive: true, force: true }));
+  return { run, disk: '' };
+}
+
+/** Starts a process with this argument and one child, and notes it as the one that has booted the host; the pid of the child. */
+async function noteProcess({ run }: HostFolders, argument: string): Promise<number> {
+  const outer = spawn('sh', ['-c', `sh -c 'echo $$; read line'; true`, 'outer', argument]);
+  onTestFinished(() => void outer.stdin.end());
+  const [said] = await once(outer.stdout, 'data');
+  writeFileSync(join(run, 'outer.pid'), String(outer.pid));
+  return Number(said);
+}
+
+test('the first process of a host is the child of the one that has booted it', async () => {
+  const folders = hostFolders();
+  expect(initPid(folders)).toBeUndefined();
+  const child = await noteProcess(folders, folders.run);
+  expect(initPid(folders)).toBe(child);
+});
+
+test('a host is down when its pid was given away again, even to another host', async () => {
+  const folders = hostFolders();
+  await noteProcess(folders, `${folders.run}0`);
+  expect(initPid(folders)).toBeUndefined();
+});
