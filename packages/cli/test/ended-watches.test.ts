@@ -65,7 +65,7 @@ test('delete looks again when its watch ends, and is done once the name belongs 
     ['GET', listed('7', 'new')],
   ]);
   using _client = client;
-  expect(await deleteObjects(client, paper(), ['configmap', 'a'], { wait: true })).toBe(0);
+  await expect(deleteObjects(client, paper(), ['configmap', 'a'], { wait: true })).resolves.toBe(0);
   expect(left()).toBe(0);
 });
 
