@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { formatIndexes, parseIndexes } from '../src/job/completion-indexes.ts';
 import { jobController } from '../src/job/job-controller.ts';
 import { FakeCluster, type Loose } from './fake-cluster.ts';
@@ -14,9 +14,7 @@ interface World {
   readonly status: () => Readonly<Record<string, unknown>>;
 }
 
-function job(spec: object): World {
-  const cluster = new FakeCluster();
-  const loops = new Loops(cluster, [jobController]);
+function create(cluster: FakeCluster, spec: object): void {
   const template = {
     metadata: { labels: { app: 'sums' } },
     spec: { containers: [{ name: 'c' }], restartPolicy: 'Never' },
@@ -34,6 +32,12 @@ function job(spec: object): World {
       ...spec,
     },
   });
+}
+
+function job(spec: object): World {
+  const cluster = new FakeCluster();
+  const loops = new Loops(cluster, [jobController]);
+  create(cluster, spec);
   loops.settle();
   return {
     cluster,
@@ -56,6 +60,15 @@ function end({ cluster, loops }: World, pod: Loose | undefined, phase: 'Succeede
   });
   loops.settle();
 }
+
+function change({ cluster, loops }: World, changed: object): void {
+  cluster.edit(resource, key, ({ spec }) => ({ spec: { ...spec, ...changed } }));
+  loops.settle();
+}
+
+const indexOf = (pod: Loose) => pod.metadata.annotations?.['batch.kubernetes.io/job-completion-index'];
+const indexesOf = ({ pods }: World) => pods().map(indexOf);
+const keyOf = (pod: Loose | undefined) => `default/${pod?.metadata.name}`;
 
 const conditionsOf = ({ status }: World) =>
   ((status()['conditions'] ?? []) as readonly { type: string; status: string; reason: string }[])
@@ -118,9 +131,7 @@ test('a success ends the row of failures, and with it the longer pauses', () => 
 test('where each index counts its own failures, only the one that failed waits', () => {
   const world = job({ completions: 3, parallelism: 1, completionMode: 'Indexed', backoffLimitPerIndex: 2 });
   end(world, world.pods()[0], 'Failed');
-  const indexes = () =>
-    world.pods().map(({ metadata }) => metadata.annotations?.['batch.kubernetes.io/job-completion-index']);
-  expect(indexes()).toEqual(['1']);
+  expect(indexesOf(world)).toEqual(['1']);
 });
 
 test('gives up when the containers of a pod were started again as often as it may fail', () => {
@@ -161,7 +172,6 @@ test('ends its pods when its time is over', () => {
 
 test('numbers its pods, and makes those again that failed', () => {
   const world = job({ completions: 3, parallelism: 3, completionMode: 'Indexed' });
-  const indexOf = (pod: Loose | undefined) => pod?.metadata.annotations?.['batch.kubernetes.io/job-completion-index'];
   expect(world.pods().map(indexOf)).toEqual(['0', '1', '2']);
   end(world, world.pods()[1], 'Succeeded');
   end(world, world.pods()[0], 'Failed');
@@ -177,6 +187,87 @@ test('a failure that its policy calls fatal ends it at once', () => {
   const world = job({ podFailurePolicy: { rules } });
   end(world, world.pods()[0], 'Failed', 42);
   expect(conditionsOf(world)).toContain('Failed PodFailurePolicy');
+});
+
+test.each([
+  ['c', ['FailureTarget PodFailurePolicy', 'Failed PodFailurePolicy']],
+  ['helper', []],
+])('a rule about the container %s, when c has failed, leads to %j', (containerName, conditions) => {
+  const rules = [{ action: 'FailJob', onExitCodes: { containerName, operator: 'In', values: [42] } }];
+  const world = job({ podFailurePolicy: { rules } });
+  end(world, world.pods()[0], 'Failed', 42);
+  expect(conditionsOf(world)).toEqual(conditions);
+});
+
+test('a failure that its policy ignores is not counted, also when the leader ends in the middle', () => {
+  const rules = [{ action: 'Ignore', onPodConditions: [{ type: 'DisruptionTarget', status: 'True' }] }];
+  const world = job({ backoffLimit: 0, podFailurePolicy: { rules } });
+  const drained = keyOf(world.pods()[0]);
+  const conditions = [{ type: 'DisruptionTarget', status: 'True' }];
+  world.cluster.editStatus('pods', drained, { phase: 'Failed', conditions });
+  while (world.cluster.at('pods', drained).metadata.finalizers !== undefined) world.loops.step(0, 2);
+  world.cluster.delete('pods', drained);
+  world.loops.settle();
+  expect([conditionsOf(world), world.status()['failed'], world.pods().length]).toEqual([[], undefined, 1]);
+});
+
+test('with a parallelism of 0 it rests, and has not failed by that', () => {
+  const world = job({ backoffLimit: 0 });
+  change(world, { parallelism: 0 });
+  expect([world.pods(), conditionsOf(world)]).toEqual([[], []]);
+});
+
+test.each([
+  ['kubernetes.io/job-controller', 1],
+  ['example.com/queue', 0],
+])('managed by %s it has %i pods from the cluster', (managedBy, count) => {
+  expect(job({ managedBy }).pods()).toHaveLength(count);
+});
+
+describe('an indexed Job', () => {
+  const indexed = (completions: number, spec: object = {}) =>
+    job({ completionMode: 'Indexed', completions, parallelism: completions, ...spec });
+
+  test('may lose as many indexes as it says, and not one more', () => {
+    const world = indexed(3, { backoffLimitPerIndex: 0, maxFailedIndexes: 1 });
+    end(world, world.pods()[0], 'Failed');
+    expect([conditionsOf(world), world.status()['failedIndexes']]).toEqual([[], '0']);
+    end(world, world.pods()[0], 'Failed');
+    expect(conditionsOf(world)).toContain('Failed MaxFailedIndexesExceeded');
+  });
+
+  test('loses no index by a pod that it has sent away itself', () => {
+    const world = indexed(1, { backoffLimitPerIndex: 0 });
+    const [pod] = world.pods();
+    world.cluster.edit('pods', keyOf(pod), ({ spec }) => ({ spec: { ...spec, nodeName: 'n1' } }));
+    change(world, { suspend: true });
+    end(world, pod, 'Failed', 143);
+    expect([conditionsOf(world), world.status()['failedIndexes']]).toEqual([['Suspended JobSuspended'], '']);
+  });
+
+  test('holds a pod that somebody deletes against its index', () => {
+    const world = indexed(2, { backoffLimitPerIndex: 0 });
+    world.cluster.delete('pods', keyOf(world.pods()[0]));
+    world.loops.settle();
+    expect([indexesOf(world), world.status()['failedIndexes']]).toEqual([['1'], '0']);
+  });
+
+  test('that replaces only what has failed never has two pods of one index', () => {
+    const world = indexed(3, { parallelism: 2, podReplacementPolicy: 'Failed' });
+    const [first, second] = world.pods();
+    world.cluster.delete('pods', keyOf(first));
+    end(world, second, 'Succeeded');
+    expect(indexesOf(world)).toEqual(['2']);
+  });
+
+  test('that is made smaller forgets the indexes beyond its end, done or not', () => {
+    const world = indexed(12);
+    for (const pod of world.pods().filter((each) => ['4', '5', '6'].includes(indexOf(each) ?? '')))
+      end(world, pod, 'Succeeded');
+    change(world, { completions: 3, parallelism: 3 });
+    expect([indexesOf(world), conditionsOf(world)]).toEqual([['0', '1', '2'], []]);
+    expect(world.status()['completedIndexes']).toBeUndefined();
+  });
 });
 
 test('ends its pods while it is suspended, and goes on afterwards', () => {
@@ -202,9 +293,16 @@ test('goes by itself when its time to live is over', () => {
   expect(world.cluster.at(resource, key).metadata.deletionTimestamp).toBeDefined();
 });
 
+test('goes at once when its time to live is 0', () => {
+  const world = job({ ttlSecondsAfterFinished: 0 });
+  end(world, world.pods()[0], 'Succeeded');
+  expect(world.cluster.at(resource, key).metadata.deletionTimestamp).toBeDefined();
+});
+
 test.each([
   [[0, 1, 2, 5], '0-2,5'],
   [[3, 4], '3,4'],
+  [[2, 9, 10, 11], '2,9-11'],
   [[], undefined],
 ])('the numbers %j are written %s', (indexes, text) => {
   expect(formatIndexes(indexes)).toBe(text);
@@ -226,4 +324,15 @@ test('pods whose Job is gone, and pods that it let go, lose its finalizer', () =
   world.cluster.delete(resource, key);
   world.loops.settle();
   expect(held(second) ?? []).toEqual([]);
+});
+
+test('the pods of a Job lose its finalizer also when another Job has its name at once', () => {
+  const world = job({});
+  const old = keyOf(world.pods()[0]);
+  world.cluster.delete(resource, key);
+  create(world.cluster, {});
+  world.cluster.delete('pods', old);
+  world.loops.settle();
+  expect(world.cluster.at('pods', old).metadata.finalizers).toBeUndefined();
+  expect(world.pods().map(({ metadata }) => metadata.finalizers)).toEqual([['batch.kubernetes.io/job-tracking']]);
 });

@@ -15,7 +15,7 @@ import type { AnyObject, Controller, Now, Plan, ReconcileKey, View, Write } from
 import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
 import { statusWrites } from '../status-write.ts';
-import { creation, deletion, endCondition, indexOf, isIndexed, isTracked, untracked } from './job-pods.ts';
+import { creation, deletion, endCondition, indexOf, isBeyondEnd, isIndexed, isTracked, untracked } from './job-pods.ts';
 import { countsOf, type Failures, type JobTally, notedStatus, tallyOf } from './job-tally.ts';
 import { deadlineOf, type Verdict, verdictOn } from './job-verdict.ts';
 
@@ -26,6 +26,8 @@ const burst = 500;
 /** After a failure the next pod waits; twice as long after each further one. */
 const firstPauseMs = 10_000;
 const longestPauseMs = 600_000;
+/** In `managedBy`: the same as naming nobody. */
+const ownName = 'kubernetes.io/job-controller';
 
 /** Makes pods until a Job has succeeded, or has failed for good. */
 export const jobController: Controller = {
@@ -37,7 +39,7 @@ export const jobController: Controller = {
   reconcile(view, key, now): Plan {
     const job = view.of(jobs).get(key);
     if (job === undefined) return { writes: abandoned(key, view).map(untracked) };
-    if (job.spec.managedBy !== undefined) return { writes: [] };
+    if ((job.spec.managedBy ?? ownName) !== ownName) return { writes: [] };
     if (isOver(job)) return afterwards(job, view, now);
     if (isDeleting(job)) return { writes: view.of(pods).ownedBy(job.metadata.uid).filter(isTracked).map(untracked) };
     const { owned, writes: claims } = claimDependents(view, job, pods, job.spec.selector ?? {});
@@ -65,7 +67,9 @@ const podMark = 'pod ';
 function abandoned(key: ReconcileKey, view: View): readonly Stored<Pod>[] {
   if (key.startsWith(podMark)) {
     const pod = view.of(pods).get(key.slice(podMark.length));
-    return pod !== undefined && controllerOf(pod) === undefined && isTracked(pod) ? [pod] : [];
+    return pod !== undefined && isTracked(pod) && (controllerOf(pod) === undefined || isOfEarlierJob(pod, view))
+      ? [pod]
+      : [];
   }
   const [namespace, name] = key.split('/');
   return view
@@ -77,9 +81,18 @@ function abandoned(key: ReconcileKey, view: View): readonly Stored<Pod>[] {
     });
 }
 
+/** Its Job is gone, and another one has the name. */
+function isOfEarlierJob(pod: AnyObject, view: View): boolean {
+  const controller = controllerOf(pod);
+  if (controller?.kind !== 'Job') return false;
+  const job = view.of(jobs).get(keyOf(pod.metadata.namespace, controller.name));
+  return job !== undefined && job.metadata.uid !== controller.uid;
+}
+
 /** The Job that controls a pod, or all that would like to adopt it. */
 function jobsOfPod(pod: AnyObject, view: View): readonly ReconcileKey[] {
   const { labels, namespace } = pod.metadata;
+  if (isOfEarlierJob(pod, view)) return [`${podMark}${objectKey(pod)}`];
   const controller = controllerOf(pod);
   if (controller !== undefined) return controller.kind === 'Job' ? [keyOf(namespace, controller.name)] : [];
   const adopters = view
@@ -130,9 +143,11 @@ interface Steps {
 function nextSteps(job: Stored<Job>, tally: JobTally, now: Now): Steps {
   const { active } = tally;
   if (job.spec.suspend === true) return dismissal(job, active);
+  const beyond = active.filter((pod) => isBeyondEnd(job, indexOf(pod)));
+  if (beyond.length > 0) return dismissal(job, beyond);
   const surplus = active.length - wantedCount(job, tally);
   if (surplus > 0) return dismissal(job, active.slice(-surplus));
-  const missing = job.spec.podReplacementPolicy === 'Failed' ? -surplus - tally.terminatingCount : -surplus;
+  const missing = job.spec.podReplacementPolicy === 'Failed' ? -surplus - tally.terminating.length : -surplus;
   if (missing <= 0) return { writes: [] };
   const isEachForItself = job.spec.backoffLimitPerIndex !== undefined;
   const pauseMs = isEachForItself ? 0 : pauseOf(tally.failures, now);
@@ -167,8 +182,12 @@ function wantedCount({ spec }: Job, { active, completedIndexes, failedIndexes, s
   return Math.min(parallelism, Math.max(0, spec.completions - done));
 }
 
-function freeIndexes({ spec }: Job, { active, completedIndexes, failedIndexes }: JobTally): readonly number[] {
-  const taken = new Set([...active.map(indexOf), ...completedIndexes, ...failedIndexes]);
+function freeIndexes(
+  { spec }: Job,
+  { active, completedIndexes, failedIndexes, terminating }: JobTally,
+): readonly number[] {
+  const holders = spec.podReplacementPolicy === 'Failed' ? [...active, ...terminating] : active;
+  const taken = new Set([...holders.map(indexOf), ...completedIndexes, ...failedIndexes]);
   return Array.from({ length: spec.completions ?? 0 }, (_, index) => index).filter((index) => !taken.has(index));
 }
 

@@ -34,6 +34,11 @@ export function indexOf({ metadata }: Stored<Pod>): number | undefined {
   return Number.isSafeInteger(index) ? index : undefined;
 }
 
+/** Of an indexed Job that was made smaller: such an index counts for nothing any more. */
+export function isBeyondEnd(job: Job, index: number | undefined): boolean {
+  return isIndexed(job) && index !== undefined && index >= (job.spec.completions ?? 0);
+}
+
 /** How many pods of the same index failed before this one. */
 export function earlierFailures({ metadata }: Stored<Pod>): number {
   return Number(metadata.annotations?.[failuresAnnotation] ?? 0);

@@ -3,7 +3,7 @@ import { isDeleting } from '../ownership.ts';
 import { isFinished, isReady } from '../pod-state.ts';
 import { formatIndexes, parseIndexes } from './completion-indexes.ts';
 import { type FailureAction, failureAction } from './failure-policy.ts';
-import { earlierFailures, indexOf, isIndexed, isTracked } from './job-pods.ts';
+import { earlierFailures, indexOf, isBeyondEnd, isIndexed, isTracked } from './job-pods.ts';
 
 /** What a Job has come to, all pods that have ended included. */
 export interface JobTally {
@@ -11,7 +11,7 @@ export interface JobTally {
   /** Have ended and still carry the finalizer: in the numbers from now on. */
   readonly ended: readonly Stored<Pod>[];
   readonly readyCount: number;
-  readonly terminatingCount: number;
+  readonly terminating: readonly Stored<Pod>[];
   readonly succeeded: number;
   readonly failed: number;
   readonly completedIndexes: ReadonlySet<number>;
@@ -33,8 +33,8 @@ export interface Failures {
 /** Uids that the status names as ended were counted by nobody yet: the numbers follow when their pods have let go. */
 export function tallyOf(job: Stored<Job>, pods: readonly Stored<Pod>[]): JobTally {
   const { status = {} } = job;
-  const completedIndexes = new Set(parseIndexes(status.completedIndexes));
-  const failedIndexes = new Set(parseIndexes(status.failedIndexes));
+  const completedIndexes = indexesIn(job, status.completedIndexes);
+  const failedIndexes = indexesIn(job, status.failedIndexes);
   const failuresOfIndex = new Map<number, Failures>();
   const uncounted = status.uncountedTerminatedPods ?? {};
   const present = new Set(pods.map(({ metadata }) => metadata.uid));
@@ -46,6 +46,7 @@ export function tallyOf(job: Stored<Job>, pods: readonly Stored<Pod>[]): JobTall
   const ended = pods.filter((pod) => hasEnded(job, pod) && (isTracked(pod) || noted.has(pod.metadata.uid)));
   for (const pod of ended) {
     const index = isIndexed(job) ? indexOf(pod) : undefined;
+    if (isBeyondEnd(job, index)) continue;
     if (pod.status?.phase === 'Succeeded') {
       succeeded += 1;
       if (index !== undefined) completedIndexes.add(index);
@@ -55,17 +56,17 @@ export function tallyOf(job: Stored<Job>, pods: readonly Stored<Pod>[]): JobTall
     if (action.kind === 'fail-job') fatal ??= action.message;
     if (action.kind !== 'ignore') failed += 1;
   }
-  for (const pod of pods) {
-    if (pod.status?.phase !== 'Failed') continue;
-    const index = isIndexed(job) ? indexOf(pod) : undefined;
-    if (index !== undefined) noteIndexFailure(job, pod, index, failureAction(job, pod), failedIndexes, failuresOfIndex);
+  for (const pod of isIndexed(job) ? failedPods(pods, ended) : []) {
+    const index = indexOf(pod);
+    if (index !== undefined && !isBeyondEnd(job, index))
+      noteIndexFailure(job, pod, index, failureAction(job, pod), failedIndexes, failuresOfIndex);
   }
   const active = pods.filter((pod) => !isFinished(pod) && !isDeleting(pod));
   return {
     active,
     ended,
     readyCount: active.filter(isReady).length,
-    terminatingCount: pods.filter((pod) => !isFinished(pod) && isDeleting(pod)).length,
+    terminating: pods.filter((pod) => !isFinished(pod) && isDeleting(pod)),
     succeeded: isIndexed(job) ? completedIndexes.size : succeeded,
     failed,
     completedIndexes,
@@ -74,6 +75,22 @@ export function tallyOf(job: Stored<Job>, pods: readonly Stored<Pod>[]): JobTall
     fatal,
     failures: failuresInRow(pods),
   };
+}
+
+function indexesIn(job: Job, text: string | undefined): Set<number> {
+  return new Set(
+    parseIndexes(text)
+      .values()
+      .filter((index) => !isBeyondEnd(job, index)),
+  );
+}
+
+/** A deleted pod that has lost its finalizer was counted before, or sent away by the Job: how it ends says nothing. */
+function failedPods(pods: readonly Stored<Pod>[], ended: readonly Stored<Pod>[]): ReadonlySet<Stored<Pod>> {
+  return new Set([
+    ...pods.filter((pod) => pod.status?.phase === 'Failed' && !isDeleting(pod)),
+    ...ended.filter(({ status }) => status?.phase !== 'Succeeded'),
+  ]);
 }
 
 function failuresInRow(pods: readonly Stored<Pod>[]): Failures {
@@ -114,10 +131,12 @@ function endTimeMs({ metadata, status }: Stored<Pod>): number {
 }
 
 /** The status before its pods let go: what has ended is named, so that it is counted whatever comes between. */
-export function notedStatus({ status = {} }: Job, tally: JobTally): JobStatus {
+export function notedStatus(job: Job, tally: JobTally): JobStatus {
+  const { status = {} } = job;
   const uids = (phase: string): readonly string[] =>
     tally.ended
       .filter((pod) => (pod.status?.phase === 'Succeeded') === (phase === 'Succeeded'))
+      .filter((pod) => phase === 'Succeeded' || failureAction(job, pod).kind !== 'ignore')
       .map(({ metadata }) => metadata.uid);
   const join = (known: readonly string[] = [], more: readonly string[]): readonly string[] => [
     ...new Set([...known, ...more]),
@@ -136,7 +155,7 @@ export function notedStatus({ status = {} }: Job, tally: JobTally): JobStatus {
 
 /** The numbers of the status, with nothing left uncounted. */
 export function countsOf(job: Job, tally: JobTally): JobStatus {
-  const { active, failed, readyCount, succeeded, terminatingCount } = tally;
+  const { active, failed, readyCount, succeeded, terminating } = tally;
   const completedIndexes = formatIndexes(tally.completedIndexes);
   const failedIndexes =
     job.spec.backoffLimitPerIndex === undefined ? undefined : (formatIndexes(tally.failedIndexes) ?? '');
@@ -148,6 +167,6 @@ export function countsOf(job: Job, tally: JobTally): JobStatus {
     ...(failedIndexes === undefined ? {} : { failedIndexes }),
     uncountedTerminatedPods: {},
     ready: readyCount,
-    terminating: terminatingCount,
+    terminating: terminating.length,
   };
 }
