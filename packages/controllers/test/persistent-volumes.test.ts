@@ -46,6 +46,7 @@ test('a claim gets the smallest volume that suits, and both say so', () => {
 test.each([
   ['another class', { storageClassName: 'fast' }, {}],
   ['another access mode', { accessModes: ['ReadWriteMany'] }, {}],
+  ['a second access mode', { accessModes: ['ReadWriteOnce', 'ReadOnlyMany'] }, {}],
   ['a block device', { volumeMode: 'Block' }, {}],
   ['labels that it lacks', { selector: { matchLabels: { disk: 'ssd' } } }, {}],
   ['a volume that is kept for another', {}, { claimRef: { namespace: 'default', name: 'other' } }],
@@ -64,6 +65,15 @@ test('a volume that is kept for a claim waits for it, and is preferred to a smal
   expect(cluster.volume('kept')).toBe('Available data');
   cluster.have(claim('data'));
   expect(cluster.claim('data')).toBe('Bound kept');
+});
+
+test('a volume that is kept for a claim is its volume whatever class the claim was given, if it is large enough', () => {
+  const keptFor = (name: string) => ({ claimRef: { namespace: 'default', name } });
+  const ofDefault = { storageClassName: 'standard' };
+  cluster.have(storageClass('standard', { provisioner: folderDriver, volumeBindingMode: 'WaitForFirstConsumer' }));
+  cluster.have(volume('saved', keptFor('data')), volume('tiny', { ...keptFor('logs'), capacity: { storage: '1Mi' } }));
+  cluster.have(claim('data', ofDefault), claim('logs', ofDefault));
+  expect([cluster.claim('data'), cluster.claim('logs')]).toEqual(['Bound saved', 'Pending']);
 });
 
 test('a claim that names its volume gets this one or none', () => {
@@ -251,6 +261,19 @@ test('a pod brings a claim along, which is its own', () => {
   const made = cluster.at('persistentvolumeclaims', 'default/p-scratch');
   expect(made).toMatchObject({ metadata: { labels: { of: 'p' } }, spec });
   expect(made.metadata.ownerReferences).toMatchObject([{ kind: 'Pod', name: 'p', controller: true }]);
+});
+
+test('a pod that brings two claims along has each as its own template says', () => {
+  const sized = (storage: string) => ({ resources: { requests: { storage } } });
+  const volumes = Object.entries({ a: '1Gi', b: '2Gi' }).map(([name, storage]) => ({
+    name,
+    ephemeral: { volumeClaimTemplate: { spec: sized(storage) } },
+  }));
+  cluster.have(pod('p', { spec: { volumes } }));
+  expect(cluster.all('persistentvolumeclaims')).toMatchObject([
+    { metadata: { name: 'p-a' }, spec: sized('1Gi') },
+    { metadata: { name: 'p-b' }, spec: sized('2Gi') },
+  ]);
 });
 
 test('there is a default class from the start, until somebody deletes it', () => {

@@ -27,11 +27,12 @@ export function isKeptFor({ spec }: PersistentVolume, { metadata }: Stored<Persi
 }
 
 /** What a claim asks for that the volume has not, in Kubernetes' words; undefined when it suits. */
-export function mismatchOf(volume: PersistentVolume, claim: PersistentVolumeClaim): string | undefined {
+export function mismatchOf(volume: PersistentVolume, claim: Stored<PersistentVolumeClaim>): string | undefined {
   const [size, wanted] = [volume.spec?.capacity?.['storage'], claim.spec?.resources?.requests?.['storage']];
   if (compareQuantities(parseQuantity(size ?? '0'), parseQuantity(wanted ?? '0')) < 0)
     return 'requested PV is too small';
-  if (classOf(volume) !== classOf(claim)) return 'storageClassName does not match';
+  // A claim that names no class is given the default one: that must not part it from the volume that is kept for it.
+  if (classOf(volume) !== classOf(claim) && !isKeptFor(volume, claim)) return 'storageClassName does not match';
   if ((volume.spec?.volumeMode ?? 'Filesystem') !== (claim.spec?.volumeMode ?? 'Filesystem'))
     return 'incompatible volumeMode';
   const modes = volume.spec?.accessModes ?? [];
