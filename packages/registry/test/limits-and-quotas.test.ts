@@ -15,6 +15,28 @@ afterEach(() => engine[Symbol.asyncDispose]());
 const create = (resource: string, object: object) => engine.registry.create(resource, 'default', object, admin);
 const asking = (resources: object) => ({ containers: [{ name: 'c', image: 'web:1', resources }] });
 
+const sized = (storage: string) => ({ resources: { requests: { storage } } });
+
+/** A bound claim that may grow; answers how to write it again with a size. */
+async function boundClaim(storage: string): Promise<(storage: string) => Promise<unknown>> {
+  const { registry } = engine;
+  const storageClass = { metadata: { name: 'growing' }, provisioner: 'example.com/disk', allowVolumeExpansion: true };
+  await registry.create('storageclasses.storage.k8s.io', undefined, storageClass, admin);
+  const spec = { accessModes: ['ReadWriteOnce'], storageClassName: 'growing', volumeName: 'v' };
+  const ref = { resource: 'persistentvolumeclaims', namespace: 'default', name: 'data' };
+  await create(ref.resource, { metadata: { name: 'data' }, spec: { ...spec, ...sized(storage) } });
+  await registry.modify(ref, 'status', (now) => ({ ...now, status: { phase: 'Bound' } }), admin);
+  return (asked) => {
+    const metadata = { labels: { asked } };
+    return registry.modify(
+      ref,
+      'object',
+      (now) => ({ ...now, metadata: { ...now.metadata, ...metadata }, spec: { ...spec, ...sized(asked) } }),
+      admin,
+    );
+  };
+}
+
 describe('the limits of a namespace', () => {
   const limits = (...items: readonly object[]) =>
     create('limitranges', { metadata: { name: 'bounds' }, spec: { limits: items } });
@@ -72,6 +94,21 @@ describe('the limits of a namespace', () => {
       reason: 'Forbidden',
       message: `pods "web" is forbidden: ${why}`,
     });
+  });
+
+  test('hold for init containers too', async () => {
+    await limits({ type: 'Container', max: { cpu: '1' } });
+    const initContainers = [{ name: 'prepare', image: 'web:1', resources: { limits: { cpu: '2' } } }];
+    await expect(create('pods', pod('web', { initContainers }))).rejects.toThrow('is 1, but limit is 2');
+  });
+
+  test('hold for a claim that grows, and leave one alone that was larger before them', async () => {
+    const ask = await boundClaim('3Gi');
+    await limits({ type: 'PersistentVolumeClaim', max: { storage: '2Gi' } });
+    await ask('3Gi');
+    await expect(ask('4Gi')).rejects.toThrow(
+      'maximum storage usage per PersistentVolumeClaim is 2Gi, but request is 4Gi',
+    );
   });
 });
 
@@ -206,6 +243,23 @@ describe('a quota', () => {
     [{ pods: '1' }, selecting('PriorityClass', 'Exists', 'high'), 'matchExpressions[0].values: Forbidden'],
   ])('of %j with %j would not limit what it seems to, and is refused', async (hard, spec, why) => {
     expect(await refusalOf(quota(hard, spec))).toMatchObject({ code: 422, message: expect.stringContaining(why) });
+  });
+
+  test('with two scopes is about the pods that are in both', async () => {
+    await quota({ pods: '0' }, { scopes: ['BestEffort', 'Terminating'] });
+    const made = await Promise.allSettled([
+      create('pods', pod('lasting')),
+      create('pods', pod('asking', { ...asking({ requests: { cpu: '1m' } }), activeDeadlineSeconds: 60 })),
+      create('pods', pod('both', { activeDeadlineSeconds: 60 })),
+    ]);
+    expect(made.map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled', 'rejected']);
+  });
+
+  test('counts of a claim that grows only what is added', async () => {
+    await quota({ 'requests.storage': '3Gi' });
+    const ask = await boundClaim('2Gi');
+    await expect(ask('3Gi')).resolves.toBeDefined();
+    await expect(ask('4Gi')).rejects.toThrow('requested: requests.storage=1Gi, used: requests.storage=3Gi');
   });
 
   test('counts what an existing service comes to need', async () => {

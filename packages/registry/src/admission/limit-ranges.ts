@@ -2,6 +2,7 @@ import {
   type Amounts,
   type Container,
   compareQuantities,
+  deepEqual,
   forbidden,
   formatQuantity,
   type LimitRange,
@@ -13,6 +14,7 @@ import {
   qosClass,
   resources,
 } from '@berth/api';
+import type { StoredObject } from '../registry.ts';
 import { storageRange } from '../stored/resource-key.ts';
 import { decodeStored } from '../stored/stored-object.ts';
 import type { ObjectDraft } from '../write/object-draft.ts';
@@ -28,13 +30,16 @@ export const limitRanges: AdmissionStep = {
   name: 'limit-ranges',
   concerns: ({ resource }, operation) =>
     operation === 'resize' ||
-    (operation === 'create' && (resource === pods.resource || resource === persistentVolumeClaims.resource)),
+    (operation === 'create' && resource === pods.resource) ||
+    ((operation === 'create' || operation === 'update') && resource === persistentVolumeClaims.resource),
   async complete(draft, request) {
     if (request.kind.resource !== pods.resource || request.operation === 'resize') return;
     const items = (await itemsFor(request)).filter(({ type }) => type === 'Container');
     if (items.length > 0) fillResources(draft, items);
   },
   async admit(draft, request) {
+    // A claim that is older than the limits can still be bound, labelled and deleted.
+    if (request.operation === 'update' && deepEqual(askedBy(draft), askedBy(request.before))) return;
     const items = await itemsFor(request);
     const faults = request.kind.resource === pods.resource ? podFaults(draft, items) : claimFaults(draft, items);
     if (faults.length === 0) return;
@@ -94,9 +99,12 @@ function podFaults(draft: ObjectDraft, items: readonly LimitRangeItem[]): readon
   });
 }
 
+function askedBy(claim: ObjectDraft | StoredObject | undefined): Readonly<Record<string, string>> | undefined {
+  return (claim?.['spec'] as PersistentVolumeClaim['spec'])?.resources?.requests;
+}
+
 function claimFaults(draft: ObjectDraft, items: readonly LimitRangeItem[]): readonly string[] {
-  const spec = draft['spec'] as PersistentVolumeClaim['spec'];
-  const requests = parsedAmounts(spec?.resources?.requests);
+  const requests = parsedAmounts(askedBy(draft));
   return items
     .filter(({ type }) => type === 'PersistentVolumeClaim')
     .flatMap((item) => [...tooLittle(item, requests, new Map()), ...beyond(item, 'request', requests)]);
