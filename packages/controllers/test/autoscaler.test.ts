@@ -110,6 +110,29 @@ describe('the number of pods', () => {
     expect(autoscaler().metadata.resourceVersion).toBe(before);
   });
 
+  test.each([
+    [110, 6],
+    [50, 4],
+    [20, 1],
+  ])('has a tolerance for each direction: four pods at %i percent become %i', (millis, pods) => {
+    const scaleDown = { tolerance: '0.5', stabilizationWindowSeconds: 0 };
+    scaled(4, { behavior: { scaleUp: { tolerance: '0.05' }, scaleDown } });
+    use(millis);
+    expect(look()).toBe(pods);
+  });
+
+  test('counts what sidecars ask for, and not what other init containers do', () => {
+    scaled(1);
+    const resources = { requests: { cpu: '100m' } };
+    const initContainers = [
+      { name: 'prepare', resources },
+      { name: 'proxy', resources, restartPolicy: 'Always' },
+    ];
+    cluster.edit('pods', 'default/web-1', ({ spec }) => ({ spec: { ...spec, initContainers } }));
+    use(480);
+    expect(look()).toBe(3);
+  });
+
   test('falls when nothing within five minutes has asked for more', () => {
     scaled(10);
     use(80);
@@ -310,6 +333,13 @@ describe('metrics that pods tell of themselves', () => {
     expect(look()).toBe(Math.min(pods, 4));
     cluster.advance(15_000);
     expect(look()).toBe(target.type === 'Value' ? 6 : 3);
+  });
+
+  test('from outside are the sum of all their series', () => {
+    const target = { type: 'AverageValue', averageValue: '5' };
+    scaled(1, { metrics: [{ type: 'External', external: { metric, target } }] });
+    cluster.metrics.external = () => [4, 10];
+    expect(look()).toBe(3);
   });
 
   test('from outside bring a workload back from zero', () => {

@@ -92,6 +92,16 @@ test('old Jobs go, the last three that succeeded and the last one that failed st
   expect(cluster.at(resource, key).status).toMatchObject({ lastSuccessfulTime: formatTime(cluster.now.wallMs) });
 });
 
+test.each([
+  ['Complete', { successfulJobsHistoryLimit: 0 }],
+  ['Failed', { failedJobsHistoryLimit: 0 }],
+] as const)('no Job that is %s stays with %j, and its time is not served again', (how, limit) => {
+  create(limit);
+  pass(5 * minuteMs);
+  finish(jobNames()[0] ?? '', how);
+  expect(jobNames()).toEqual([]);
+});
+
 test('follows the clock of its time zone, also on the day when it is changed', () => {
   const at = (text: string): number => parseTime(text) ?? 0;
   cluster.now = { ...cluster.now, wallMs: at('2026-03-28T23:00:00Z') };

@@ -1,3 +1,4 @@
+import { selectsNode } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
 import { daemonSetController } from '../src/daemon-set/daemon-set-controller.ts';
 import { FakeCluster, type Loose } from './fake-cluster.ts';
@@ -69,6 +70,47 @@ test('only nodes that fit have one, and it leaves a node that no longer does', (
   cluster.edit('nodes', 'n2', ({ metadata }) => ({ metadata: { ...metadata, labels: {} } }));
   loops.settle();
   expect(places()).toEqual(['n1']);
+});
+
+const label = (name: string, labels: object) =>
+  cluster.edit('nodes', name, ({ metadata }) => ({ metadata: { ...metadata, labels } }));
+
+test('a node must have every label of the selector', () => {
+  label('n1', { disk: 'fast' });
+  label('n2', { disk: 'fast', zone: 'east' });
+  label('n3', { zone: 'east' });
+  create({ template: template('web:1', { nodeSelector: { disk: 'fast', zone: 'east' } }) });
+  expect(places()).toEqual(['n2']);
+});
+
+test('one term of an affinity is enough, and each pod can go to its node and to no other', () => {
+  label('n1', { zone: 'east' });
+  label('n2', { zone: 'west' });
+  const nodeSelectorTerms = ['east', 'west'].map((zone) => ({
+    matchExpressions: [{ key: 'zone', operator: 'In', values: [zone] }],
+  }));
+  const affinity = { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } } };
+  create({ template: template('web:1', { affinity }) });
+  const open = living().map(({ spec }) => {
+    const required = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
+    return cluster
+      .all('nodes')
+      .flatMap(({ metadata: { name, labels = {} } }) =>
+        required === undefined || selectsNode(required, { name, labels }) ? [name] : [],
+      );
+  });
+  expect(open.sort()).toEqual([['n1'], ['n2']]);
+});
+
+test('of two pods on one node the older one stays', () => {
+  create();
+  const before = living();
+  const [{ metadata, spec }] = before as [Loose];
+  const { labels, namespace, ownerReferences } = metadata;
+  cluster.advance(60_000);
+  cluster.create('pods', { metadata: { name: 'a-double', namespace, labels, ownerReferences }, spec });
+  loops.settle();
+  expect(living()).toEqual(before);
 });
 
 test('a cordon does not keep it away, a taint that it does not tolerate does', () => {

@@ -57,6 +57,15 @@ test('a role that is labelled for view is part of view, edit and admin, until it
   for (const level of ['view', 'edit', 'admin']) expect(allows(level, 'get', 'boats', 'example.org')).toBe(false);
 });
 
+test('a role with two selectors has the rules of what either selects', () => {
+  for (const name of ['boats', 'cars', 'trains'])
+    newRole(name, [{ apiGroups: [''], resources: [name], verbs: ['get'] }], { about: name });
+  const clusterRoleSelectors = ['boats', 'trains'].map((about) => ({ matchLabels: { about } }));
+  cluster.create(roles, { metadata: { name: 'travel' }, aggregationRule: { clusterRoleSelectors } });
+  loops.settle();
+  expect(role('travel')?.rules?.flatMap(({ resources }) => resources)).toEqual(['boats', 'trains']);
+});
+
 test('what somebody took from a default role or binding is given back, what he added stays', () => {
   const added = { nonResourceURLs: ['/own'], verbs: ['get'] };
   cluster.edit(roles, 'system:discovery', () => ({ rules: [added] }));

@@ -34,6 +34,8 @@ function allowed(spec: object): unknown {
 
 test.each([
   [{ minAvailable: 2 }, { disruptionsAllowed: 1, currentHealthy: 3, desiredHealthy: 2, expectedPods: 3 }],
+  [{ minAvailable: 0 }, { disruptionsAllowed: 3, desiredHealthy: 0 }],
+  [{ maxUnavailable: 0 }, { disruptionsAllowed: 0, desiredHealthy: 4 }],
   [{ minAvailable: '50%' }, { disruptionsAllowed: 1, desiredHealthy: 2, expectedPods: 4 }],
   [{ maxUnavailable: 1 }, { disruptionsAllowed: 0, desiredHealthy: 3, expectedPods: 4 }],
   [{ maxUnavailable: '50%' }, { disruptionsAllowed: 1, desiredHealthy: 2, expectedPods: 4 }],
@@ -58,4 +60,11 @@ test('the pods of a Deployment are as many as it wants, whatever a rollout has l
   const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'Deployment', name: 'web', uid, controller: true }];
   cluster.edit('replicasets.apps', key, ({ metadata }) => ({ metadata: { ...metadata, ownerReferences } }));
   expect(allowed({ maxUnavailable: 2 })).toMatchObject({ expectedPods: 6, disruptionsAllowed: 0 });
+});
+
+test('the pods of two workloads are as many as both want', () => {
+  const { uid } = cluster.create('replicasets.apps', replicaSet('canary', 2)).metadata;
+  const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'canary', uid, controller: true }];
+  cluster.create('pods', pod('d', { metadata: { labels: { app: 'web' }, ownerReferences } }));
+  expect(allowed({ minAvailable: '50%' })).toMatchObject({ expectedPods: 6, desiredHealthy: 3 });
 });

@@ -150,6 +150,21 @@ describe('what containers have been through', () => {
   });
 });
 
+test.each([
+  [2, 'containerStatuses', 'Crash'],
+  [2, 'initContainerStatuses', 'Crash'],
+  [3, 'containerStatuses', undefined],
+])('half of the new copies decide: when one of %i keeps ending in its %s, that is %s', (maxSurge, part, signal) => {
+  const strategy = { type: 'RollingUpdate', rollingUpdate: { maxSurge, maxUnavailable: 0 } };
+  const running = monitored('Deployment', { strategy });
+  running.release('web', 'unready');
+  running.pass(3);
+  const name = running.pods('web').find((pod) => imageOf(pod) === 'unready')?.metadata.name;
+  running.cluster.editStatus('pods', `default/${name}`, { [part]: [{ name: 'c', restartCount: 2 }] });
+  running.pass(3);
+  expect(undone(running)?.reason).toBe(signal);
+});
+
 describe('the times of probes', () => {
   const busy = { ...slow, nodeWasBusy: true };
   test.each([

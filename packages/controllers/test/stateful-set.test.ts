@@ -123,6 +123,14 @@ test('fewer replicas end the last pods first, one at a time', () => {
   expect(names()).toEqual(['db-0']);
 });
 
+test('the last of eleven pods is db-10, not db-9', () => {
+  create({ replicas: 11 });
+  run();
+  cluster.edit(resource, key, ({ spec }) => ({ spec: { ...spec, replicas: 8 } }));
+  loops.settle();
+  expect(run()).toEqual(['ended db-10', 'ended db-9', 'ended db-8']);
+});
+
 test('scaling down waits while pods are not ready', () => {
   create();
   run();
@@ -231,5 +239,20 @@ test('claims go with the StatefulSet, or with the pods that are too many, where 
   expect(ownersOfClaims()).toEqual([
     ['data-db-0', undefined],
     ['data-db-1', undefined],
+  ]);
+});
+
+test('the policy holds for every claim of a pod, and leaves other owners their place', () => {
+  const backup = { apiVersion: 'v1', kind: 'ConfigMap', name: 'backup', uid: 'other' };
+  const metadata = { name: 'log-db-0', namespace: 'default', ownerReferences: [backup] };
+  cluster.create('persistentvolumeclaims', { metadata, spec: claimSpec });
+  create({
+    replicas: 1,
+    volumeClaimTemplates: ['data', 'log'].map((name) => ({ metadata: { name }, spec: claimSpec })),
+    persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Delete' },
+  });
+  expect(ownersOfClaims()).toEqual([
+    ['data-db-0', ['db']],
+    ['log-db-0', ['backup', 'db']],
   ]);
 });

@@ -305,6 +305,26 @@ test('a driver is asked for what it says it can do, and for nothing else', async
   });
 });
 
+test('a driver is told the group 0 like any other', async () => {
+  driver.capabilities = [csiV1.RPC_Type.VOLUME_MOUNT_GROUP];
+  const { mounter } = await nodeWith();
+  const use = claimed();
+  await mounter.mount({ ...use, pod: { ...use.pod, spec: { ...use.pod.spec, securityContext: { fsGroup: 0 } } } });
+  expect(driver.last['publish']).toHaveProperty('volumeCapability.accessType.value.volumeMountGroup', '0');
+});
+
+test.each([
+  [false, false, false],
+  [true, false, true],
+  [false, true, true],
+])('readOnly %s in the pod and %s in the volume is published as %s', async (ofPod, ofVolume, readonly) => {
+  const { mounter } = await nodeWith();
+  const use = claimed({}, { csi: { driver: name, volumeHandle: 'vol-1', readOnly: ofVolume } });
+  const volume = { name: 'data', persistentVolumeClaim: { claimName: 'data', readOnly: ofPod } };
+  await mounter.mount({ ...use, volume });
+  expect(driver.last['publish']).toMatchObject({ readonly });
+});
+
 test('a block volume is asked for as a device', async () => {
   const { mounter } = await nodeWith();
   const { isOwnable, path } = await mounter.mount(claimed({}, { volumeMode: 'Block' }));

@@ -40,6 +40,17 @@ describe('as in Kubernetes', () => {
     expect(answer).toEqual(refusal === '' ? '' : expect.stringContaining(refusal));
   });
 
+  test.each([
+    [{ type: 'array', items: { type: 'integer' }, maxItems: 0 }, [], [1]],
+    [{ type: 'object', additionalProperties: { type: 'integer' }, maxProperties: 0 }, {}, { a: 1 }],
+    [{ type: 'string', maxLength: 0 }, '', 'a'],
+    [{ type: 'integer', maximum: 0 }, 0, 1],
+    [{ type: 'integer', minimum: 0 }, 0, -1],
+  ])('0 is a limit: %j takes %j and refuses %j', (schema, within, beyond) => {
+    expect(refusalOf(schema, { spec: within })).toBe('');
+    expect(refusalOf(schema, { spec: beyond })).toContain('spec');
+  });
+
   test('unknown metadata within a map is named with the key in brackets', () => {
     const schema = { type: 'object', additionalProperties: { type: 'object', 'x-kubernetes-embedded-resource': true } };
     const { unknownFields } = customForm(rootOf(schema), 'Thing').decode({ spec: { a: { b: 1, metadata: { c: 1 } } } });

@@ -120,3 +120,21 @@ test('a namespace keeps pods out that may do too much, and tells what workloads 
   const wrong = { metadata: { name: 'x', labels: { 'pod-security.kubernetes.io/warn': 'strict' } } };
   await expect(cluster.put('namespaces', wrong)).rejects.toThrow(/must be one of privileged, baseline, restricted/);
 });
+
+test('a pod that ran before its namespace got stricter may be changed, but gets no worse', async () => {
+  const container = { name: 'c', image: 'c:1', securityContext: { privileged: true } };
+  await cluster.put('pods', { metadata: { name: 'old' }, spec: { containers: [container] } });
+  const secured = { metadata: { name: 'default', labels: { 'pod-security.kubernetes.io/enforce': 'baseline' } } };
+  await cluster.objects.update({ resource: 'namespaces', name: 'default' }, secured, cluster.context);
+  const annotate = (annotations: object) =>
+    cluster.objects.modify(
+      { resource: 'pods', namespace: 'default', name: 'old' },
+      'object',
+      (now) => ({ ...now, metadata: { ...now.metadata, annotations } }),
+      cluster.context,
+    );
+  await expect(annotate({ note: 'to be replaced' })).resolves.toBeDefined();
+  await expect(annotate({ 'container.apparmor.security.beta.kubernetes.io/c': 'unconfined' })).rejects.toThrow(
+    /violates PodSecurity .*AppArmor/,
+  );
+});

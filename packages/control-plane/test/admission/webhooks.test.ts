@@ -133,6 +133,14 @@ describe('a validating webhook', () => {
     expect(server.asked).toHaveLength(1);
   });
 
+  test('is asked although one of its name in another configuration has agreed', async () => {
+    await using server = await WebhookServer.open((_question, path) => ({ allowed: !path.includes('strict') }));
+    const strict = { url: `https://127.0.0.1:${server.port}/strict`, caBundle: server.caBundle };
+    await cluster.put(validating, gate('one', webhook(server)));
+    await cluster.put(validating, gate('two', webhook({ client: strict })));
+    await expect(create('a')).rejects.toThrow('denied the request');
+  });
+
   test('warns, and has things noted', async () => {
     await using server = await WebhookServer.open(() => ({
       allowed: true,

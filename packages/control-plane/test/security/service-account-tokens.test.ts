@@ -23,3 +23,13 @@ test('a token is good until its end also where it is known, and no longer than i
   authorities = [next];
   expect(await areGood()).toEqual([false, false]);
 });
+
+test('a token lives for a year at most, and says so', async () => {
+  const world = new ManualWorld();
+  const authority = await generateKeyPair();
+  const tokens = new ServiceAccountTokens({ authorities: () => [authority], clusterDomain: 'cluster.local', world });
+  const yearSeconds = 365 * 24 * 3_600;
+  const { expiresMs, token } = await tokens.issue({ claims, audiences: [], lifeSeconds: yearSeconds + 60 });
+  await world.pass(yearSeconds * 1_000);
+  expect([expiresMs, await tokens.verify(token)]).toEqual([world.clock.wallMs(), undefined]);
+});

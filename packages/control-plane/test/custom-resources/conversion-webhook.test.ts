@@ -1,0 +1,47 @@
+import type { ApiObject } from '@berth/api';
+import { realWorld } from '@berth/world';
+import { expect, test } from 'vitest';
+import { draftOf } from '../../../api/test/custom/definitions.ts';
+import { conversionWebhook } from '../../src/custom-resources/conversion-webhook.ts';
+import type { WebhookReach } from '../../src/webhooks/webhook-client.ts';
+import { WebhookServer } from '../admission/webhook-server.ts';
+
+const thing = (version: string, name: string, metadata: object = {}): ApiObject => ({
+  apiVersion: `example.com/${version}`,
+  kind: 'Thing',
+  metadata: { name, ...metadata },
+});
+
+/** Asks for the things `a` and `b` in v2, of a webhook that answers so. */
+async function converted(convertedObjects: readonly object[], result: object = { status: 'Success' }) {
+  await using server = await WebhookServer.open(() => ({ convertedObjects, result }));
+  const webhook = { clientConfig: server.client, conversionReviewVersions: ['v1'] };
+  const definition = draftOf({
+    metadata: { name: 'things.example.com' },
+    spec: {
+      group: 'example.com',
+      scope: 'Cluster',
+      names: { plural: 'things', kind: 'Thing' },
+      versions: [{ name: 'v1', served: true, storage: true }],
+      conversion: { strategy: 'Webhook', webhook },
+    },
+  });
+  const ask = conversionWebhook({ world: realWorld } as WebhookReach, definition);
+  return await ask?.([thing('v1', 'a', { uid: '1' }), thing('v1', 'b', { uid: '2' })], 'example.com/v2');
+}
+
+test('each object of a list stays who it is: a webhook changes its fields, labels and annotations alone', async () => {
+  const labels = { converted: 'yes' };
+  expect(await converted([thing('v2', 'a', { labels }), { ...thing('v2', 'b', { uid: '9' }), size: 2 }])).toEqual([
+    thing('v2', 'a', { uid: '1', labels }),
+    { ...thing('v2', 'b', { uid: '2' }), size: 2 },
+  ]);
+});
+
+test.each([
+  ['it was asked for 2 objects and answered 1', [thing('v2', 'a')], undefined],
+  ['it answered example.com/v1 Thing when asked for example.com/v2', [thing('v2', 'a'), thing('v1', 'b')], undefined],
+  ['no such size', [], { status: 'Failure', message: 'no such size' }],
+])('a conversion fails with: %s', async (why, objects, result) => {
+  await expect(converted(objects, result)).rejects.toThrow(`conversion webhook for things.example.com failed: ${why}`);
+});
