@@ -20,6 +20,7 @@ const path = '/apis/apps/v1/namespaces/default/deployments';
 const mergePatch = 'application/merge-patch+json';
 const podsPerDeployment = 500;
 const pollMs = 100;
+const progressMs = 5_000;
 /** Events are written a little later than what they tell of. */
 const settlingMs = 20_000;
 
@@ -54,7 +55,16 @@ class Workloads {
     const cpu = process.cpuUsage();
     const startMs = performance.now();
     await Promise.all(Array.from({ length: this.#count }, (_, at) => send(`load-${at}`, replicas)));
-    while (!(await this.#isComplete(replicas))) await new Promise((resolve) => setTimeout(resolve, pollMs));
+    let shownMs = startMs;
+    for (;;) {
+      const all = await this.#deployments();
+      if (all?.every((one) => isComplete(one, replicas)) === true) break;
+      if (all !== undefined && performance.now() - shownMs >= progressMs) {
+        shownMs = performance.now();
+        process.stderr.write(`${what}: ${progressOf(all)} of ${pods}\n`);
+      }
+      await new Promise((resolve) => setTimeout(resolve, pollMs));
+    }
     const seconds = (performance.now() - startMs) / 1_000;
     const { system, user } = process.cpuUsage(cpu);
     return { what, pods: moved, seconds, writes: (await this.#revision()) - before, cpuMs: (system + user) / 1_000 };
@@ -77,7 +87,7 @@ class Workloads {
     return (await this.#client.json<{ readonly items: readonly unknown[] }>(list)).items.length;
   }
 
-  async #isComplete(replicas: number): Promise<boolean> {
+  async #deployments(): Promise<readonly Deployment[] | undefined> {
     const { items } = await this.#client
       .json<{ readonly items: readonly Deployment[] }>({ path })
       .catch((error: unknown) => {
@@ -85,19 +95,27 @@ class Workloads {
         if (error instanceof ApiFailure && error.code === 503) return { items: undefined };
         throw error;
       });
-    if (items === undefined) return false;
-    return items.every(
-      ({ metadata, status = {} }) =>
-        status.observedGeneration === metadata.generation &&
-        status.updatedReplicas === replicas &&
-        status.replicas === replicas &&
-        status.availableReplicas === replicas,
-    );
+    return items;
   }
 
   async #revision(): Promise<number> {
     return (await this.#client.json<{ readonly revision: number }>({ path: '/berth/v1/servers' })).revision;
   }
+}
+
+function isComplete({ metadata, status = {} }: Deployment, replicas: number): boolean {
+  return (
+    status.observedGeneration === metadata.generation &&
+    status.updatedReplicas === replicas &&
+    status.replicas === replicas &&
+    status.availableReplicas === replicas
+  );
+}
+
+function progressOf(all: readonly Deployment[]): string {
+  const sum = (field: 'updatedReplicas' | 'availableReplicas'): number =>
+    all.reduce((count, { status }) => count + (status?.[field] ?? 0), 0);
+  return `${sum('updatedReplicas')} pods up to date, ${sum('availableReplicas')} available`;
 }
 
 function template(name: string, image: string): object {
