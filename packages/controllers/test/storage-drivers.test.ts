@@ -87,10 +87,22 @@ test('the volume of a pod that has ended goes to the next node when its own has 
   expect(attachments()).toEqual(['v.n2']);
 });
 
-test('a volume for many nodes is attached to all that use it', () => {
-  const accessModes = ['ReadWriteMany'];
+test.each(['ReadWriteMany', 'ReadOnlyMany'])('a volume that is %s is attached to all nodes that use it', (mode) => {
+  const accessModes = [mode];
   cluster.have(volume('v', { ...disk, accessModes }), claim('data', { ...asked, accessModes }), using('a', 'n1'));
   expect(attachments()).toEqual(['v.n1']);
   cluster.have(using('b', 'n2'));
   expect(attachments()).toEqual(['v.n1', 'v.n2']);
+});
+
+test('claims of one name in two namespaces have nothing to do with each other', () => {
+  const metadata = { namespace: 'other' };
+  const volumes = [{ name: 'v', persistentVolumeClaim: { claimName: 'data' } }];
+  cluster.have(volume('v', disk), claim('data', asked), using('a', 'n1'));
+  expect(attachments()).toEqual(['v.n1']);
+  cluster.have(volume('w', disk), claim('data', asked, metadata));
+  cluster.have(pod('b', { metadata, spec: { nodeName: 'n1', volumes } }));
+  expect(attachments()).toEqual(['v.n1', 'w.n1']);
+  end('a');
+  expect(attachments()).toEqual(['w.n1']);
 });

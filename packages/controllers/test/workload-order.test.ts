@@ -111,6 +111,19 @@ describe.each(rolledKinds)('of the kind %s, web depends on api, and api on db', 
     expect(running.serving('api')).toEqual(['v2', 'v2', 'v2']);
   });
 
+  if (kind === 'StatefulSet')
+    test('api does not wait for copies of db that a partition holds back', () => {
+      const pass = withGates();
+      const updateStrategy = { rollingUpdate: { partition: 2 } };
+      running.cluster.edit(running.resource, 'default/db', ({ spec }) => ({ spec: { ...spec, updateStrategy } }));
+      for (const name of ['db', 'api']) running.release(name, 'v2');
+      pass();
+      expect([running.serving('db'), running.serving('api')]).toEqual([
+        ['v1', 'v1', 'v2'],
+        ['v2', 'v2', 'v2'],
+      ]);
+    });
+
   test('those of a circle are upgraded together', () => {
     const circle = makeCircle();
     const pass = withGates();

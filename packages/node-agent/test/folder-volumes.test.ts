@@ -111,7 +111,9 @@ test('the size is kept by a quota of the file system that the folder lies on, wh
   const path = join(dataDir, 'link/pvc-1');
   expect(await quota.limit(path, 10 * 1024 ** 2)).toBeUndefined();
   expect(ran).toEqual([`chattr -p PROJECT +P ${path}`, `setquota -P PROJECT 0 10240 0 0 ${dataDir}/volumes`]);
-  expect(await quota.limit(join(dataDir, 'elsewhere'), 1)).toMatch(/^the file system at \/ has no project quotas/);
+  expect(await quota.limit(join(dataDir, 'volumes-elsewhere'), 1)).toMatch(
+    /^the file system at \/ has no project quotas/,
+  );
 });
 
 test('the quota of a folder in use grows with its volume', async () => {

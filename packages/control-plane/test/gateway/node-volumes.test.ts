@@ -90,7 +90,7 @@ test('the storage drivers of a node stand in its CSINode, and the places they re
   expect(labels).not.toHaveProperty(['node-restriction.kubernetes.io/team']);
 });
 
-test('a claim says what came of its expansion on the node of its pod; other nodes, and other sizes, do not count', async () => {
+test('a claim says what came of its expansion on the node of its pod; other nodes, sizes and claims do not count', async () => {
   const resource = 'persistentvolumeclaims';
   const pending = { type: 'FileSystemResizePending', status: 'True' };
   const status = {
@@ -121,6 +121,7 @@ test('a claim says what came of its expansion on the node of its pod; other node
   other.send({ $case: 'expansion', value: done });
   await other.roundTrip();
   agent.send({ $case: 'expansion', value: { ...done, size: '2Gi' } });
+  agent.send({ $case: 'expansion', value: { ...done, uid: 'of an earlier claim' } });
   agent.send({ $case: 'expansion', value: { ...done, error: 'too large', infeasible: true } });
   expect(await statusAfter('NodeResizePending')).toMatchObject({
     capacity: { storage: '1Gi' },

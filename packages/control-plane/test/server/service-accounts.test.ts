@@ -163,6 +163,9 @@ describe('a pod', () => {
     await expect(askAsNode({ podUid: pod.metadata.uid ?? '', audience: 'vault' })).rejects.toThrow(
       'no volume of the pod asks for a token for "vault"',
     );
+    await expect(askAsNode({ podUid: pod.metadata.uid ?? '', expirationSeconds: 86_400 })).rejects.toThrow(
+      'no volume of the pod asks for a token',
+    );
     const { body: elsewhere } = await create(`${core}/pods`, {
       metadata: { name: 'elsewhere' },
       spec: { containers: [container], schedulerName: 'nobody' },
