@@ -110,3 +110,18 @@ test('follows the clock of its time zone, also on the day when it is changed', (
   const { requeueAfterMs = 0 } = cronJobController.reconcile(cluster, key, cluster.now);
   expect(cluster.now.wallMs + requeueAfterMs).toBe(at('2026-03-29T02:30:00Z'));
 });
+
+test('says why a Job could not be made', () => {
+  create({});
+  cluster.advance(5 * minuteMs);
+  const [write] = cronJobController.reconcile(cluster, key, cluster.now).writes;
+  if (write === undefined) throw new Error('a creation was expected');
+  const plan = cronJobController.refused?.(cluster, key, cluster.now, {
+    write,
+    reason: 'Forbidden',
+    message: 'no quota',
+  });
+  expect(plan?.writes).toMatchObject([
+    { type: 'Warning', reason: 'FailedCreate', message: 'Error creating: no quota' },
+  ]);
+});

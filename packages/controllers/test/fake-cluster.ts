@@ -319,7 +319,9 @@ export class FakeCluster implements View {
     const isDone =
       after.metadata.deletionTimestamp !== undefined &&
       (after.metadata.finalizers ?? []).length === 0 &&
-      (resource === 'namespaces' ? (after.spec?.finalizers ?? []).length === 0 : resource !== graceful);
+      (resource === 'namespaces'
+        ? (after.spec?.finalizers ?? []).length === 0
+        : resource !== graceful || after.metadata.deletionGracePeriodSeconds === 0);
     if (isDone) this.#remove(resource, after);
     return isDone ? after : this.#store(resource, after);
   }

@@ -170,6 +170,63 @@ test('ends its pods when its time is over', () => {
   expect(world.pods()).toHaveLength(0);
 });
 
+/** On a node a pod takes its time to end. */
+function place({ cluster, pods }: World): readonly Loose[] {
+  for (const { metadata } of pods())
+    cluster.edit('pods', `default/${metadata.name}`, ({ spec }) => ({ spec: { ...spec, nodeName: 'n1' } }));
+  return pods();
+}
+
+test.each(['TerminatingOrFailed', 'Failed'])(
+  'has failed only when its pods have ended, which count: %s',
+  (podReplacementPolicy) => {
+    const world = job({ activeDeadlineSeconds: 60, podReplacementPolicy });
+    const [pod] = place(world);
+    world.cluster.advance(61_000);
+    world.loops.wakeAll(jobController, key);
+    world.loops.settle();
+    expect([conditionsOf(world), world.status()['terminating']]).toEqual([['FailureTarget DeadlineExceeded'], 1]);
+    expect(jobController.reconcile(world.cluster, key, world.cluster.now)).toEqual({ writes: [] });
+    change(world, { activeDeadlineSeconds: 600 });
+    end(world, pod, 'Failed');
+    expect(conditionsOf(world)).toContain('Failed DeadlineExceeded');
+    expect(world.status()).toMatchObject({ failed: 1, terminating: 0 });
+    expect(world.cluster.events.filter(({ reason }) => reason === 'DeadlineExceeded')).toHaveLength(1);
+  },
+);
+
+test('is complete by its policy only when the other pods have ended, which have not failed', () => {
+  const successPolicy = { rules: [{ succeededCount: 1 }] };
+  const world = job({ completions: 2, parallelism: 2, completionMode: 'Indexed', successPolicy });
+  const [first, second] = place(world);
+  end(world, first, 'Succeeded');
+  expect(conditionsOf(world)).toEqual(['SuccessCriteriaMet SuccessPolicy']);
+  end(world, second, 'Failed');
+  expect(conditionsOf(world)).toContain('Complete SuccessPolicy');
+  expect(world.status()['failed']).toBeUndefined();
+});
+
+test('is complete without waiting for a pod that was deleted on a lost node', () => {
+  const world = job({});
+  const lost = `default/${place(world)[0]?.metadata.name}`;
+  world.cluster.editStatus('pods', lost, { conditions: [{ type: 'berth.dev/Disconnected', status: 'True' }] });
+  world.cluster.delete('pods', lost);
+  world.loops.settle();
+  end(world, world.pods()[0], 'Succeeded');
+  expect(conditionsOf(world)).toContain('Complete CompletionsReached');
+});
+
+test('says why a pod could not be made', () => {
+  const { cluster, pods } = job({});
+  const [object] = pods();
+  if (object === undefined) throw new Error('a pod was expected');
+  const write = { kind: 'create', resource: 'pods', object } as const;
+  const plan = jobController.refused?.(cluster, key, cluster.now, { write, reason: 'Forbidden', message: 'no quota' });
+  expect(plan?.writes).toMatchObject([
+    { type: 'Warning', reason: 'FailedCreate', message: 'Error creating: no quota' },
+  ]);
+});
+
 test('numbers its pods, and makes those again that failed', () => {
   const world = job({ completions: 3, parallelism: 3, completionMode: 'Indexed' });
   expect(world.pods().map(indexOf)).toEqual(['0', '1', '2']);
@@ -333,6 +390,6 @@ test('the pods of a Job lose its finalizer also when another Job has its name at
   create(world.cluster, {});
   world.cluster.delete('pods', old);
   world.loops.settle();
-  expect(world.cluster.at('pods', old).metadata.finalizers).toBeUndefined();
+  expect(world.cluster.get('pods', old)).toBeUndefined();
   expect(world.pods().map(({ metadata }) => metadata.finalizers)).toEqual([['batch.kubernetes.io/job-tracking']]);
 });

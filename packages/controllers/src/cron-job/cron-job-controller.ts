@@ -14,6 +14,7 @@ import type { AnyObject, Controller, EventDraft, NewObject, Now, ObjectKey, Plan
 import { endCondition } from '../job/job-pods.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, controllerReference, isDeleting } from '../ownership.ts';
+import { failedCreateEvents } from '../refused-creation.ts';
 import { statusWrites } from '../status-write.ts';
 
 const { cronJobs, jobs } = resources;
@@ -46,6 +47,7 @@ export const cronJobController: Controller = {
       ...(nextMs === undefined ? {} : { requeueAfterMs: nextMs - now.wallMs }),
     };
   },
+  refused: (view, key, _now, refusal) => ({ writes: failedCreateEvents(view.of(cronJobs).get(key), refusal) }),
 };
 
 function cronJobOf(job: AnyObject): readonly ObjectKey[] {

@@ -4,6 +4,7 @@ import type { AnyObject, Controller, NewObject, Now, ObjectKey, Plan, View, Writ
 import { compareAge, keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, controllerReference, isDeleting } from '../ownership.ts';
 import { availableInMs, isFinished, isReady, restAfterEndMs } from '../pod-state.ts';
+import { failedCreateEvents } from '../refused-creation.ts';
 import { progressOf } from '../release/set-progress.ts';
 import { readySecondsOf, releaseOf, revisionWatch, revisionWrites, type SetRelease } from '../release/set-release.ts';
 import { revisionLabel, revisionOfPod } from '../revision-history.ts';
@@ -46,17 +47,10 @@ export const daemonSetController: Controller = {
     const daemonSet = view.of(daemonSets).get(key);
     return daemonSet === undefined || isDeleting(daemonSet) ? { writes: [] } : planOf(daemonSet, view, now);
   },
-  refused(view, key, now, { message, write }): Plan {
+  refused(view, key, now, refusal): Plan {
     const about = view.of(daemonSets).get(key);
-    if (about === undefined || write.kind !== 'create') return { writes: [] };
-    const event: Write = {
-      kind: 'event',
-      about,
-      type: 'Warning',
-      reason: 'FailedCreate',
-      message: `Error creating: ${message}`,
-    };
-    return { writes: [event, ...planOf(about, view, now, message).writes] };
+    if (about === undefined || refusal.write.kind !== 'create') return { writes: [] };
+    return { writes: [...failedCreateEvents(about, refusal), ...planOf(about, view, now, refusal.message).writes] };
   },
 };
 

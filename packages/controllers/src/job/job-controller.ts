@@ -14,6 +14,8 @@ import { findCondition, withCondition } from '../conditions.ts';
 import type { AnyObject, Controller, Now, Plan, ReconcileKey, View, Write } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
+import { disconnection } from '../pod-disconnection.ts';
+import { failedCreateEvents } from '../refused-creation.ts';
 import { statusWrites } from '../status-write.ts';
 import { creation, deletion, endCondition, indexOf, isBeyondEnd, isIndexed, isTracked, untracked } from './job-pods.ts';
 import { countsOf, type Failures, type JobTally, notedStatus, tallyOf } from './job-tally.ts';
@@ -45,7 +47,7 @@ export const jobController: Controller = {
     const { owned, writes: claims } = claimDependents(view, job, pods, job.spec.selector ?? {});
     const tally = tallyOf(job, owned);
     const verdict = verdictOn(job, tally, now);
-    const work = verdict.kind === 'goes-on' ? nextSteps(job, tally, now) : { writes: endOf(job, tally) };
+    const work = verdict.kind === 'goes-on' ? nextSteps(job, tally, now) : { writes: endOf(job, tally, verdict) };
     const status = statusOf(job, tally, verdict, now);
     return {
       writes: [
@@ -53,11 +55,12 @@ export const jobController: Controller = {
         ...counting(job, tally),
         ...statusWrites(jobs, job, status),
         ...work.writes,
-        ...announcement(job, verdict),
+        ...(isAtRest(tally) ? announcement(job, verdict) : []),
       ],
-      ...requeue(work.waitMs, deadlineOf({ ...job, status }, now)),
+      ...(verdict.kind === 'goes-on' ? requeue(work.waitMs, deadlineOf({ ...job, status }, now)) : {}),
     };
   },
+  refused: (view, key, _now, refusal) => ({ writes: failedCreateEvents(view.of(jobs).get(key), refusal) }),
 };
 
 /** Before the key of a pod that carries the finalizer and belongs to no Job any more. */
@@ -197,9 +200,14 @@ function pauseOf({ count, lastMs }: Failures, now: Now): number {
   return lastMs + pauseMs - now.wallMs;
 }
 
-/** Nobody works for a Job that is over. */
-function endOf(job: Stored<Job>, { active }: JobTally): readonly Write[] {
-  return active.map((pod) => deletion(job, pod));
+/** Nobody works for a Job whose end is decided. Pods that a failure ends have failed with it. */
+function endOf(job: Stored<Job>, { active }: JobTally, { kind }: Verdict): readonly Write[] {
+  return kind === 'complete' ? dismissal(job, active).writes : active.slice(0, burst).map((pod) => deletion(job, pod));
+}
+
+/** Only now is a Job `Complete` or `Failed`: whoever waits for that, as a CronJob does, starts the next one. Nobody waits for a lost node. */
+function isAtRest({ active, terminating }: JobTally): boolean {
+  return active.length === 0 && terminating.every((pod) => disconnection(pod) !== undefined);
 }
 
 function statusOf(job: Stored<Job>, tally: JobTally, verdict: Verdict, now: Now): JobStatus {
@@ -224,16 +232,16 @@ function statusOf(job: Stored<Job>, tally: JobTally, verdict: Verdict, now: Now)
   else if (wasSuspended) observe('Suspended', false, 'JobResumed', 'Job resumed');
   if (verdict.kind === 'complete') {
     observe('SuccessCriteriaMet', true, verdict.reason, verdict.message);
-    observe('Complete', true, verdict.reason, verdict.message);
+    if (isAtRest(tally)) observe('Complete', true, verdict.reason, verdict.message);
   } else if (verdict.kind === 'failed') {
     observe('FailureTarget', true, verdict.reason, verdict.message);
-    observe('Failed', true, verdict.reason, verdict.message);
+    if (isAtRest(tally)) observe('Failed', true, verdict.reason, verdict.message);
   }
-  const counts = countsOf(job, verdict.kind === 'goes-on' ? tally : { ...tally, active: [], readyCount: 0 });
+  const counts = countsOf(job, tally);
   return {
     ...(conditions.length === 0 ? {} : { conditions }),
     ...(startTime === undefined ? {} : { startTime }),
-    ...(verdict.kind === 'complete' ? { completionTime: time } : {}),
+    ...(verdict.kind === 'complete' && isAtRest(tally) ? { completionTime: time } : {}),
     ...counts,
   };
 }

@@ -1,4 +1,5 @@
 import { type Job, parseTime, type Stored } from '@berth/api';
+import { findCondition } from '../conditions.ts';
 import type { Now } from '../controller.ts';
 import { parseIndexes } from './completion-indexes.ts';
 import { isIndexed } from './job-pods.ts';
@@ -10,6 +11,8 @@ export type Verdict =
   | { readonly kind: 'complete' | 'failed'; readonly reason: string; readonly message: string };
 
 export function verdictOn(job: Stored<Job>, tally: JobTally, now: Now): Verdict {
+  const decided = decidedVerdict(job);
+  if (decided !== undefined) return decided;
   const { spec } = job;
   const failed = (reason: string, message: string): Verdict => ({ kind: 'failed', reason, message });
   if (tally.fatal !== undefined) return failed('PodFailurePolicy', tally.fatal);
@@ -26,6 +29,18 @@ export function verdictOn(job: Stored<Job>, tally: JobTally, now: Now): Verdict 
   if (!isAllDone(job, tally)) return { kind: 'goes-on' };
   if (tally.failedIndexes.size > 0) return failed('FailedIndexes', 'Job has failed indexes');
   return { kind: 'complete', reason: 'CompletionsReached', message: 'Reached expected number of succeeded pods' };
+}
+
+/** What was decided holds while the last pods end, whatever becomes of its reasons. */
+function decidedVerdict({ status }: Job): Verdict | undefined {
+  for (const [type, kind] of [
+    ['FailureTarget', 'failed'],
+    ['SuccessCriteriaMet', 'complete'],
+  ] as const) {
+    const found = findCondition(status?.conditions, type);
+    if (found?.status === 'True') return { kind, reason: found.reason ?? '', message: found.message ?? '' };
+  }
+  return undefined;
 }
 
 /** Milliseconds until the Job may no longer work; undefined: there is no limit, or it does not work. */
