@@ -86,12 +86,14 @@ function deviceBody({ permissions = 'rwm', source, target }: DeviceMapping): Doc
 }
 
 function mountBody(mount: BindMount): Docker.MountSettings {
+  // Private is the engine's default. Named, it is refused for a path within or around the engine's own folder, such as `/`.
+  const propagation = (mount.propagation === 'rprivate' ? '' : mount.propagation) as Docker.MountPropagation;
   return {
     Type: 'bind',
     Source: mount.source,
     Target: mount.target,
     ReadOnly: mount.readOnly,
     // Kubernetes' meaning: what is mounted below keeps its own.
-    BindOptions: { Propagation: mount.propagation, ...(mount.readOnly ? { ReadOnlyNonRecursive: true } : {}) },
+    BindOptions: { Propagation: propagation, ...(mount.readOnly ? { ReadOnlyNonRecursive: true } : {}) },
   };
 }
