@@ -17,7 +17,7 @@ export interface Program {
   /** Variables that it reads. */
   readonly uses: ReadonlySet<string>;
   /** The most that a run can cost with values as large as their schemas allow. */
-  costMax(data: Readonly<Record<string, DataType>>): number;
+  costMax(self: DataType): number;
   /** A run that fails or costs too much ends in a `Failure`. */
   run(variables: Readonly<Record<string, CelValue>>, costMax?: number): Outcome;
 }
@@ -43,7 +43,7 @@ export function compileExpression(
   return {
     type: checked.type,
     uses: checked.uses,
-    costMax: (data) => costEstimate(checked, data),
+    costMax: (self) => costEstimate(checked, self),
     run(given, costMax = expressionCostMax) {
       const meter = new CostMeter(costMax);
       const values: (CelValue | undefined)[] = names.map((name) => given[name]);

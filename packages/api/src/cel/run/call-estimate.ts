@@ -55,19 +55,30 @@ function joining([list, separator]: readonly EstimatedPart[]): CallEstimate {
   const count = list?.size.max ?? Infinity;
   const between = separator === undefined ? 0 : times(Math.max(0, count - 1), separator.size.max);
   const max = times(count, list?.itemSize.max ?? Infinity) + between;
-  return { cost: Math.ceil(max * 0.2), size: { min: 0, max } };
+  return { cost: reading(max), size: { min: 0, max } };
 }
 
-function ordering(parts: readonly EstimatedPart[]): CallEstimate {
-  const [list] = parts;
-  const isText = list?.type.kind === 'list' && ['string', 'bytes'].includes(list.type.element.kind);
-  const size = sizeAt(parts, 0);
-  return { cost: Math.ceil(times(size.max, size.max) * (isText ? 2.1 : 2)) + 1 + listCost, size };
+/** Each item meets each other one; Kubernetes also takes the result to be as long as that. */
+export function sortEstimate({ max }: SizeRange, key: CelType | undefined): Required<CallEstimate> {
+  const pairs = times(max, max);
+  const factor = key?.kind === 'string' || key?.kind === 'bytes' ? 2.1 : 2;
+  return { cost: Math.ceil(pairs * factor) + 1 + listCost, size: { min: 0, max: pairs } };
+}
+
+function listOf(count: number, costPerItem = 1): CallEstimate {
+  return { cost: times(count, costPerItem) + 1 + listCost, size: { min: 0, max: count } };
+}
+
+/** `factor`: how much longer the result can be. */
+function converting(from: CelType['kind'], factor: number): Estimate {
+  return ([part]) => {
+    if (part?.type.kind !== from && part?.type.kind !== 'dyn') return { cost: 1 };
+    return { cost: reading(part.size.max), size: { min: 0, max: part.size.max * factor } };
+  };
 }
 
 const readsFirst: Estimate = (parts) => ({ cost: reading(sizeAt(parts, 0).max), size: sizeAt(parts, 0) });
 const readsSecond: Estimate = (parts) => ({ cost: reading(sizeAt(parts, 1).max) });
-const makesList: Estimate = (parts) => ({ cost: sizeAt(parts, 0).max + 1 + listCost, size: sizeAt(parts, 0) });
 const fixed =
   (cost: number): Estimate =>
   () => ({ cost });
@@ -76,27 +87,47 @@ const comparesSets =
   (parts) => ({ cost: times(sizeAt(parts, 0).max, sizeAt(parts, 1).max) * factor + 1 });
 
 function comparing(parts: readonly EstimatedPart[]): CallEstimate {
-  const [left] = parts;
-  if (left?.type.kind === 'opaque') return { cost: 1 };
   return { cost: reading(Math.min(sizeAt(parts, 0).max, sizeAt(parts, 1).max)) };
+}
+
+function equality(parts: readonly EstimatedPart[]): CallEstimate {
+  const type = parts[0]?.type;
+  if (type?.kind !== 'opaque') return comparing(parts);
+  if (type.name === 'kubernetes.NamedFormat') return { cost: 7 };
+  const { max } = sizeAt(parts, 1);
+  return { cost: type.name === 'kubernetes.URL' && max < Infinity ? reading(max) : 1 };
 }
 
 /** The most that calls can cost, before there are values. What is not named costs 1. */
 const estimates: Readonly<Record<string, Estimate>> = {
   ...named('isSorted sum max min indexOf lastIndexOf', traversal),
-  ...named('url lowerAscii upperAscii substring trim strings.quote', readsFirst),
-  ...named('cidr isIP isCIDR ip quantity isQuantity semver isSemver format', (parts) => ({
+  ...named('url lowerAscii upperAscii substring trim', readsFirst),
+  'strings.quote': (parts) => ({ ...readsFirst(parts), size: { min: 2, max: 2 * sizeAt(parts, 0).max + 2 } }),
+  string: converting('bytes', 1),
+  bytes: converting('string', 4),
+  ...named('cidr isIP isCIDR quantity isQuantity semver isSemver format', (parts) => ({
     cost: reading(sizeAt(parts, 0).max),
   })),
   ...named('startsWith endsWith', readsSecond),
-  ...named('matches find findAll', matching),
-  ...named('distinct sort', ordering),
-  ...named('slice reverse flatten', makesList),
-  ...named('_==_ _!=_', comparing),
+  ip: ([part]) => ({ cost: part?.type.kind === 'opaque' ? 1 : reading(part?.size.max ?? Infinity) }),
+  'ip.isCanonical': (parts) => ({ cost: Math.ceil(sizeAt(parts, 0).max * 0.2) }),
+  matches: matching,
+  ...named('find findAll', (parts) => ({ ...matching(parts), size: { min: 0, max: sizeAt(parts, 0).max } })),
+  distinct: (parts) => sortEstimate(sizeAt(parts, 0), undefined),
+  sort: (parts) => sortEstimate(sizeAt(parts, 0), parts[0]?.type.kind === 'list' ? parts[0].type.element : undefined),
+  slice: (parts) =>
+    listOf(Math.max(0, (parts[2]?.number ?? sizeAt(parts, 0).max) - Math.max(0, parts[1]?.number ?? 0))),
+  reverse: (parts) => listOf(sizeAt(parts, 0).max),
+  flatten: (parts) => listOf(sizeAt(parts, 0).max, parts[1] === undefined ? 1 : countOf(parts[1])),
+  '_==_': equality,
+  '_!=_': comparing,
   ...named('_<_ _<=_ _>_ _>=_', (parts) => (isText(parts) ? comparing(parts) : { cost: 1 })),
-  'lists.range': ([count]) => ({ cost: (count?.number ?? Infinity) + 1 + listCost }),
+  'lists.range': ([count]) => listOf(countOf(count)),
   replace: replacement,
-  split: (parts) => ({ cost: Math.ceil(sizeAt(parts, 0).max * 0.2), size: { min: 0, max: sizeAt(parts, 0).max } }),
+  split: (parts) => ({
+    cost: Math.ceil(sizeAt(parts, 0).max * 0.2),
+    size: { min: 0, max: parts[2]?.number === undefined ? sizeAt(parts, 0).max : countOf(parts[2]) },
+  }),
   join: joining,
   contains: (parts) => ({ cost: times(reading(sizeAt(parts, 0).max), reading(sizeAt(parts, 1).max)) }),
   containsIP: ([, part]) => ({ cost: 4 + (part?.type.kind === 'string' ? reading(part.size.max) : 0) }),
@@ -106,7 +137,7 @@ const estimates: Readonly<Record<string, Estimate>> = {
   '_+_': (parts) => {
     const [left, right] = [sizeAt(parts, 0), sizeAt(parts, 1)];
     const size = { min: left.min + right.min, max: left.max + right.max };
-    if (parts[0]?.type.kind === 'list') return { cost: 1, size };
+    if (parts.some(({ type }) => type.kind === 'list')) return { cost: 1, size };
     return isText(parts) ? { cost: reading(size.max), size } : { cost: 1 };
   },
   'sets.contains': comparesSets(1),
@@ -122,6 +153,12 @@ function named(names: string, estimate: Estimate): Readonly<Record<string, Estim
   return Object.fromEntries(names.split(' ').map((name) => [name, estimate]));
 }
 
-function isText([first]: readonly EstimatedPart[]): boolean {
-  return first?.type.kind === 'string' || first?.type.kind === 'bytes';
+/** Endless unless it is a constant that can be a count: a negative one would take something off the sum. */
+function countOf(part: EstimatedPart | undefined): number {
+  return part?.number === undefined || part.number < 0 ? Infinity : part.number;
+}
+
+/** Whether all may be texts. */
+function isText(parts: readonly EstimatedPart[]): boolean {
+  return parts.every(({ type: { kind } }) => kind === 'string' || kind === 'bytes' || kind === 'dyn');
 }

@@ -1,72 +1,79 @@
 import type { CelType } from '../check/cel-type.ts';
 import type { DataType } from '../check/data-type.ts';
 import type { CheckedExpression } from '../check/expression-check.ts';
-import type { Call, Expression, Fold } from '../syntax/expression.ts';
+import type { Call, Expression, Fold, Select } from '../syntax/expression.ts';
 import { listCost, mapCost, objectCost } from './call-cost.ts';
 import {
   type CallEstimate,
   callEstimate,
   type EstimatedPart,
   type SizeRange,
+  sortEstimate,
   times,
   unknownSize,
 } from './call-estimate.ts';
+
+/**
+ * Where in the schema a value lies. `made`: by the expression, so nowhere. `lost`: somewhere that the schema does not name.
+ *
+ * As in Kubernetes, a part of a made value, and the name of a type, are taken to be as large as `self`. That is no bound, but published definitions
+ * count on it, and a run has a limit of its own.
+ */
+type Place = DataType | 'made' | 'lost';
 
 /** What is known of a part of an expression before it runs. */
 interface Estimated {
   /** The most it can cost. */
   readonly cost: number;
   readonly size: SizeRange;
-  /** What the schema says, for paths from a variable that has one. */
-  readonly data?: DataType;
-  /** Of the items of a list that the expression makes. */
-  readonly itemSize?: SizeRange;
+  /** Absent: made. */
+  readonly place?: Place;
+  /** Of the items of a list, or the values of a map, that the expression makes. */
+  readonly itemSize?: SizeRange | undefined;
 }
 
 const one: SizeRange = { min: 1, max: 1 };
 const small: ReadonlySet<string> = new Set(['bool', 'double', 'duration', 'int', 'timestamp', 'uint']);
+/** Kubernetes counts the keys of a map as empty. */
+const keyData: DataType = { type: { kind: 'string' }, sizeMax: 0, bytesMin: 2 };
 
-/** The most that a run can cost with values as large as their schema allows. */
-export function costEstimate(checked: CheckedExpression, data: Readonly<Record<string, DataType>>): number {
-  return new CostEstimator(checked, data).estimate(checked.expression).cost;
+/** The most that a rule over `self` can cost with values as large as their schema allows. */
+export function costEstimate(checked: CheckedExpression, self: DataType): number {
+  return new CostEstimator(checked, self).estimate(checked.expression).cost;
 }
 
 class CostEstimator {
   readonly #checked: CheckedExpression;
-  readonly #known: (readonly [name: string, value: Omit<Estimated, 'cost'>])[];
+  readonly #self: DataType;
+  readonly #locals: (readonly [name: string, place: Place])[] = [];
 
-  constructor(checked: CheckedExpression, data: Readonly<Record<string, DataType>>) {
+  constructor(checked: CheckedExpression, self: DataType) {
     this.#checked = checked;
-    this.#known = Object.entries(data).map(([name, type]) => [name, ofData(type)]);
+    this.#self = self;
   }
 
   estimate(expression: Expression): Estimated {
     switch (expression.kind) {
       case 'literal': {
         const { value } = expression;
-        const isSized = typeof value === 'string' || value instanceof Uint8Array;
-        return { cost: 0, size: isSized ? exactly(value.length) : one };
+        if (typeof value === 'string') return { cost: 0, size: exactly([...value].length) };
+        return { cost: 0, size: value instanceof Uint8Array ? exactly(value.length) : one };
       }
-      case 'name': {
-        const known = this.#known.findLast(([name]) => name === expression.name)?.[1];
-        return { ...(known ?? { size: this.#sizeByType(expression) }), cost: 1 };
-      }
-      case 'select': {
-        const operand = this.estimate(expression.operand);
-        const { kind } = this.#checked.typeOf(expression.operand);
-        const cost = operand.cost + (kind === 'map' || kind === 'object' ? 1 : 0);
-        const data = operand.data?.fields?.get(expression.field)?.data ?? operand.data?.element;
-        return { ...this.#part(expression, data), cost };
-      }
+      case 'name':
+        return this.#at(expression, this.#locals.findLast(([name]) => name === expression.name)?.[1] ?? this.#self, 1);
+      case 'select':
+        return this.#select(expression);
       case 'has':
         return { cost: this.estimate(expression.operand).cost, size: one };
       case 'list': {
         const items = expression.items.map(({ value }) => this.estimate(value));
-        return { cost: total(items) + listCost, size: exactly(items.length), itemSize: union(items) };
+        return { cost: total(items) + listCost, size: exactly(items.length), itemSize: union(sizes(items)) };
       }
       case 'map': {
-        const parts = expression.entries.flatMap(({ key, value }) => [this.estimate(key), this.estimate(value)]);
-        return { cost: total(parts) + mapCost, size: exactly(expression.entries.length) };
+        const keys = expression.entries.map(({ key }) => this.estimate(key));
+        const values = expression.entries.map(({ value }) => this.estimate(value));
+        const cost = total(keys) + total(values) + mapCost;
+        return { cost, size: exactly(values.length), itemSize: union(sizes(values)) };
       }
       case 'object':
         return {
@@ -82,79 +89,96 @@ class CostEstimator {
     }
   }
 
+  #select(select: Select): Estimated {
+    if (this.#checked.typeNames.has(select)) return this.#at(select, this.#self, 1);
+    const operand = this.estimate(select.operand);
+    if (select.optional) return this.#at(select, 'made', operand.cost + 1);
+    const { kind } = this.#checked.typeOf(select.operand);
+    const place = this.#within(operand, ({ fields }) => fields?.get(select.field)?.data);
+    return this.#at(select, place, operand.cost + (kind === 'map' || kind === 'object' ? 1 : 0));
+  }
+
   #call(call: Call): Estimated {
     const meaning = this.#checked.calls.get(call);
     const expressions = meaning?.parts ?? call.parts;
     const parts = expressions.map((part) => this.estimate(part));
     const cost = total(parts);
-    const [first, second, third] = parts;
-    switch (meaning === undefined ? call.name : '') {
+    const [first = { cost: 0, size: unknownSize }, ...others] = parts;
+    const name = meaning?.overloads[0]?.name ?? call.name;
+    switch (name) {
       case '_&&_':
       case '_||_':
         return { cost, size: one };
       case '_?_:_': {
-        const branches = [second, third].flatMap((branch) => branch ?? []);
-        return { cost: (first?.cost ?? 0) + Math.max(...branches.map((branch) => branch.cost)), size: union(branches) };
+        const dearest = Math.max(...others.map((branch) => branch.cost));
+        return { cost: first.cost + dearest, size: union(sizes(others)), itemSize: itemSizeOf(others) };
       }
-      case '_[_]':
-      case '_[?_]':
-        return { ...this.#part(call, first?.data?.element, first?.itemSize), cost: cost + 1 };
+      case '_[_]': {
+        if (this.#checked.typeOf(expressions[0] ?? call).kind === 'optional') return this.#at(call, 'made', cost + 1);
+        const item = this.#at(call, this.#within(first, elementOf), cost + 1);
+        return { ...item, size: first.itemSize ?? item.size };
+      }
+      case 'dyn':
+        return { cost: cost + 1, size: first.size, itemSize: first.itemSize };
       default:
     }
-    const name = meaning?.overloads[0]?.name ?? call.name;
     const given = expressions.map((part, index): EstimatedPart => {
-      const { data, itemSize, size } = parts[index] ?? { size: unknownSize };
+      const { place = 'made', size } = parts[index] ?? first;
       const value = part.kind === 'literal' ? part.value : undefined;
+      const element = typeof place === 'string' ? undefined : place.element;
       return {
         type: this.#checked.typeOf(part),
         size,
-        itemSize: itemSize ?? (data?.element === undefined ? unknownSize : ofData(data.element).size),
+        itemSize: element === undefined ? unknownSize : sizeOf(element),
         ...(typeof value === 'bigint' ? { number: Number(value) } : {}),
       };
     });
-    const estimated: CallEstimate =
-      name === 'dyn' ? { cost: 1, size: first?.size ?? unknownSize } : callEstimate(name, given);
-    return { cost: cost + estimated.cost, size: estimated.size ?? this.#sizeByType(call) };
+    const estimated: CallEstimate = callEstimate(name, given);
+    const size = estimated.size ?? sizeByType(this.#checked.typeOf(call));
+    return { cost: cost + estimated.cost, size, itemSize: name === '_+_' ? itemSizeOf(parts) : undefined };
   }
 
   /** As often as the range has items, with the calls that the macro stands for. */
-  #fold({ body, filter, fold, range, variables: [first, second] }: Fold): Estimated {
+  #fold(expression: Fold): Estimated {
+    const { body, filter, fold, range, variables } = expression;
     const items = this.estimate(range);
-    const type = this.#checked.typeOf(range);
-    const item = this.#itemOf(items, type);
-    const keys = { size: type.kind === 'map' ? { min: 0, max: 0 } : one };
+    const isList = this.#checked.typeOf(range).kind === 'list';
     const isOptional = fold === 'optional-map' || fold === 'optional-flat-map';
-    const before = this.#known.length;
-    if (second !== undefined) this.#known.push([first, keys], [second, item]);
-    else this.#known.push([first, type.kind === 'map' ? keys : isOptional ? { size: unknownSize } : item]);
+    const item = this.#within(items, elementOf);
+    const key = this.#within(items, ({ type }) => (type.kind === 'map' ? keyData : undefined));
+    const [first, second] = variables;
+    const before = this.#locals.length;
+    if (second !== undefined) this.#locals.push([first, key], [second, item]);
+    else this.#locals.push([first, isOptional ? 'made' : isList ? item : key]);
     const step = this.estimate(body);
     const condition = filter === undefined ? 0 : this.estimate(filter).cost;
-    this.#known.length = before;
-    if (isOptional) return { cost: 2 * items.cost + step.cost + 3, size: unknownSize };
+    this.#locals.length = before;
+    if (isOptional)
+      return this.#at(expression, 'made', 2 * items.cost + step.cost + listCost + (fold === 'optional-map' ? 3 : 2));
     const [start, perItem, end] = folds[fold];
     const count = items.size.max;
     const cost = items.cost + start + times(count, perItem + condition + step.cost) + end;
-    if (fold === 'sort-by') return { cost: cost + times(times(count, count), 2), size: items.size };
-    const isList = fold === 'map' || fold === 'filter';
+    if (fold === 'sort-by') {
+      const { cost: sorting, size } = sortEstimate(items.size, this.#checked.typeOf(body));
+      return { cost: cost + sorting, size };
+    }
+    if (fold === 'all' || fold === 'exists' || fold === 'exists-one') return { cost, size: one };
+    const taken = isList ? item : key;
+    const kept = typeof taken === 'string' ? unknownSize : sizeOf(taken);
+    return { cost, size: items.size, itemSize: fold === 'map' ? step.size : fold === 'filter' ? kept : undefined };
+  }
+
+  #within({ place = 'made' }: Estimated, part: (data: DataType) => DataType | undefined): Place {
+    if (place === 'made') return this.#self;
+    return place === 'lost' ? place : (part(place) ?? 'lost');
+  }
+
+  #at(expression: Expression, place: Place, cost: number): Estimated {
     return {
       cost,
-      size: isList ? items.size : one,
-      ...(isList ? { itemSize: fold === 'map' ? step.size : item.size } : {}),
+      place,
+      size: typeof place === 'string' ? sizeByType(this.#checked.typeOf(expression)) : sizeOf(place),
     };
-  }
-
-  #itemOf({ data, itemSize }: Estimated, type: CelType): Omit<Estimated, 'cost'> {
-    if (data?.element !== undefined) return ofData(data.element);
-    const element = type.kind === 'list' ? type.element : type.kind === 'map' ? type.value : undefined;
-    return { size: itemSize ?? (element !== undefined && small.has(element.kind) ? one : unknownSize) };
-  }
-
-  #part(expression: Expression, data: DataType | undefined, size?: SizeRange): Omit<Estimated, 'cost'> {
-    return data === undefined ? { size: size ?? this.#sizeByType(expression) } : ofData(data);
-  }
-
-  #sizeByType(expression: Expression): SizeRange {
-    return small.has(this.#checked.typeOf(expression).kind) ? one : unknownSize;
   }
 }
 
@@ -172,10 +196,6 @@ const folds: Readonly<
   'sort-by': [2 * listCost, 2 + listCost, 3],
 };
 
-function ofData(data: DataType): Omit<Estimated, 'cost'> {
-  return { size: { min: 0, max: data.sizeMax }, data };
-}
-
 function exactly(size: number): SizeRange {
   return { min: size, max: size };
 }
@@ -184,10 +204,30 @@ function total(parts: readonly Estimated[]): number {
   return parts.reduce((sum, { cost }) => sum + cost, 0);
 }
 
-function union(parts: readonly Estimated[]): SizeRange {
-  if (parts.length === 0) return { min: 0, max: 0 };
-  return {
-    min: Math.min(...parts.map(({ size }) => size.min)),
-    max: Math.max(...parts.map(({ size }) => size.max)),
-  };
+function elementOf({ element }: DataType): DataType | undefined {
+  return element;
+}
+
+function sizeOf({ sizeMax }: DataType): SizeRange {
+  return { min: 0, max: sizeMax };
+}
+
+function sizeByType(type: CelType): SizeRange {
+  if (type.kind === 'optional') return sizeByType(type.value);
+  return small.has(type.kind) ? one : unknownSize;
+}
+
+function sizes(parts: readonly Estimated[]): readonly SizeRange[] {
+  return parts.map(({ size }) => size);
+}
+
+/** Undefined unless it is known of all. */
+function itemSizeOf(parts: readonly Estimated[]): SizeRange | undefined {
+  const known = parts.flatMap(({ itemSize }) => itemSize ?? []);
+  return known.length === parts.length ? union(known) : undefined;
+}
+
+function union(ranges: readonly SizeRange[]): SizeRange {
+  if (ranges.length === 0) return { min: 0, max: 0 };
+  return { min: Math.min(...ranges.map(({ min }) => min)), max: Math.max(...ranges.map(({ max }) => max)) };
 }

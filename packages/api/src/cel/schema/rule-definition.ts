@@ -154,7 +154,7 @@ class DefinitionCheck {
     count: number | undefined,
   ): void {
     const times = count ?? Math.floor(requestBytesMax / (data.bytesMin + 1));
-    const cost = program.costMax({ self: data, oldSelf: data }) * times;
+    const cost = program.costMax(data) * times;
     this.#cost += cost;
     this.#costs.set(rule, (this.#costs.get(rule) ?? 0) + cost);
     if (cost > estimatedRuleCostMax)
