@@ -1,4 +1,5 @@
 import { schemaRules } from '../cel/schema/schema-rules.ts';
+import type { FaultKind } from '../errors/fault.ts';
 import type { FaultList } from '../errors/fault-list.ts';
 import type { ObjectForm } from '../kind/object-form.ts';
 import { customMeta, type ObjectMeta, objectMeta } from '../meta/v1/object-meta.ts';
@@ -19,6 +20,9 @@ import { checkValue } from './value-validation.ts';
 
 /** Of the garbage collector. */
 const ownFinalizers: ReadonlySet<string> = new Set(['foregroundDeletion', 'orphan']);
+
+/** Rules suppose that an object has the types, fields and sizes that its schema says. */
+const keepFromRules: ReadonlySet<FaultKind> = new Set(['mistyped', 'required', 'too-long', 'too-many', 'unsupported']);
 
 /** How objects look that follow the schema of a custom resource. `definitionName`: of the schema in published documents. */
 export function customForm(schema: CustomSchema, definitionName: string): ObjectForm {
@@ -41,8 +45,7 @@ export function customForm(schema: CustomSchema, definitionName: string): Object
     } else if (object['status'] !== undefined)
       faults.within('status', () => checkValue(status, object['status'], old?.['status'], faults));
     checkDistinctItems(schema, object, old, faults);
-    // Rules suppose that the object has the types that its schema says.
-    if (faults.faults.length === 0) rules?.check(object, old, faults);
+    if (!faults.faults.some(({ kind }) => keepFromRules.has(kind))) rules?.check(object, old, faults);
   };
   return {
     decode(body) {

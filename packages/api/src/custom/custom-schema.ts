@@ -44,6 +44,14 @@ export function fieldOf(schema: CustomSchema, name: string): CustomSchema | unde
   return properties !== undefined && Object.hasOwn(properties, name) ? properties[name] : valuesOf(schema);
 }
 
+/** The schemas within `allOf`, `anyOf`, `oneOf` and `not`, each with the step that leads there. */
+export function conditionsOf(schema: CustomSchema): readonly (readonly [step: string, condition: CustomSchema])[] {
+  const listed = (['allOf', 'anyOf', 'oneOf'] as const).flatMap((name) =>
+    (schema[name] ?? []).map((part, index) => [`${name}[${index}]`, part] as const),
+  );
+  return schema.not === undefined ? listed : [...listed, ['not', schema.not]];
+}
+
 /** What a field of a schema holds. `schema`: one, `schemas`: a list of them, `named`: one by name. */
 type Content =
   | 'text'

@@ -25,7 +25,7 @@ export function checkListType(schema: CustomSchema, faults: FaultList): void {
   if (items === undefined || Array.isArray(items)) return;
   if (listType === 'set') faults.within('items', () => checkSetItem(items, faults));
   else if (listType === 'map') checkKeys(items, keys, faults);
-  else if (keys.length > 0)
+  if (listType !== 'map' && keys.length > 0)
     faults.invalid('x-kubernetes-list-type', listType, 'must be map if x-kubernetes-list-map-keys is non-empty');
 }
 

@@ -3,33 +3,49 @@ import { rulesCostMax } from '../cel/schema/schema-rules.ts';
 import type { FaultList } from '../errors/fault-list.ts';
 import { deepEqual } from '../schema/deep-equal.ts';
 import { linearPattern } from '../text/linear-pattern.ts';
-import { type CustomSchema, valuesOf } from './custom-schema.ts';
+import { type CustomSchema, conditionsOf, valuesOf } from './custom-schema.ts';
 import { checkDefault, checkDefaultRules } from './default-check.ts';
 import { checkListType, checkMapType } from './list-type-check.ts';
+import { checkRoot, type RootUse } from './root-check.ts';
 
 const types: readonly string[] = ['array', 'boolean', 'integer', 'number', 'object', 'string'];
 
-/** What a schema may say of an object's metadata. */
-const describedMetadata: ReadonlySet<string> = new Set(['name', 'generateName']);
+/** Words of JSON Schema that nothing here would hold an object to. */
+const unsupported = ['$ref', '$schema', 'additionalItems', 'definitions', 'dependencies', 'id', 'patternProperties'];
+
+/** What every object has, whatever its schema says. */
+const objectFieldTypes: ReadonlyMap<string, string> = new Map([
+  ['apiVersion', 'string'],
+  ['kind', 'string'],
+  ['metadata', 'object'],
+]);
 
 /**
  * Says what is wrong with the schema of a new custom resource, at the place where `faults` stands. It has to be structural: each value has one
  * type, said in one place, so that it is known what to keep of an object.
  */
-export function checkSchema(schema: CustomSchema, faults: FaultList): void {
+export function checkSchema(schema: CustomSchema, use: RootUse, faults: FaultList): void {
   const before = faults.faults.length;
   if ((schema.type ?? '') === '') faults.required('type', 'must not be empty at the root');
   else if (schema.type !== 'object') {
     faults.invalid('type', schema.type, 'must be object at the root');
     return;
   }
+  checkRoot(schema, use, faults);
   new SchemaCheck(faults).root(schema);
   if (faults.faults.length === before) checkRuleDefinitions(schema, faults);
   if (faults.faults.length === before) checkDefaultRules(schema, faults, rulesCostMax);
 }
 
-/** Where a schema lies. `metadata` is that of the whole object; `map`: anywhere below `additionalProperties`. */
-type Place = 'root' | 'metadata' | 'map' | 'field';
+interface Place {
+  readonly isRoot?: true;
+  /** Anywhere below `additionalProperties`. */
+  readonly isInMap?: true;
+  /** Below `apiVersion`, `kind` or `metadata` of the whole object or an embedded one: which of them. */
+  readonly objectField?: string;
+  /** That field is one of the whole object, or this lies in a map within it. */
+  readonly refusesDefaults?: true;
+}
 
 class SchemaCheck {
   readonly #faults: FaultList;
@@ -39,17 +55,8 @@ class SchemaCheck {
   }
 
   root(schema: CustomSchema): void {
-    const metadata = schema.properties?.['metadata'];
-    if (metadata !== undefined) {
-      const isMore = Object.keys(metadata).some((fact) => !['type', 'properties', 'description'].includes(fact));
-      const names = Object.keys(metadata.properties ?? {});
-      if (isMore || names.some((name) => !describedMetadata.has(name)))
-        this.#faults.within('properties', () =>
-          this.#faults.forbidden('[metadata]', 'must not specify anything other than name and generateName'),
-        );
-    }
-    this.#parts(schema, 'root');
-    this.#facts(schema, 'root');
+    this.#parts(schema, { isRoot: true });
+    this.#facts(schema, { isRoot: true });
   }
 
   #value(schema: CustomSchema, place: Place): void {
@@ -64,43 +71,60 @@ class SchemaCheck {
     if ((schema.type ?? '') === '') {
       if (!isOpen) faults.required('type', 'must not be empty for specified object fields');
     } else if (!types.includes(schema.type ?? '')) faults.unsupported('type', schema.type, types);
-    if (isEmbedded) {
-      if (schema.type !== 'object')
-        faults.invalid('type', schema.type, 'must be object if x-kubernetes-embedded-resource is true');
-      const saysWhat = schema['x-kubernetes-preserve-unknown-fields'] === true || schema.properties !== undefined;
-      if (!saysWhat)
-        faults.required(
-          'properties',
-          'must not be empty if x-kubernetes-embedded-resource is true without x-kubernetes-preserve-unknown-fields',
-        );
-    }
+    if (isEmbedded) this.#embedded(schema, place);
+    if (schema['x-kubernetes-int-or-string'] === true)
+      for (const fact of ['x-kubernetes-preserve-unknown-fields', 'x-kubernetes-embedded-resource'] as const)
+        if (schema[fact] === true) faults.invalid(fact, true, 'must be false if x-kubernetes-int-or-string is true');
     this.#parts(schema, place);
     this.#facts(schema, place);
   }
 
-  #parts(schema: CustomSchema, place: Place): void {
+  #embedded(schema: CustomSchema, { objectField }: Place): void {
+    const faults = this.#faults;
+    if (schema.type !== 'object')
+      faults.invalid('type', schema.type, 'must be object if x-kubernetes-embedded-resource is true');
+    if (schema['x-kubernetes-preserve-unknown-fields'] !== true && Object.keys(schema.properties ?? {}).length === 0)
+      faults.required(
+        'properties',
+        'must not be empty if x-kubernetes-embedded-resource is true without x-kubernetes-preserve-unknown-fields',
+      );
+    if (schema.additionalProperties !== undefined)
+      faults.forbidden('additionalProperties', 'must not be used if x-kubernetes-embedded-resource is set');
+    if (objectField !== undefined)
+      faults.forbidden('x-kubernetes-embedded-resource', 'must not be used inside of resource meta');
+  }
+
+  #parts(schema: CustomSchema, { isRoot, ...below }: Place): void {
     const faults = this.#faults;
     const { additionalProperties, items, properties } = schema;
-    const below = place === 'root' ? 'field' : place;
+    const isObject = isRoot === true || schema['x-kubernetes-embedded-resource'] === true;
     if (Array.isArray(items)) faults.forbidden('items', 'items must be a schema object and not an array');
     else if (items !== undefined) faults.within('items', () => this.#value(items, below));
     else if (schema.type === 'array') faults.required('items', 'must be specified');
     for (const [name, property] of Object.entries(properties ?? {}))
       faults.within('properties', () =>
-        faults.within(`[${name}]`, () =>
-          this.#value(property, place === 'root' && name === 'metadata' ? 'metadata' : below),
-        ),
+        faults.within(`[${name}]`, () => {
+          const type = isObject ? objectFieldTypes.get(name) : undefined;
+          if (type !== undefined && property.type !== type) faults.invalid('type', property.type, `must be ${type}`);
+          const own = isRoot === true ? ({ refusesDefaults: true } as const) : {};
+          this.#value(property, type === undefined ? below : { ...below, ...own, objectField: name });
+        }),
       );
     const values = valuesOf(schema);
-    const isMap =
-      values !== undefined || additionalProperties === false || (place === 'root' && additionalProperties === true);
+    const isMap = values !== undefined || additionalProperties === false;
     if (isMap && Object.keys(properties ?? {}).length > 0)
       faults.forbidden('additionalProperties', 'additionalProperties and properties are mutual exclusive');
-    else if (values !== undefined) faults.within('additionalProperties', () => this.#value(values, 'map'));
+    else if (values !== undefined) {
+      const own = below.objectField === undefined ? {} : ({ refusesDefaults: true } as const);
+      faults.within('additionalProperties', () => this.#value(values, { ...below, ...own, isInMap: true }));
+    }
   }
 
-  #facts(schema: CustomSchema, place: Place): void {
+  /** What is refused in conditions too. */
+  #limits(schema: CustomSchema): void {
     const faults = this.#faults;
+    for (const [fact, value] of Object.entries(schema))
+      if (unsupported.includes(fact) && !deepEqual(value, {})) faults.forbidden(fact, `${fact} is not supported`);
     if (schema.uniqueItems === true)
       faults.forbidden(
         'uniqueItems',
@@ -111,55 +135,58 @@ class SchemaCheck {
       if ('fault' in pattern)
         faults.invalid('pattern', schema.pattern, `must be a valid regular expression, but isn't: ${pattern.fault}`);
     }
+  }
+
+  #facts(schema: CustomSchema, place: Place): void {
+    const faults = this.#faults;
+    this.#limits(schema);
     if (schema['x-kubernetes-preserve-unknown-fields'] === false)
       faults.invalid('x-kubernetes-preserve-unknown-fields', false, 'must be true or undefined');
     checkListType(schema, faults);
     checkMapType(schema, faults);
     this.#default(schema, place);
-    this.#conditions(schema, (within) => isIntOrString(schema, within));
+    this.#conditions(schema, typedConditions(schema));
   }
 
-  #default(schema: CustomSchema, place: Place): void {
-    const given = schema.default;
-    // Kubernetes does not look at defaults within maps, so definitions with unfit ones are about.
-    if (given === undefined || given === null || place === 'map') return;
+  #default(schema: CustomSchema, { isInMap, refusesDefaults, objectField }: Place): void {
+    if (schema.default === undefined || schema.default === null) return;
     const faults = this.#faults;
-    if (place === 'metadata') faults.forbidden('default', 'must not be set in metadata');
-    else faults.within('default', () => checkDefault(schema, faults));
+    if (objectField !== undefined && refusesDefaults === true)
+      faults.forbidden('default', `must not be set in ${objectField}`);
+    // Kubernetes does not look at defaults within maps, so definitions with unfit ones are about.
+    else if (isInMap !== true) faults.within('default', () => checkDefault(schema, faults));
   }
 
   /** Within `anyOf` and its like a schema may only say more of a value that is described outside. */
-  #condition(schema: CustomSchema, mayHaveType: boolean): void {
+  #condition(schema: CustomSchema, typed: readonly CustomSchema[]): void {
+    if (typed.includes(schema)) return;
     const faults = this.#faults;
     const structural = Object.keys(schema).filter(
       (fact) =>
         ['additionalProperties', 'default', 'description', 'nullable', 'title', 'type'].includes(fact) ||
         fact.startsWith('x-kubernetes-'),
     );
-    for (const fact of structural)
-      if (fact !== 'type' || !mayHaveType) faults.forbidden(fact, `must be empty to be structural`);
-    const { items, properties } = schema;
-    if (items !== undefined && !Array.isArray(items)) faults.within('items', () => this.#condition(items, false));
-    for (const [name, property] of Object.entries(properties ?? {}))
-      faults.within('properties', () => faults.within(`[${name}]`, () => this.#condition(property, false)));
-    this.#conditions(schema, () => mayHaveType);
+    for (const fact of structural) faults.forbidden(fact, `must be empty to be structural`);
+    this.#limits(schema);
+    const { items, properties = {} } = schema;
+    if (items !== undefined && !Array.isArray(items)) faults.within('items', () => this.#condition(items, []));
+    faults.within('properties', () => {
+      if (Object.hasOwn(properties, 'metadata'))
+        faults.forbidden('[metadata]', 'must not be specified in a nested context');
+      for (const [name, property] of Object.entries(properties))
+        faults.within(`[${name}]`, () => this.#condition(property, []));
+    });
+    this.#conditions(schema, typed);
   }
 
-  #conditions(schema: CustomSchema, mayHaveType: (within: ConditionList) => boolean): void {
-    const faults = this.#faults;
-    for (const name of ['allOf', 'anyOf', 'oneOf'] as const)
-      for (const [index, part] of (schema[name] ?? []).entries())
-        faults.within(name, () => faults.within(index, () => this.#condition(part, mayHaveType(name))));
-    const { not } = schema;
-    if (not !== undefined) faults.within('not', () => this.#condition(not, false));
+  #conditions(schema: CustomSchema, typed: readonly CustomSchema[]): void {
+    for (const [step, part] of conditionsOf(schema)) this.#faults.within(step, () => this.#condition(part, typed));
   }
 }
 
-type ConditionList = 'allOf' | 'anyOf' | 'oneOf';
-
 /** The one place where a type may stand in a condition: `anyOf: [{type: integer}, {type: string}]`, also as the first of `allOf`. */
-function isIntOrString(schema: CustomSchema, within: ConditionList): boolean {
-  if (schema['x-kubernetes-int-or-string'] !== true || within === 'oneOf') return false;
-  const either = within === 'anyOf' ? schema.anyOf : schema.allOf?.[0]?.anyOf;
-  return deepEqual(either, [{ type: 'integer' }, { type: 'string' }]);
+function typedConditions({ allOf, anyOf }: CustomSchema): readonly CustomSchema[] {
+  return [anyOf, allOf?.[0]?.anyOf].flatMap((either = []) =>
+    deepEqual(either, [{ type: 'integer' }, { type: 'string' }]) ? either : [],
+  );
 }

@@ -9,14 +9,18 @@ import {
 } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { createFaultList, draftOf } from './definitions.ts';
-import { acceptedSchemas, objectCases, refusedSchemas } from './schema-cases.ts';
+import { acceptedSchemas, objectCases, refusedRoots, refusedSchemas } from './schema-cases.ts';
 
 const definitions = resources.customResourceDefinitions;
 const rootOf = (spec: object): object => ({ type: 'object', properties: { spec, status: { type: 'integer' } } });
 const told = (faults: readonly Fault[]): string => faults.flatMap((fault) => Object.values(fault)).join(' ');
 
 function definitionOf(spec: object, shortNames: readonly string[] = []): CustomResourceDefinition {
-  const versions = [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: rootOf(spec) } }];
+  return definitionWith({ schema: { openAPIV3Schema: rootOf(spec) } }, shortNames);
+}
+
+function definitionWith(version: object, shortNames: readonly string[] = []): CustomResourceDefinition {
+  const versions = [{ name: 'v1', served: true, storage: true, ...version }];
   const names = { plural: 'things', kind: 'Thing', shortNames };
   return draftOf({
     metadata: { name: 'things.example.com' },
@@ -59,6 +63,19 @@ describe('as in Kubernetes', () => {
 
   test.each(refusedSchemas)('a definition with %j is refused: %s', (schema, refusal) => {
     expect(told(createFaultList(definitions, definitionOf(schema)))).toContain(refusal);
+  });
+
+  test.each(refusedRoots)('a definition with %j at its root is refused: %s', (facts, refusal) => {
+    const schema = { openAPIV3Schema: { ...rootOf({ type: 'string' }), ...facts } };
+    expect(told(createFaultList(definitions, definitionWith({ schema })))).toContain(refusal);
+  });
+
+  test('with a status that is written by itself, the root ties no fields together', () => {
+    const schema = { openAPIV3Schema: { ...rootOf({ type: 'string' }), anyOf: [{ required: ['spec'] }] } };
+    expect(createFaultList(definitions, definitionWith({ schema }))).toEqual([]);
+    expect(told(createFaultList(definitions, definitionWith({ schema, subresources: { status: {} } })))).toContain(
+      'anyOf is not allowed at the root of the schema if the status subresource is enabled',
+    );
   });
 
   test.each(acceptedSchemas)('a definition with %j is accepted', (schema) => {

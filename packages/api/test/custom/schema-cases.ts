@@ -70,6 +70,7 @@ export const objectCases: readonly ObjectCase[] = [
   ],
   [ruled(holding({ ...integer, nullable: true }), 'has(self.a)'), { a: null }, 'failed rule'],
   [ruled(text('date-time'), 'self == self'), '2024-02-29t23:00:00z', 'invalid time'],
+  [ruled(small, 'self == 0'), 2, 'failed rule'],
   [holding(small), { a: 2, b: 1 }, '', { a: 2 }],
   [{ ...keyed, maxItems: 1 }, [{ a: 1 }, { a: 2 }], '', [{ a: 2 }, { a: 1 }]],
   [holding({ ...open, required: ['x'] }), { a: { y: 1 }, b: 1 }, 'spec.a.x', { a: { y: 1 } }],
@@ -93,9 +94,28 @@ export const refusedSchemas: readonly (readonly [schema: object, refusal: string
   [ruled({ ...integer, default: 1 }, 'self > 1'), 'failed rule'],
   [ruled({ ...integer, default: 1 }, 'self > oldSelf'), 'failed rule'],
   [{ ...holding(ruled({ type: 'string' }, 'self == oldSelf')), additionalProperties: true }, 'exceeds budget'],
+  [{ ...embedded, properties: { kind: integer } }, 'must be string'],
+  [{ ...embedded, properties: { metadata: integer } }, 'must be object'],
+  [{ ...embedded, properties: { metadata: embedded } }, 'must not be used inside of resource meta'],
+  [{ ...embedded, additionalProperties: true }, 'must not be used if x-kubernetes-embedded-resource is set'],
+  [{ ...open, 'x-kubernetes-int-or-string': true }, 'must be false if x-kubernetes-int-or-string is true'],
+  [{ ...set, 'x-kubernetes-list-map-keys': ['a'] }, 'must be map'],
+  [{ ...open, patternProperties: { '^a': integer } }, 'patternProperties is not supported'],
+  [{ type: 'string', not: { pattern: '(' } }, 'must be a valid regular expression'],
+  [{ ...open, anyOf: [{ properties: { metadata: {} } }] }, 'must not be specified in a nested context'],
+];
+
+/** What is added to the schema of the whole object. */
+export const refusedRoots: readonly (readonly [facts: object, refusal: string])[] = [
+  [{ nullable: true }, 'nullable cannot be true at the root'],
+  [{ properties: {}, additionalProperties: integer }, 'must not be used at the root'],
+  [{ properties: { kind: { type: 'string', default: 'Thing' } } }, 'must not be set in kind'],
+  [{ oneOf: [{ properties: { other: { minimum: 1 } } }] }, 'because it is defined in'],
 ];
 
 export const acceptedSchemas: readonly object[] = [
+  ruled(holding({ 'x-kubernetes-int-or-string': true }), 'type(self.a) == string ? self.a == "100%" : self.a < 10'),
+  { ...open, anyOf: [integer, { type: 'string' }] },
   { 'x-kubernetes-int-or-string': true, default: true },
   { ...embedded, properties: { metadata: { type: 'object' } }, default: { ...pod({}), metadata: null } },
   { ...text('other'), default: [] },

@@ -154,13 +154,15 @@ function checkVersions(
       else if (index === 0) check(version, true);
     }
   };
-  each(hasOneSchema, ({ schema }, isOne) => {
+  each(hasOneSchema, (own, isOne) => {
+    const { schema } = own;
+    const hasStatus = (isOne ? versions : [own]).some(({ subresources }) => subresources?.status !== undefined);
     const root = schema?.openAPIV3Schema;
     if (root === undefined)
       faults.required(`${isOne ? 'versions[0].' : ''}schema.openAPIV3Schema`, 'schemas are required');
     else if (!stored.some((version) => deepEqual(version.schema, schema)))
       faults.within(isOne ? 'validation' : 'schema', () =>
-        faults.within('openAPIV3Schema', () => checkSchema(root, faults)),
+        faults.within('openAPIV3Schema', () => checkSchema(root, { hasStatus }, faults)),
       );
   });
   each(

@@ -1,0 +1,52 @@
+import type { FaultList } from '../errors/fault-list.ts';
+import { type CustomSchema, conditionsOf } from './custom-schema.ts';
+
+export interface RootUse {
+  /** The status is a sub-resource, and so is checked by its own part of the schema alone. */
+  readonly hasStatus: boolean;
+}
+
+/** What a schema may say of an object's metadata. */
+const describedMetadata: ReadonlySet<string> = new Set(['name', 'generateName']);
+
+/** What says something of several fields at once. */
+const tying = ['allOf', 'anyOf', 'default', 'enum', 'maxProperties', 'minProperties', 'not', 'oneOf'];
+
+/** The rules that hold for the schema of the whole object alone. */
+export function checkRoot(schema: CustomSchema, { hasStatus }: RootUse, faults: FaultList): void {
+  if (schema.nullable === true) faults.forbidden('nullable', 'nullable cannot be true at the root');
+  if (schema.additionalProperties !== undefined)
+    faults.forbidden('additionalProperties', 'must not be used at the root');
+  const tie = hasStatus
+    ? Object.keys(schema).find(
+        (fact) => tying.includes(fact) || /^x-kubernetes-(embedded-resource|map-type)$/.test(fact),
+      )
+    : undefined;
+  if (tie !== undefined)
+    faults.unfit('', `${tie} is not allowed at the root of the schema if the status subresource is enabled`);
+  const metadata = schema.properties?.['metadata'] ?? {};
+  const isMore = Object.keys(metadata).some((fact) => !['type', 'properties', 'default'].includes(fact));
+  if (isMore || Object.keys(metadata.properties ?? {}).some((name) => !describedMetadata.has(name)))
+    faults.forbidden('properties[metadata]', 'must not specify anything other than name and generateName');
+  for (const [step, condition] of conditionsOf(schema)) checkDescribed(schema, condition, step, faults);
+}
+
+/** What a condition names has to be described outside of it: it would be pruned before the condition sees it. */
+function checkDescribed(
+  schema: CustomSchema | undefined,
+  condition: CustomSchema,
+  path: string,
+  faults: FaultList,
+): void {
+  if (schema === undefined) {
+    faults.required('', `because it is defined in ${path}`);
+    return;
+  }
+  for (const [step, inner] of conditionsOf(condition)) checkDescribed(schema, inner, `${path}.${step}`, faults);
+  const below = (step: string, part: CustomSchema | undefined, inner: CustomSchema): void =>
+    faults.within(step, () => checkDescribed(part, inner, `${path}.${step}`, faults));
+  if (condition.items !== undefined) below('items', schema.items, condition.items);
+  const described = new Map(Object.entries(schema.properties ?? {}));
+  for (const [name, inner] of Object.entries(condition.properties ?? {}))
+    below(`properties[${name}]`, described.get(name), inner);
+}
