@@ -1,79 +1,21 @@
-import { describe, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { formatIndexes, parseIndexes } from '../src/job/completion-indexes.ts';
 import { jobController } from '../src/job/job-controller.ts';
-import { FakeCluster, type Loose } from './fake-cluster.ts';
-import { Loops, runTwice } from './loops.ts';
-
-const resource = 'jobs.batch';
-const key = 'default/sums';
-
-interface World {
-  readonly cluster: FakeCluster;
-  readonly loops: Loops;
-  readonly pods: () => readonly Loose[];
-  readonly status: () => Readonly<Record<string, unknown>>;
-}
-
-function create(cluster: FakeCluster, spec: object): void {
-  const template = {
-    metadata: { labels: { app: 'sums' } },
-    spec: { containers: [{ name: 'c' }], restartPolicy: 'Never' },
-  };
-  cluster.create(resource, {
-    apiVersion: 'batch/v1',
-    kind: 'Job',
-    metadata: { name: 'sums', namespace: 'default' },
-    spec: {
-      completions: 1,
-      parallelism: 1,
-      backoffLimit: 6,
-      selector: { matchLabels: { app: 'sums' } },
-      template,
-      ...spec,
-    },
-  });
-}
-
-function job(spec: object): World {
-  const cluster = new FakeCluster();
-  const loops = new Loops(cluster, [jobController]);
-  create(cluster, spec);
-  loops.settle();
-  return {
-    cluster,
-    loops,
-    pods: () =>
-      cluster
-        .all('pods')
-        .filter(({ metadata }) => metadata.deletionTimestamp === undefined)
-        .filter(({ status }) => status?.phase !== 'Succeeded' && status?.phase !== 'Failed'),
-    status: () => cluster.at(resource, key).status as Readonly<Record<string, unknown>>,
-  };
-}
-
-function end({ cluster, loops }: World, pod: Loose | undefined, phase: 'Succeeded' | 'Failed', exitCode = 1): void {
-  const finishedAt = new Date(cluster.now.wallMs).toISOString().replace(/\.[0-9]+Z/, 'Z');
-  const terminated = { exitCode: phase === 'Failed' ? exitCode : 0, finishedAt };
-  cluster.editStatus('pods', `default/${pod?.metadata.name}`, {
-    phase,
-    containerStatuses: [{ name: 'c', state: { terminated } }],
-  });
-  loops.settle();
-}
-
-function change({ cluster, loops }: World, changed: object): void {
-  cluster.edit(resource, key, ({ spec }) => ({ spec: { ...spec, ...changed } }));
-  loops.settle();
-}
-
-const indexOf = (pod: Loose) => pod.metadata.annotations?.['batch.kubernetes.io/job-completion-index'];
-const indexesOf = ({ pods }: World) => pods().map(indexOf);
-const keyOf = (pod: Loose | undefined) => `default/${pod?.metadata.name}`;
-
-const conditionsOf = ({ status }: World) =>
-  ((status()['conditions'] ?? []) as readonly { type: string; status: string; reason: string }[])
-    .filter((condition) => condition.status === 'True')
-    .map(({ reason, type }) => `${type} ${reason}`);
+import type { Loose } from './fake-cluster.ts';
+import {
+  change,
+  conditionsOf,
+  create,
+  end,
+  indexesOf,
+  indexOf,
+  job,
+  key,
+  keyOf,
+  resource,
+  type World,
+} from './job-world.ts';
+import { runTwice } from './loops.ts';
 
 test('works with as many pods as it may until enough have succeeded', () => {
   const world = job({ completions: 3, parallelism: 2 });
@@ -279,52 +221,6 @@ test.each([
   ['example.com/queue', 0],
 ])('managed by %s it has %i pods from the cluster', (managedBy, count) => {
   expect(job({ managedBy }).pods()).toHaveLength(count);
-});
-
-describe('an indexed Job', () => {
-  const indexed = (completions: number, spec: object = {}) =>
-    job({ completionMode: 'Indexed', completions, parallelism: completions, ...spec });
-
-  test('may lose as many indexes as it says, and not one more', () => {
-    const world = indexed(3, { backoffLimitPerIndex: 0, maxFailedIndexes: 1 });
-    end(world, world.pods()[0], 'Failed');
-    expect([conditionsOf(world), world.status()['failedIndexes']]).toEqual([[], '0']);
-    end(world, world.pods()[0], 'Failed');
-    expect(conditionsOf(world)).toContain('Failed MaxFailedIndexesExceeded');
-  });
-
-  test('loses no index by a pod that it has sent away itself', () => {
-    const world = indexed(1, { backoffLimitPerIndex: 0 });
-    const [pod] = world.pods();
-    world.cluster.edit('pods', keyOf(pod), ({ spec }) => ({ spec: { ...spec, nodeName: 'n1' } }));
-    change(world, { suspend: true });
-    end(world, pod, 'Failed', 143);
-    expect([conditionsOf(world), world.status()['failedIndexes']]).toEqual([['Suspended JobSuspended'], '']);
-  });
-
-  test('holds a pod that somebody deletes against its index', () => {
-    const world = indexed(2, { backoffLimitPerIndex: 0 });
-    world.cluster.delete('pods', keyOf(world.pods()[0]));
-    world.loops.settle();
-    expect([indexesOf(world), world.status()['failedIndexes']]).toEqual([['1'], '0']);
-  });
-
-  test('that replaces only what has failed never has two pods of one index', () => {
-    const world = indexed(3, { parallelism: 2, podReplacementPolicy: 'Failed' });
-    const [first, second] = world.pods();
-    world.cluster.delete('pods', keyOf(first));
-    end(world, second, 'Succeeded');
-    expect(indexesOf(world)).toEqual(['2']);
-  });
-
-  test('that is made smaller forgets the indexes beyond its end, done or not', () => {
-    const world = indexed(12);
-    for (const pod of world.pods().filter((each) => ['4', '5', '6'].includes(indexOf(each) ?? '')))
-      end(world, pod, 'Succeeded');
-    change(world, { completions: 3, parallelism: 3 });
-    expect([indexesOf(world), conditionsOf(world)]).toEqual([['0', '1', '2'], []]);
-    expect(world.status()['completedIndexes']).toBeUndefined();
-  });
 });
 
 test('ends its pods while it is suspended, and goes on afterwards', () => {

@@ -18,7 +18,7 @@ import { disconnection } from '../pod-disconnection.ts';
 import { failedCreateEvents } from '../refused-creation.ts';
 import { statusWrites } from '../status-write.ts';
 import { creation, deletion, endCondition, indexOf, isBeyondEnd, isIndexed, isTracked, untracked } from './job-pods.ts';
-import { countsOf, type Failures, type JobTally, notedStatus, tallyOf } from './job-tally.ts';
+import { countsOf, type Failures, type JobTally, notedStatus, tallyOf, withLastFailuresHeld } from './job-tally.ts';
 import { deadlineOf, type Verdict, verdictOn } from './job-verdict.ts';
 
 const { jobs, pods } = resources;
@@ -45,8 +45,9 @@ export const jobController: Controller = {
     if (isOver(job)) return afterwards(job, view, now);
     if (isDeleting(job)) return { writes: view.of(pods).ownedBy(job.metadata.uid).filter(isTracked).map(untracked) };
     const { owned, writes: claims } = claimDependents(view, job, pods, job.spec.selector ?? {});
-    const tally = tallyOf(job, owned);
-    const verdict = verdictOn(job, tally, now);
+    const whole = tallyOf(job, owned);
+    const verdict = verdictOn(job, whole, now);
+    const tally = verdict.kind === 'goes-on' ? withLastFailuresHeld(job, whole) : whole;
     const work = verdict.kind === 'goes-on' ? nextSteps(job, tally, now) : { writes: endOf(job, tally, verdict) };
     const status = statusOf(job, tally, verdict, now);
     return {

@@ -17,7 +17,7 @@ export interface JobTally {
   readonly completedIndexes: ReadonlySet<number>;
   readonly failedIndexes: ReadonlySet<number>;
   /** Of indexes that may be tried again. */
-  readonly failuresOfIndex: ReadonlyMap<number, Failures>;
+  readonly failuresOfIndex: ReadonlyMap<number, IndexFailures>;
   /** A failure that ends the Job by its policy. */
   readonly fatal: string | undefined;
   /** Since a pod last succeeded, as far as pods are still there. */
@@ -30,12 +30,17 @@ export interface Failures {
   readonly lastMs: number;
 }
 
+interface IndexFailures extends Failures {
+  /** The pod that says how many there were. */
+  readonly pod: Stored<Pod>;
+}
+
 /** Uids that the status names as ended were counted by nobody yet: the numbers follow when their pods have let go. */
 export function tallyOf(job: Stored<Job>, pods: readonly Stored<Pod>[]): JobTally {
   const { status = {} } = job;
   const completedIndexes = indexesIn(job, status.completedIndexes);
   const failedIndexes = indexesIn(job, status.failedIndexes);
-  const failuresOfIndex = new Map<number, Failures>();
+  const failuresOfIndex = new Map<number, IndexFailures>();
   const uncounted = status.uncountedTerminatedPods ?? {};
   const present = new Set(pods.map(({ metadata }) => metadata.uid));
   const gone = (uids: readonly string[] = []): number => uids.filter((uid) => !present.has(uid)).length;
@@ -77,6 +82,20 @@ export function tallyOf(job: Stored<Job>, pods: readonly Stored<Pod>[]): JobTall
   };
 }
 
+/**
+ * For a Job that goes on. How often an index has failed stands on its last pod alone: that one keeps its finalizer, and so stays out of the
+ * numbers, until the next has taken the count over.
+ */
+export function withLastFailuresHeld(job: Stored<Job>, tally: JobTally): JobTally {
+  if (job.spec.backoffLimitPerIndex === undefined) return tally;
+  const settled = new Set([...tally.active.map(indexOf), ...tally.completedIndexes, ...tally.failedIndexes]);
+  const noted = new Set(job.status?.uncountedTerminatedPods?.failed);
+  const last = new Set([...tally.failuresOfIndex].filter(([index]) => !settled.has(index)).map(([, { pod }]) => pod));
+  const isHeld = (pod: Stored<Pod>): boolean => last.has(pod) && !noted.has(pod.metadata.uid);
+  const uncounted = tally.ended.filter((pod) => isHeld(pod) && failureAction(job, pod).kind !== 'ignore');
+  return { ...tally, ended: tally.ended.filter((pod) => !isHeld(pod)), failed: tally.failed - uncounted.length };
+}
+
 function indexesIn(job: Job, text: string | undefined): Set<number> {
   return new Set(
     parseIndexes(text)
@@ -112,13 +131,13 @@ function noteIndexFailure(
   index: number,
   action: FailureAction,
   failedIndexes: Set<number>,
-  failuresOfIndex: Map<number, Failures>,
+  failuresOfIndex: Map<number, IndexFailures>,
 ): void {
   const failures = earlierFailures(pod) + (action.kind === 'ignore' ? 0 : 1);
   const isOver = spec.backoffLimitPerIndex !== undefined && failures > spec.backoffLimitPerIndex;
   if (action.kind === 'fail-index' || isOver) failedIndexes.add(index);
   else if (failures >= (failuresOfIndex.get(index)?.count ?? 0))
-    failuresOfIndex.set(index, { count: failures, lastMs: endTimeMs(pod) });
+    failuresOfIndex.set(index, { count: failures, lastMs: endTimeMs(pod), pod });
 }
 
 function endTimeMs({ metadata, status }: Stored<Pod>): number {
