@@ -363,6 +363,7 @@ export {
 } from './selector/label-requirement.ts';
 export { labelSelectorTerms } from './selector/label-selector-match.ts';
 export { nodeRequirement, selectsNode } from './selector/node-selector-match.ts';
+export { defaultAmong, defaultClassAnnotation, namedStorageClass } from './storage/v1/class-choice.ts';
 export type * from './storage/v1/csi-driver.ts';
 export type * from './storage/v1/csi-node.ts';
 export type * from './storage/v1/csi-storage-capacity.ts';
@@ -374,7 +375,6 @@ export {
   volumeFolder,
 } from './storage/v1/folder-volume.ts';
 export type * from './storage/v1/storage-class.ts';
-export { defaultClassAnnotation } from './storage/v1/storage-class.ts';
 export type * from './storage/v1/volume-attachment.ts';
 export type * from './storage/v1/volume-attributes-class.ts';
 export { formatAge, formatDuration } from './text/age.ts';

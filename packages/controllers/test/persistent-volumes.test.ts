@@ -119,6 +119,15 @@ test('a claim that named no class gets the default one as soon as there is one',
   expect(cluster.why('data')).toMatch(/class late makes none$/);
 });
 
+test('of several default classes the newest counts, and of those of one second the first by name', () => {
+  const annotations = { 'storageclass.kubernetes.io/is-default-class': 'true' };
+  const named = (name: string) => ({ ...storageClass(name), metadata: { name, annotations } });
+  cluster.have(named('a'));
+  cluster.advance(1_000);
+  cluster.have(named('c'), named('b'), named('d'), claim('data', { storageClassName: undefined }));
+  expect(cluster.why('data')).toMatch(/class b makes none$/);
+});
+
 test('a deleted claim stays while a pod has it; then its volume is released, and kept', () => {
   cluster.have(volume('v'), claim('data'), using('data', 'n1'));
   cluster.delete('persistentvolumeclaims', 'default/data');

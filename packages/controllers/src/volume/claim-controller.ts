@@ -1,5 +1,6 @@
 import {
   claimFinalizer,
+  namedStorageClass,
   type PersistentVolume,
   type PersistentVolumeClaim,
   type Pod,
@@ -107,9 +108,8 @@ function seek(claim: Stored<PersistentVolumeClaim>, view: View, now: Now): reado
   // Until its first pod has a node, such a claim gets a volume only if that was kept for it.
   const found = findVolume(claim, view.of(persistentVolumes).list(), () => !isDelayed);
   if (found !== undefined) return binding(claim, found, now);
-  const late = claim.spec?.storageClassName === undefined ? defaultClass(view) : undefined;
-  if (late !== undefined && classOf(claim) === '')
-    return [update({ ...claim, spec: { ...claim.spec, storageClassName: late.metadata.name } })];
+  const late = namedStorageClass(claim) === undefined ? defaultClass(view) : undefined;
+  if (late !== undefined) return [update({ ...claim, spec: { ...claim.spec, storageClassName: late.metadata.name } })];
   const told = storageClass === undefined ? undefined : forProvisioner(claim, storageClass, userOf(claim, view));
   return [...(told === undefined ? [] : [update(told)]), ...waiting(claim, absenceOf(claim, storageClass), now)];
 }

@@ -1,6 +1,12 @@
-import { defaultClassAnnotation, folderDriver, resources, type StorageClass, type Stored } from '@berth/api';
+import {
+  defaultAmong,
+  defaultClassAnnotation,
+  folderDriver,
+  resources,
+  type StorageClass,
+  type Stored,
+} from '@berth/api';
 import type { Controller, NewObject, Plan, View, Write } from '../controller.ts';
-import { compareText } from '../object-key.ts';
 
 const { namespaces, storageClasses } = resources;
 
@@ -9,18 +15,8 @@ const systemNamespace = 'kube-system';
 /** On the namespace of the system, once the class was made: whoever deletes the class wants it gone. */
 const madeAnnotation = 'berth.dev/default-storage-class';
 
-/** Of several classes that want to be the default, the newest is. */
 export function defaultClass(view: View): Stored<StorageClass> | undefined {
-  const [newest] = view
-    .of(storageClasses)
-    .list()
-    .filter(({ metadata }) => metadata.annotations?.[defaultClassAnnotation] === 'true')
-    .toSorted(
-      (left, right) =>
-        compareText(right.metadata.creationTimestamp, left.metadata.creationTimestamp) ||
-        compareText(right.metadata.name, left.metadata.name),
-    );
-  return newest;
+  return defaultAmong(view.of(storageClasses).list());
 }
 
 /** Makes a class for claims that name none, once in the life of a cluster. */

@@ -2,18 +2,16 @@ import {
   compareQuantities,
   labelSelectorTerms,
   matchesLabels,
+  namedStorageClass,
   type PersistentVolume,
   type PersistentVolumeClaim,
   parseQuantity,
   type Stored,
 } from '@berth/api';
 
-/** Where claims and volumes named their class before there was a field for it. */
-const oldClassAnnotation = 'volume.beta.kubernetes.io/storage-class';
-
 /** The class that a claim or volume names; empty for none. */
-export function classOf({ metadata, spec }: PersistentVolume | PersistentVolumeClaim): string {
-  return metadata.annotations?.[oldClassAnnotation] ?? spec?.storageClassName ?? '';
+export function classOf(object: PersistentVolume | PersistentVolumeClaim): string {
+  return namedStorageClass(object) ?? '';
 }
 
 /** Whether the volume is kept for this claim, by a name alone or for this very object. */

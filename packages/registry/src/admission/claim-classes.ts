@@ -1,13 +1,13 @@
 import {
   compareQuantities,
-  defaultClassAnnotation,
+  defaultAmong,
   forbidden,
+  namedStorageClass,
   type PersistentVolumeClaim,
   type PersistentVolumeClaimSpec,
   parseQuantity,
   resources,
   type StorageClass,
-  type Stored,
 } from '@berth/api';
 import type { StoredObject } from '../registry.ts';
 import { storageKey, storageRange } from '../stored/resource-key.ts';
@@ -17,21 +17,15 @@ import type { AdmissionStep } from './admission-step.ts';
 
 const { persistentVolumeClaims, storageClasses } = resources;
 
-/** Where claims named their class before there was a field for it. */
-const oldClassAnnotation = 'volume.beta.kubernetes.io/storage-class';
-
 /** A claim that names no class gets the default one, if there is any; the empty name asks for none. */
 export const defaultStorageClass: AdmissionStep = {
   name: 'default-storage-class',
   concerns: ({ resource }, operation) => resource === persistentVolumeClaims.resource && operation === 'create',
   async complete(draft, { companions: { reader } }) {
     const spec = specOf(draft);
-    if (spec?.storageClassName !== undefined || draft.metadata.annotations?.[oldClassAnnotation] !== undefined) return;
+    if (namedStorageClass({ metadata: draft.metadata, spec }) !== undefined) return;
     const { kvs } = await reader.range(storageRange(storageClasses));
-    const [newest] = kvs
-      .map((kv) => decodeStored<StorageClass>(kv))
-      .filter(({ metadata }) => metadata.annotations?.[defaultClassAnnotation] === 'true')
-      .toSorted((left, right) => (ageOf(left) < ageOf(right) ? 1 : -1));
+    const newest = defaultAmong(kvs.map((kv) => decodeStored<StorageClass>(kv)));
     if (newest !== undefined) draft['spec'] = { ...spec, storageClassName: newest.metadata.name };
   },
 };
@@ -43,7 +37,7 @@ export const claimGrowth: AdmissionStep = {
   async admit(draft, { before, companions: { reader }, name }) {
     const [now, then] = [specOf(draft), before === undefined ? undefined : specOf(before)];
     if (compareQuantities(sizeOf(now), sizeOf(then)) <= 0) return;
-    const className = now?.storageClassName ?? '';
+    const className = namedStorageClass({ metadata: draft.metadata, spec: now }) ?? '';
     const kv = className === '' ? undefined : await reader.get(storageKey(storageClasses, { name: className }));
     if (kv !== undefined && decodeStored<StorageClass>(kv).allowVolumeExpansion === true) return;
     throw forbidden(
@@ -60,9 +54,4 @@ function specOf(object: ObjectDraft | StoredObject): PersistentVolumeClaimSpec |
 
 function sizeOf(spec: PersistentVolumeClaim['spec']): ReturnType<typeof parseQuantity> {
   return parseQuantity(spec?.resources?.requests?.['storage'] ?? '0');
-}
-
-/** Orders classes; those of one second by name. */
-function ageOf({ metadata }: Stored<StorageClass>): string {
-  return `${metadata.creationTimestamp} ${metadata.name}`;
 }

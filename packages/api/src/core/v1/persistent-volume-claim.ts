@@ -8,6 +8,7 @@ import { required } from '../../schema/field.ts';
 import { list, nested, quantityMap, text, textMap, texts, time } from '../../schema/field-builder.ts';
 import { atomicList, mergedBy } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
+import { namedStorageClass } from '../../storage/v1/class-choice.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { checkClaimSource, withBothSources } from './claim-source.ts';
 import { protectedBy, shortAccessModes } from './persistent-volume.ts';
@@ -128,7 +129,7 @@ export const persistentVolumeClaim: Kind<PersistentVolumeClaim> = kind({
     textColumn('Volume', 'The volume that it is bound to.', ({ spec }) => spec?.volumeName ?? ''),
     textColumn('Capacity', 'How large the volume is.', ({ status }) => status?.capacity?.['storage'] ?? ''),
     textColumn('Access Modes', 'How it can be mounted.', ({ status }) => shortAccessModes(status?.accessModes)),
-    textColumn('StorageClass', 'The class that makes it.', ({ spec }) => spec?.storageClassName ?? ''),
+    textColumn('StorageClass', 'The class that makes it.', (claim) => namedStorageClass(claim) ?? ''),
     textColumn(
       'VolumeAttributesClass',
       'The class of its attributes.',

@@ -4,6 +4,7 @@ import { ageColumn, nameColumn, textColumn, wide } from '../../kind/table-column
 import { deepEqual } from '../../schema/deep-equal.ts';
 import { nested, text, time } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
+import { namedStorageClass } from '../../storage/v1/class-choice.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { type PersistentVolumeSpec, persistentVolumeSpec, volumeSourceOf } from './persistent-volume-spec.ts';
 
@@ -96,7 +97,7 @@ export const persistentVolume: Kind<PersistentVolume> = kind({
     textColumn('Claim', 'The claim that it is bound to.', ({ spec }) =>
       spec?.claimRef === undefined ? '' : `${spec.claimRef.namespace ?? ''}/${spec.claimRef.name ?? ''}`,
     ),
-    textColumn('StorageClass', 'Its class.', ({ spec }) => spec?.storageClassName ?? ''),
+    textColumn('StorageClass', 'Its class.', (volume) => namedStorageClass(volume) ?? ''),
     textColumn(
       'VolumeAttributesClass',
       'The class of its attributes.',

@@ -1,6 +1,7 @@
 import type { ApiObject } from '../../kind/api-object.ts';
 import type { Kind } from '../../kind/kind.ts';
 import { parseQuantity, type Quantity } from '../../quantity/quantity.ts';
+import { namedStorageClass } from '../../storage/v1/class-choice.ts';
 import type { PersistentVolumeClaim } from './persistent-volume-claim.ts';
 import type { Pod } from './pod.ts';
 import { type Amounts, podAmounts } from './pod-amounts.ts';
@@ -58,11 +59,12 @@ function addService(usage: Map<string, Quantity>, { spec }: Service): void {
   usage.set('services.nodeports', times(isOpen ? ports.length : isBalanced ? fixed : 0));
 }
 
-function addClaim(usage: Map<string, Quantity>, { spec = {} }: PersistentVolumeClaim): void {
-  const storage = parseQuantity(spec.resources?.requests?.['storage'] ?? '0');
+function addClaim(usage: Map<string, Quantity>, claim: PersistentVolumeClaim): void {
+  const storage = parseQuantity(claim.spec?.resources?.requests?.['storage'] ?? '0');
   usage.set('requests.storage', storage);
-  if (spec.storageClassName === undefined || spec.storageClassName === '') return;
-  const prefix = `${spec.storageClassName}.storageclass.storage.k8s.io/`;
+  const className = namedStorageClass(claim) ?? '';
+  if (className === '') return;
+  const prefix = `${className}.storageclass.storage.k8s.io/`;
   usage.set(`${prefix}requests.storage`, storage);
   usage.set(`${prefix}persistentvolumeclaims`, one);
 }

@@ -6,6 +6,7 @@ import { flag, list, text, textMap, texts } from '../../schema/field-builder.ts'
 import { atomicList } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
+import { wantsToBeDefault } from './class-choice.ts';
 
 export interface TopologySelectorLabelRequirement {
   readonly key: string;
@@ -69,13 +70,9 @@ const storageClassMessage: Message<StorageClass> = message({
   },
 });
 
-/** Of the class that claims get which name none. */
-export const defaultClassAnnotation = 'storageclass.kubernetes.io/is-default-class';
-
 const storageNameColumn: Column<StorageClass> = {
   ...nameColumn,
-  cell: ({ metadata }) =>
-    metadata.annotations?.[defaultClassAnnotation] === 'true' ? `${metadata.name} (default)` : (metadata.name ?? ''),
+  cell: (object) => `${object.metadata.name ?? ''}${wantsToBeDefault(object) ? ' (default)' : ''}`,
 };
 
 export const storageClass: Kind<StorageClass> = kind({
