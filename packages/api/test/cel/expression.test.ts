@@ -59,6 +59,19 @@ test.each([
   expect(() => run(expression)).toThrow(message);
 });
 
+test.each([
+  ['*', true],
+  ['x:%zz', true],
+  ['http://%c3%a9/', true],
+  ['http://100%', false],
+  ['http://a%20b', false],
+  ['http://u%zz@a', false],
+  ['http://a#b', false],
+  ['http://a/#%zz', false],
+])('whether %s is a URL is said as by Kubernetes', (text, isUrl) => {
+  expect(run('isURL(text)', { text }).value).toBe(isUrl);
+});
+
 test('a run ends when it has cost what it may', () => {
   const numbers = Array.from({ length: 1000 }, (_, index) => index);
   const { cost, value } = run('l.all(a, l.all(b, a + b >= 0))', { l: numbers }, 5000);

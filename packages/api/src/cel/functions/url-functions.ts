@@ -31,7 +31,8 @@ class UrlValue extends OpaqueValue {
 
 /** A path or a whole address, as it stands in a request. */
 const shape = /^(?:([a-zA-Z][a-zA-Z0-9+.-]*):)?(?:\/\/((?:[^/?@]*@)?)([^/?]*))?([^?]*)(?:\?(.*))?$/s;
-const hostShape = /^(?:\[[0-9a-fA-F:.]+(?:%25[^\]]+)?\]|[^\s:[\]<>"^`{}|\\]*)(?::[0-9]*)?$/;
+/** Only what is not ASCII may be escaped in it. */
+const hostShape = /^(?:\[[0-9a-f:.]+(?:%25[^\]]+)?\]|(?:[^\s:[\]^`{}|\\#%]|%25|%[89a-f][0-9a-f])*)(?::[0-9]*)?$/i;
 
 export function parseUrl(written: string): UrlValue | Failure {
   const refuse = (why: string): Failure =>
@@ -39,12 +40,23 @@ export function parseUrl(written: string): UrlValue | Failure {
   if (written === '') return refuse('empty url');
   // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what is refused
   if (/[\x00-\x1f\x7f]/.test(written)) return refuse('net/url: invalid control character in URL');
-  const [, scheme = '', , host, path = '', query = ''] = shape.exec(written.replace(/#.*$/s, '')) ?? [];
-  if (scheme === '' && !path.startsWith('/') && host === undefined) return refuse('invalid URI for request');
+  const [, scheme = '', user = '', host, rest = '', asked = ''] = shape.exec(written) ?? [];
+  const hasPath = rest.startsWith('/') || written === '*';
+  if (scheme === '' && !hasPath && host === undefined) return refuse('invalid URI for request');
   if (host !== undefined && !hostShape.test(host)) return refuse(`invalid host ${JSON.stringify(host)}`);
-  const badEscape = /%(?![0-9a-fA-F]{2}).{0,2}/s.exec(path)?.[0];
+  const badEscape = /%(?![0-9a-fA-F]{2}).{0,2}/s.exec(hasPath ? user + rest : user)?.[0];
   if (badEscape !== undefined) return refuse(`invalid URL escape ${JSON.stringify(badEscape)}`);
-  return new UrlValue({ scheme: scheme.toLowerCase(), host: host ?? '', path, query, written });
+  const path = hasPath ? withoutFragment(rest) : '';
+  const query = rest.includes('#') ? '' : withoutFragment(asked);
+  return new UrlValue({ scheme: scheme.toLowerCase(), host: decodedHost(host ?? ''), path, query, written });
+}
+
+function withoutFragment(text: string): string {
+  return text.replace(/#.*$/s, '');
+}
+
+function decodedHost(host: string): string {
+  return decoded(host.replaceAll('+', '%2B')) ?? host;
 }
 
 /** Escapes what may not stand in a path, and leaves what is escaped. */
