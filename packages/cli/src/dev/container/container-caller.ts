@@ -8,7 +8,7 @@ export function callerFolder(): string | undefined {
   return process.env[callerFolderVariable];
 }
 
-/** Id of the container that this process runs in: Docker mounts its name from a folder that is called so. */
-export function ownContainerId(): string | undefined {
-  return /\/containers\/([0-9a-f]{64})\/hostname /.exec(readFileSync('/proc/self/mountinfo', 'utf8'))?.[1];
+/** Id of the container that this process runs in: Docker mounts its name from a folder that is called so. The machine may see such mounts of any container, at other places. */
+export function ownContainerId(mounts: string = readFileSync('/proc/self/mountinfo', 'utf8')): string | undefined {
+  return /\/containers\/([0-9a-f]{64})\/hostname \/etc\/hostname /.exec(mounts)?.[1];
 }
