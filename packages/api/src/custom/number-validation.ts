@@ -3,7 +3,8 @@ import type { CustomSchema } from './custom-schema.ts';
 
 /** As in Kubernetes, a whole number is held against limits without their fractions. */
 export function checkNumber(schema: CustomSchema, value: number, faults: FaultList): void {
-  const { exclusiveMaximum, exclusiveMinimum, format, type } = schema;
+  const { exclusiveMaximum, exclusiveMinimum, format } = schema;
+  const type = schema['x-kubernetes-int-or-string'] === true ? undefined : schema.type;
   const range = format === 'int32' ? 'int32' : 'int64';
   const end = 2 ** (range === 'int32' ? 31 : 63);
   const fits = (number: number): boolean =>

@@ -47,6 +47,7 @@ export const objectCases: readonly ObjectCase[] = [
   [{ type: 'number', multipleOf: 0.5 }, 1.5, ''],
   [{ type: 'number', multipleOf: 0.5 }, 1, 'multipleOf 0.5 loses its fraction'],
   [{ ...integer, maximum: 1.5 }, 1, 'maximum must be a valid int64: 1.5'],
+  [{ ...integer, 'x-kubernetes-int-or-string': true, maximum: 1.5 }, 1, ''],
   [{ ...integer, maximum: 2 ** 63 }, 1, 'maximum must be a valid int64'],
   [{ ...integer, format: 'int32', maximum: 2 ** 32 }, 1, 'maximum must be a valid int32'],
   [{ type: 'number', enum: [1] }, 1.5, ''],
