@@ -1,11 +1,12 @@
 import { createHash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { checkQualifiedName, parseQuantity, regionLabel, type Taint, zoneLabel } from '@berth/api';
 import { messageOf } from '@berth/world';
 import { type AgentOptions, type LogLevel, logLevels } from './agent-options.ts';
 import type { NamedDevice } from './device/device-inventory.ts';
+import { isMember } from './identity/node-identity.ts';
 import type { ImageCleaningOptions } from './image/image-cleaner.ts';
 import { parseIpv4 } from './network/ipv4.ts';
 import type { ResourceList } from './node/node-resources.ts';
@@ -77,7 +78,7 @@ export function parseAgentOptions(args: readonly string[]): AgentOptions {
     dataDir,
     runtimeDir: resolve(values['runtime-dir'] ?? defaultRuntimeDir(name, dataDir)),
     servers: values.server ?? [],
-    token: values.token ?? tokenOf(values['token-file']),
+    token: values.token ?? tokenOf(values['token-file'], dataDir),
     nodeIp,
     createNodeIp,
     labels: { ...topology(values), ...Object.fromEntries((values.label ?? []).map((text) => pair('--label', text))) },
@@ -99,8 +100,10 @@ export function defaultRuntimeDir(name: string, dataDir: string): string {
   return `/run/berth/${name}-${createHash('sha256').update(dataDir).digest('hex').slice(0, 8)}`;
 }
 
-function tokenOf(file: string | undefined): string | undefined {
+function tokenOf(file: string | undefined, dataDir: string): string | undefined {
   if (file === undefined) return undefined;
+  // A token is a secret that is removed once it was used, while the command line stays with whatever starts the agent.
+  if (!existsSync(file) && isMember(dataDir)) return undefined;
   try {
     return readFileSync(file, 'utf8').trim();
   } catch (error) {

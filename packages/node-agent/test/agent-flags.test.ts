@@ -1,5 +1,9 @@
-import { expect, test } from 'vitest';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
 import { defaultRuntimeDir, parseAgentOptions } from '../src/agent-flags.ts';
+import { IdentityFiles, type NodeIdentity } from '../src/identity/node-identity.ts';
 
 const least = ['--name', 'n1', '--data-dir', '/data'];
 
@@ -119,4 +123,16 @@ test.each([
   { flags: ['--minimum-image-ttl-duration', '5'], message: 'must be a time such as 90s, 2m or 24h, got "5"' },
 ])('$flags is refused', ({ flags, message }) => {
   expect(() => parseAgentOptions([...least, ...flags])).toThrow(message);
+});
+
+test('the file of a token may be gone while the node needs none', async () => {
+  const dataDir = mkdtempSync(join(tmpdir(), 'berth-flags-'));
+  onTestFinished(() => rmSync(dataDir, { recursive: true, force: true }));
+  const parse = () => parseAgentOptions(['--name', 'n1', '--data-dir', dataDir, '--token-file', join(dataDir, 'gone')]);
+  const files = new IdentityFiles(dataDir);
+  expect(parse).toThrow(/^--token-file .*gone: ENOENT/);
+  await files.save({ nodeName: 'n1' } as NodeIdentity);
+  expect(parse().token).toBeUndefined();
+  await files.saveRemoval({});
+  expect(parse).toThrow(/^--token-file .*gone: ENOENT/);
 });

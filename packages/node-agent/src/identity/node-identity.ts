@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { chmod, mkdir, open, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 
@@ -40,7 +41,15 @@ export interface Removal {
   readonly token?: string;
 }
 
+const identityFolder = 'identity';
+const identityFile = 'identity.json';
 const removalFile = 'removed.json';
+
+/** Whether the node with this data directory has joined and was not removed since: then it needs no token. */
+export function isMember(dataDir: string): boolean {
+  const has = (file: string): boolean => existsSync(join(dataDir, identityFolder, file));
+  return has(identityFile) && !has(removalFile);
+}
 
 /**
  * The files of a node's identity in its data directory. Each is written whole or not at all: to a temporary file, synced, renamed; only
@@ -52,24 +61,24 @@ export class IdentityFiles {
   #writing: Promise<void> = Promise.resolve();
 
   constructor(dataDir: string) {
-    this.#folder = join(dataDir, 'identity');
+    this.#folder = join(dataDir, identityFolder);
   }
 
   /** Undefined when the node has not joined yet. Throws when the file is damaged. */
   async load(): Promise<NodeIdentity | undefined> {
-    const text = await this.#read('identity.json');
+    const text = await this.#read(identityFile);
     if (text === undefined) return undefined;
     try {
       return JSON.parse(text) as NodeIdentity;
     } catch (error) {
-      const path = join(this.#folder, 'identity.json');
+      const path = join(this.#folder, identityFile);
       throw new Error(`${path} is damaged; remove it and join again with a token`, { cause: error });
     }
   }
 
   /** Key and certificate change together: one file. */
   async save(identity: NodeIdentity): Promise<void> {
-    await this.#write('identity.json', `${JSON.stringify(identity, undefined, 2)}\n`);
+    await this.#write(identityFile, `${JSON.stringify(identity, undefined, 2)}\n`);
     await rm(join(this.#folder, 'joining.key'), { force: true });
     await rm(join(this.#folder, removalFile), { force: true });
   }
