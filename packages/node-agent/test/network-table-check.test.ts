@@ -70,6 +70,7 @@ test('no text of a table becomes a word of nft, whatever it says; the good servi
         services: table.services,
         podCidrs: ['10.244.0.0/16'],
         localNodes: table.routes,
+        madeAddresses: table.routes.map(({ nodeIp }) => nodeIp),
         serviceCidr: '10.96.0.0/16',
         isTaken: () => false,
       });

@@ -24,6 +24,7 @@ function ruleset(
     services,
     podCidrs: ['10.244.0.0/16'],
     localNodes: nodes,
+    madeAddresses: [],
     serviceCidr: '10.96.0.0/16',
     isTaken,
   });

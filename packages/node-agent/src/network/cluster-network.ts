@@ -213,6 +213,7 @@ export class ClusterNetwork implements Disposable {
       services: table.services,
       podCidrs: [formatCidr(podCidr)],
       localNodes,
+      madeAddresses: localNodes.map(({ nodeIp }) => nodeIp).filter(addresses.isMade),
       serviceCidr: serviceCidr === undefined ? undefined : formatCidr(serviceCidr),
       isTaken: await this.#takenPlaces(table.services),
     });

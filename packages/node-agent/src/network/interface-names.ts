@@ -21,6 +21,11 @@ export function bridgeName(scope: NodeScope): string {
   return `br-${nodeTag(scope)}`;
 }
 
+/** Of a node, or the one on which `berth dev` has the addresses of its hosts. */
+export function isBerthBridge(name: string): boolean {
+  return /^(?:br-[0-9a-f]{8}|berth\d+)$/.test(name);
+}
+
 /** The machine's end of a sandbox's wire. */
 export function wireName(sandboxId: string): string {
   return `bv${short('wire', sandboxId)}`;

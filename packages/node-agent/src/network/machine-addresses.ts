@@ -1,9 +1,12 @@
 import type { HostCommands } from '../host/host-commands.ts';
+import { isBerthBridge } from './interface-names.ts';
 import { blockOf, contains, parseIpv4 } from './ipv4.ts';
 
 /** The IPv4 addresses of this network namespace, with the blocks that can be reached without a router. */
 export interface MachineAddresses {
   isOwn(address: string): boolean;
+  /** Not one that the machine has anyway: Berth has made it, for a node that shares the machine. */
+  isMade(address: string): boolean;
   isOnLink(address: string): boolean;
   /** The interface by which an address on a link is reached. */
   interfaceOf(address: string): string | undefined;
@@ -27,6 +30,7 @@ export async function machineAddresses(commands: HostCommands): Promise<MachineA
   const interfaceOf = (address: string) => links.find(({ block }) => contains(block, parseIpv4(address)))?.ifname;
   return {
     isOwn: (address) => own.has(address),
+    isMade: (address) => found.some(({ ifname, local }) => local === address && isBerthBridge(ifname)),
     isOnLink: (address) => interfaceOf(address) !== undefined,
     interfaceOf,
   };

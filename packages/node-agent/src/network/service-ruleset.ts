@@ -10,6 +10,8 @@ export interface ServiceRulesetInput {
   readonly podCidrs: readonly string[];
   /** Nodes whose pods are on this machine. */
   readonly localNodes: readonly LocalNode[];
+  /** Those of their addresses that were made for them: no other cluster on this machine answers there. */
+  readonly madeAddresses: readonly string[];
   /** Where services have their addresses; undefined when unknown. */
   readonly serviceCidr: string | undefined;
   /** True where a program of the machine itself answers: no load balancer takes its connections. */
@@ -23,6 +25,7 @@ export type PlaceTest = (protocol: 'tcp' | 'udp', ip: string, port: number) => b
 export const dropInvalidChain = 'drop-invalid';
 
 const loopback = '127.0.0.1';
+const nodePortRange = '30000-32767';
 
 /**
  * The kernel's table of services: a look-up by address, protocol and port leads to one chain per port of a service, whose one rule picks
@@ -87,6 +90,7 @@ export function serviceRuleset(input: ServiceRulesetInput): Ruleset {
     declaration: 'type ipv4_addr;',
     elements: new Map([...new Set(input.localNodes.map(({ nodeIp }) => nodeIp))].sort().map((ip) => [ip, ''])),
   });
+  sets.set('made-addresses', { kind: 'set', declaration: 'type ipv4_addr;', elements: cidrs(input.madeAddresses) });
   return { sets, chains: new Map([...chains, ...fixedChains(input.serviceCidr)]) };
 }
 
@@ -95,7 +99,10 @@ function fixedChains(serviceCidr: string | undefined): readonly [string, Chain][
     'ip daddr . meta l4proto . th dport vmap @addresses',
     'ip daddr @local-nodes meta l4proto . th dport vmap @node-ports',
   ];
-  // Nodes of other clusters have addresses on this machine too: these come after what every cluster says of its own.
+  // The first translation of a connection is its only one, also when it changes nothing.
+  const keep = ['tcp', 'udp'].map(
+    (protocol) => `ip daddr @made-addresses ${protocol} dport ${nodePortRange} dnat ip to ip daddr`,
+  );
   const lookUpElsewhere = ['fib daddr type local meta l4proto . th dport vmap @node-ports'];
   const balance = ['ip daddr . meta l4proto . th dport vmap @balancers'];
   const refusals = [
@@ -110,11 +117,14 @@ function fixedChains(serviceCidr: string | undefined): readonly [string, Chain][
     ],
     ['enter', { hook: 'type nat hook prerouting priority -110;', rules: lookUp }],
     ['enter-local', { hook: 'type nat hook output priority -110;', rules: lookUp }],
-    ['enter-elsewhere', { hook: 'type nat hook prerouting priority -109;', rules: lookUpElsewhere }],
-    ['enter-elsewhere-local', { hook: 'type nat hook output priority -109;', rules: lookUpElsewhere }],
     // After the host ports of pods, which go first.
-    ['balance', { hook: 'type nat hook prerouting priority -101;', rules: balance }],
-    ['balance-local', { hook: 'type nat hook output priority -101;', rules: balance }],
+    ['balance', { hook: 'type nat hook prerouting priority -104;', rules: balance }],
+    ['balance-local', { hook: 'type nat hook output priority -104;', rules: balance }],
+    // Nodes of other clusters have addresses on this machine too: each cluster keeps its own before any answers at all the rest.
+    ['keep', { hook: 'type nat hook prerouting priority -103;', rules: keep }],
+    ['keep-local', { hook: 'type nat hook output priority -103;', rules: keep }],
+    ['enter-elsewhere', { hook: 'type nat hook prerouting priority -102;', rules: lookUpElsewhere }],
+    ['enter-elsewhere-local', { hook: 'type nat hook output priority -102;', rules: lookUpElsewhere }],
     [
       dropInvalidChain,
       {
