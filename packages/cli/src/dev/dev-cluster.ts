@@ -27,7 +27,7 @@ import {
   removeState,
   writeState,
 } from './cluster-state.ts';
-import { buildHelloImage, deployHello } from './demo/deploy-hello.ts';
+import { buildHelloImage, deployHello, helloUrl } from './demo/deploy-hello.ts';
 import type { Fleet, LinkQuality } from './fleet.ts';
 import { blocksInUse, type ClusterNetworks, freeNetworks } from './free-networks.ts';
 import { expectFreePort } from './front-door-process.ts';
@@ -89,7 +89,8 @@ async function bringItUp(context: DevContext, options: UpOptions): Promise<UpRes
   const onNodesReady = async (client: ApiClient, signal: AbortSignal): Promise<void> => {
     if (!options.demo) return;
     await image;
-    demoUrl = await deployHello({ plan, client, signal, steps, world });
+    demoUrl = helloUrl(plan);
+    await deployHello({ url: demoUrl, client, signal, steps, world });
   };
   // A failure is met where the image is waited for.
   image.catch(() => undefined);

@@ -1,5 +1,6 @@
 import { request } from 'node:http';
 import { text } from 'node:stream/consumers';
+import type { Deployment } from '@berth/api';
 import type { World } from '@berth/world';
 import Docker from 'dockerode';
 import { type ApiClient, ApiFailure } from '../../client/api-client.ts';
@@ -9,14 +10,15 @@ import type { Fleet } from '../fleet.ts';
 import { imageLabel } from '../host-engine.ts';
 import { inLimitedParallel } from '../limited-parallel.ts';
 import { waitFor } from '../waiting.ts';
-import { helloImage, helloManifests, helloNodePort } from './hello-manifests.ts';
+import { helloDeploymentPath, helloImage, helloManifests, helloNodePort } from './hello-manifests.ts';
 import { demoFile, nodeImageTar } from './node-image.ts';
 
 const answerTimeoutMs = 120_000;
 
 export interface DemoOptions {
-  readonly plan: ClusterPlan;
-  readonly client: ApiClient;
+  /** Where it is to answer. */
+  readonly url: string;
+  readonly client: Pick<ApiClient, 'json'>;
   readonly signal: AbortSignal;
   readonly steps: Steps;
   readonly world: World;
@@ -55,19 +57,30 @@ async function importImage(socketPath: string): Promise<void> {
   if (output.includes('"error"')) throw new Error(`the engine refused the image: ${output.trim()}`);
 }
 
-/** Deploys the demo, whose image the engines have, and waits until it answers; its URL. */
-export async function deployHello({ client, plan, signal, steps, world }: DemoOptions): Promise<string> {
+export function helloUrl(plan: ClusterPlan): string {
   const [node] = nodesOf(plan);
-  const url = `http://${node?.address ?? '127.0.0.1'}:${helloNodePort}/`;
+  return `http://${node?.address ?? '127.0.0.1'}:${helloNodePort}/`;
+}
+
+/** Deploys the demo, whose image the engines have, and waits until it answers. */
+export async function deployHello({ client, signal, steps, url, world }: DemoOptions): Promise<void> {
   await steps.run('demo application answers', async () => {
     for (const { path, object } of helloManifests) {
       await client.json({ method: 'POST', path, body: object }).catch((error: unknown) => {
         if (!(error instanceof ApiFailure) || error.reason !== 'AlreadyExists') throw error;
       });
     }
-    await waitFor(world, { what: `${url} answers`, timeoutMs: answerTimeoutMs, signal }, () => answers(url));
+    await waitFor(world, { what: `${url} answers`, timeoutMs: answerTimeoutMs, signal }, async () => {
+      // Until a node that has just joined has its rules, the demo of another local cluster answers at its address.
+      await expectReadyCopy(client);
+      return answers(url);
+    });
   });
-  return url;
+}
+
+async function expectReadyCopy(client: DemoOptions['client']): Promise<void> {
+  const { status } = await client.json<Deployment>({ path: helloDeploymentPath });
+  if ((status?.readyReplicas ?? 0) === 0) throw new Error('none of its pods is ready');
 }
 
 function answers(url: string): Promise<true | undefined> {

@@ -2,12 +2,15 @@
 export const helloImage = 'berth.dev/hello:1';
 export const helloNodePort = 30_080;
 
+const deploymentsPath = '/apis/apps/v1/namespaces/default/deployments';
+export const helloDeploymentPath: string = `${deploymentsPath}/hello`;
+
 const labels = { app: 'hello' };
 
 /** The demo application as a user would write it. */
 export const helloManifests: readonly { readonly path: string; readonly object: unknown }[] = [
   {
-    path: '/apis/apps/v1/namespaces/default/deployments',
+    path: deploymentsPath,
     object: {
       apiVersion: 'apps/v1',
       kind: 'Deployment',
