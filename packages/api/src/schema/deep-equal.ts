@@ -9,7 +9,9 @@ export function deepEqual(left: unknown, right: unknown): boolean {
   const one = left as Fields;
   const other = right as Fields;
   for (const name in one) if (!deepEqual(one[name], other[name])) return false;
-  for (const name in other) if (other[name] !== undefined && one[name] === undefined) return false;
+  // A function is what every object inherits under a name such as `constructor`.
+  for (const name in other)
+    if (other[name] !== undefined && (one[name] === undefined || typeof one[name] === 'function')) return false;
   return true;
 }
 

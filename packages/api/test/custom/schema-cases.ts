@@ -51,6 +51,7 @@ export const objectCases: readonly ObjectCase[] = [
   [{ ...integer, maximum: 2 ** 63 }, 1, 'maximum must be a valid int64'],
   [{ ...integer, format: 'int32', maximum: 2 ** 32 }, 1, 'maximum must be a valid int32'],
   [{ type: 'number', enum: [1] }, 1.5, ''],
+  [{ ...open, enum: [{ a: 1 }] }, { a: 1, constructor: 1 }, 'supported values'],
   [{ ...integer, nullable: true, enum: [1, null] }, null, 'supported values: "1"'],
   [{ type: 'object', additionalProperties: false }, { a: 1 }, 'forbidden property'],
   [
