@@ -103,7 +103,8 @@ class LazyVariables extends MapValue {
   get(key: CelValue): CelValue | undefined {
     const compiled = typeof key === 'string' ? this.#compiled.get(key) : undefined;
     if (typeof key !== 'string' || compiled === undefined) return undefined;
-    const value = this.#values.get(key) ?? this.#run(compiled);
+    const known = this.#values.get(key);
+    const value = known === undefined ? this.#run(compiled) : known;
     this.#values.set(key, value);
     return value;
   }

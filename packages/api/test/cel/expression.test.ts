@@ -72,6 +72,19 @@ test.each([
   expect(run('isURL(text)', { text }).value).toBe(isUrl);
 });
 
+test.each([
+  'oldObject == null',
+  'object.a == null && object["a"] == null',
+  '!has(oldObject.spec) && !has(object.a.b)',
+  'oldObject.?spec.size.orValue(1) == 1',
+  'object.list[0] == null',
+  'object.list.all(item, item == null)',
+  'object.?a.value() == null',
+  'object.?none.orValue(null) == null',
+])('null is a value like others: %s', (expression) => {
+  expect(run(expression, { object: { a: null, list: [null] }, oldObject: null }).value).toBe(true);
+});
+
 test('a run ends when it has cost what it may', () => {
   const numbers = Array.from({ length: 1000 }, (_, index) => index);
   const { cost, value } = run('l.all(a, l.all(b, a + b >= 0))', { l: numbers }, 5000);

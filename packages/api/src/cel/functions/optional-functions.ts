@@ -27,10 +27,12 @@ export const optionalFunctions: readonly Overload[] = [
   fn('optional.of', [a], optional, (value) => new Optional(value)),
   fn('optional.ofNonZeroValue', [a], optional, (value) => (isEmpty(value) ? Optional.none : new Optional(value))),
   fn('optional.none', [], optional, () => Optional.none),
-  method('value', [optionalOf(a)], a.type, ({ value }) => value ?? new Failure('optional.none() dereference')),
+  method('value', [optionalOf(a)], a.type, ({ value }) =>
+    value === undefined ? new Failure('optional.none() dereference') : value,
+  ),
   method('hasValue', [optionalOf(a)], boolType, ({ value }) => value !== undefined),
   method('or', [optionalOf(a), optionalOf(a)], optional, (first, second) =>
     first.value === undefined ? second : first,
   ),
-  method('orValue', [optionalOf(a), a], a.type, ({ value }, other) => value ?? other),
+  method('orValue', [optionalOf(a), a], a.type, ({ value }, other) => (value === undefined ? other : value)),
 ];

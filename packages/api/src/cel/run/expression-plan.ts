@@ -20,7 +20,7 @@ import { listCost, mapCost, objectCost } from './call-cost.ts';
 import { callStep, overloadFor } from './call-step.ts';
 import { CostMeter } from './cost-meter.ts';
 import { foldStep } from './fold-step.ts';
-import { constant, enter, member, noOverload, type Planned, type Run, type Step } from './step.ts';
+import { constant, enter, hasParts, member, noOverload, type Planned, type Run, type Step } from './step.ts';
 
 export interface Plan {
   readonly step: Step;
@@ -107,7 +107,10 @@ class Planner {
   #variable(name: string): Planned {
     const place = this.#names.lastIndexOf(name);
     const missing = new Failure(`no such attribute(s): ${name}`);
-    return path((run) => run.values[place] ?? missing);
+    return path((run) => {
+      const value = run.values[place];
+      return value === undefined ? missing : value;
+    });
   }
 
   #place(name: string): number {
@@ -252,7 +255,7 @@ function presence(run: Run, value: CelValue, field: string): CelValue {
   if (value instanceof Failure) return value;
   run.meter.charge(1);
   const inner = value instanceof Optional ? value.value : value;
-  if (inner === undefined) return false;
+  if (inner === undefined || !hasParts(inner)) return false;
   const found = inner instanceof MapValue ? member(inner, field) : noOverload;
   return found instanceof Failure ? found : found !== undefined;
 }
@@ -274,7 +277,7 @@ function alternative([first, second]: readonly Planned[], unwraps: boolean): Ste
   return (run) => {
     const value = first?.step(run);
     if (!(value instanceof Optional)) return value instanceof Failure ? value : noOverload;
-    if (value.value === undefined) return second?.step(run) ?? noOverload;
+    if (value.value === undefined) return second === undefined ? noOverload : second.step(run);
     return unwraps ? value.value : value;
   };
 }

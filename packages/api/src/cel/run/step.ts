@@ -34,17 +34,22 @@ export function member(container: CelValue, key: CelValue): CelValue | undefined
   return index >= 0 && index < container.size && Number.isInteger(index) ? container.at(index) : undefined;
 }
 
+/** Asked whether it has a part, any other value, such as null, says no. */
+export function hasParts(value: CelValue): boolean {
+  return value instanceof MapValue || value instanceof ListValue || value instanceof Failure;
+}
+
 /** One step further into a value; from an optional one there may be nothing to step into. */
 export function enter(run: Run, container: CelValue, key: CelValue, optional: boolean): CelValue {
   const isOptional = optional || container instanceof Optional;
   const inner = container instanceof Optional ? container.value : container;
-  const found = inner === undefined ? undefined : member(inner, key);
+  const found = inner === undefined || (isOptional && !hasParts(inner)) ? undefined : member(inner, key);
   if (found !== undefined || !isOptional) run.meter.charge(1);
   if (found instanceof Failure) return found;
   if (isOptional) return found === undefined ? Optional.none : found instanceof Optional ? found : new Optional(found);
-  return (
-    found ??
-    new Failure(container instanceof ListValue ? `index out of bounds: ${shown(key)}` : `no such key: ${shown(key)}`)
+  if (found !== undefined) return found;
+  return new Failure(
+    container instanceof ListValue ? `index out of bounds: ${shown(key)}` : `no such key: ${shown(key)}`,
   );
 }
 
