@@ -24,7 +24,10 @@ export async function leftOnNode(
   const uids = new Set(own.map(({ metadata }) => metadata.uid));
   const networks = of('network').filter((name) => !['bridge', 'host', 'none'].includes(name));
   const wires = of('link').filter((line) => line.startsWith('bv'));
-  const mounts = of('mount').filter((line) => line.includes('/pods/') && !uids.has(uid.exec(line)?.[0] ?? ''));
+  // A host boots with copies of the machine's mounts, those of other clusters' pods too.
+  const isOfNode = (line: string): boolean => node.folders.some((folder) => line.includes(`${folder}/`));
+  const ofPods = of('mount').filter((line) => line.includes('/pods/') && isOfNode(line));
+  const mounts = ofPods.filter((line) => !uids.has(uid.exec(line)?.[0] ?? ''));
   const rules = of('iptables').filter((line) => line.includes('berth'));
   return [
     ...networks.map((name) => `network ${name} is left in the engine`),

@@ -5,6 +5,7 @@ import { devFolder, readState } from '../../packages/cli/src/dev/cluster-state.t
 import { isAlive, signal } from '../../packages/cli/src/dev/launched-process.ts';
 import { footprintOf } from '../../packages/cli/src/dev/machine-footprint.ts';
 import { processArguments } from '../../packages/cli/src/dev/process-arguments.ts';
+import { defaultRuntimeDir } from '../../packages/node-agent/src/agent-flags.ts';
 import type { Cluster, Host } from '../system/support/cluster.ts';
 import { root, run } from '../system/support/command.ts';
 import type { Docker } from '../system/support/docker.ts';
@@ -57,6 +58,12 @@ export class MeddledHost {
   /** What the addresses of all pods of the cluster begin with. */
   get podPrefix(): string {
     return this.#cluster.plan.podCidr.split('.').slice(0, 2).join('.');
+  }
+
+  /** In which its agent keeps the files of pods. */
+  get folders(): readonly string[] {
+    const dataDir = devFolder(this.#cluster.folder).dataOf(this.name);
+    return [dataDir, defaultRuntimeDir(this.name, dataDir)];
   }
 
   get engine(): Docker {
