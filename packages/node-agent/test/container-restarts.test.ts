@@ -298,3 +298,31 @@ test('an init container whose record was removed stays completed, also for the n
   expect(node.status('web-1').initContainerStatuses).toEqual(status.initContainerStatuses);
   expect(node.engine.calls.filter((call) => call.startsWith('create'))).toHaveLength(3);
 });
+
+test.each([
+  { restartPolicy: 'Always', next: 'web' },
+  { restartPolicy: 'Never', next: 'web' },
+  { restartPolicy: 'Always', next: 'second' },
+  { restartPolicy: 'Never', next: 'second' },
+] as const)(
+  'an init container stays completed when somebody runs it again beside $next and it fails ($restartPolicy)',
+  async ({ restartPolicy, next }) => {
+    await using node = new FakeNode({ images: { sandbox: {}, web: {}, quick: { endsAfterMs: 50 } } });
+    const later = next === 'web' ? [] : [{ name: next, image: 'web' }];
+    const pod = await node.run(aPod({ restartPolicy, initContainers: [{ name: 'setup', image: 'quick' }, ...later] }));
+    await node.world.advance(second);
+    const { phase } = node.status('web-1');
+    const calls = node.engine.calls.length;
+    node.engine.startAgain(node.idOf(pod, 'setup'));
+    node.engine.end(node.idOf(pod, 'setup'), 255);
+    await node.world.advance(60 * second);
+    expect(node.status('web-1').phase).toBe(phase);
+    expect(node.status('web-1').initContainerStatuses?.[0]).toMatchObject({
+      ready: true,
+      state: { terminated: { exitCode: 0, reason: 'Completed' } },
+    });
+    expect(node.engine.calls.slice(calls).filter((call) => call.startsWith('create') || call.includes(next))).toEqual(
+      [],
+    );
+  },
+);

@@ -23,14 +23,21 @@ export type PodOutcome =
   | { readonly kind: 'failed'; readonly reason?: string; readonly message?: string };
 
 export function podProgress(situation: PodSituation, pod: Pod): PodProgress {
-  const containers = specifiedContainers(pod).map((container): TrackedContainer => {
-    return { ...container, progress: containerProgress(situation, pod, container) };
+  const specified = specifiedContainers(pod);
+  // An init container's record may have been cleaned away since, or somebody ran it again: what came after it proves that it succeeded.
+  const lastBegun = specified.findLastIndex(
+    ({ role, spec }) => role !== 'debug' && isOfNewestSandbox(situation, spec.name),
+  );
+  const isPassed = ({ role, sidecar }: SpecifiedContainer, index: number): boolean =>
+    role === 'init' && !sidecar && index < lastBegun;
+  const containers = specified.map((container, index): TrackedContainer => {
+    const progress = containerProgress(situation, pod, container);
+    return { ...container, progress: isPassed(container, index) ? asCompleted(progress) : progress };
   });
   const init = containers.filter(({ role }) => role === 'init');
   const main = containers.filter(({ role }) => role === 'container');
-  // An init container's record may have been cleaned away since: what came after it proves that it succeeded.
-  const mainBegan = main.some(({ spec }) => isOfNewestSandbox(situation, spec.name));
-  const blocked = mainBegan ? undefined : init.find((container) => !letsNextBegin(container));
+  const mainBegan = lastBegun >= init.length;
+  const blocked = mainBegan ? undefined : init.find((each, index) => !isPassed(each, index) && !letsNextBegin(each));
   const initialized = blocked === undefined;
   const reached = initialized ? init : init.slice(0, init.indexOf(blocked) + 1);
   const due = initialized
@@ -39,6 +46,13 @@ export function podProgress(situation: PodSituation, pod: Pod): PodProgress {
   // Debugging containers wait for nobody: they may be there to see why the others do not start.
   const debug = containers.filter(({ role }) => role === 'debug');
   return { containers, initialized, due: [...due, ...debug], outcome: outcomeOf(situation, pod, init, main) };
+}
+
+/** The engine tells only how the last run of a container has ended; of an init container the one counts that let the next begin. */
+function asCompleted(progress: ContainerProgress): ContainerProgress {
+  if (progress.kind !== 'finished' && progress.kind !== 'waiting') return progress;
+  const state = { ...progress.member.state, exitCode: 0, oomKilled: false, startError: '' };
+  return { kind: 'finished', member: { ...progress.member, state }, succeeded: true };
 }
 
 function isOfNewestSandbox(situation: PodSituation, name: string): boolean {
