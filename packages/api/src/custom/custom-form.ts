@@ -1,3 +1,4 @@
+import { typeFields } from '../cel/schema/ratcheting.ts';
 import { schemaRules } from '../cel/schema/schema-rules.ts';
 import type { FaultKind } from '../errors/fault.ts';
 import type { FaultList } from '../errors/fault-list.ts';
@@ -40,7 +41,7 @@ export function customForm(schema: CustomSchema, definitionName: string): Object
     const old = stored === undefined ? undefined : asRead(schema, stored);
     if (old !== undefined && isMetadataChange(object, old)) return;
     if (part === 'whole') {
-      checkValue(schema, object, old, faults);
+      checkValue(schema, object, old === undefined ? undefined : withoutType(old), faults);
       checkEmbeddedObjects(schema, object, faults);
     } else if (object['status'] !== undefined)
       faults.within('status', () => checkValue(status, object['status'], old?.['status'], faults));
@@ -89,6 +90,10 @@ export function customForm(schema: CustomSchema, definitionName: string): Object
 /** What is stored may have fields that the schema has lost since, and lack its newer defaults: neither is a change. */
 function asRead(schema: CustomSchema, { metadata, ...content }: JsonObject): JsonObject {
   return { ...(completedValue(schema, prunedObject(schema, content).value) as JsonObject), metadata };
+}
+
+function withoutType(object: JsonObject): JsonObject {
+  return Object.fromEntries(Object.entries(object).filter(([name]) => !typeFields.includes(name)));
 }
 
 /** Such an update is not held against the schema: whatever is stored can lose its finalizers and go. */

@@ -40,13 +40,22 @@ export function checkDefaultRules(schema: CustomSchema, faults: FaultList, budge
   return left;
 }
 
-/** Within a default, Kubernetes asks no type of an int-or-string, and takes an unknown format for one that every text has. */
+/**
+ * Within a default, Kubernetes asks no type of an int-or-string, takes an unknown format for one that every text has, and wants a text wherever
+ * a format stands without a type.
+ */
 function forDefaults(schema: CustomSchema): CustomSchema {
-  const { format, items, properties = {}, type } = schema;
+  const { allOf = [], anyOf = [], format, items, not, oneOf = [], properties = {} } = schema;
+  const type = schema.type ?? (format === undefined ? undefined : 'string');
   const values = valuesOf(schema);
   return {
     ...schema,
+    ...(type === undefined ? {} : { type }),
     'x-kubernetes-int-or-string': false,
+    allOf: allOf.map(forDefaults),
+    anyOf: anyOf.map(forDefaults),
+    oneOf: oneOf.map(forDefaults),
+    ...(not === undefined ? {} : { not: forDefaults(not) }),
     properties: Object.fromEntries(Object.entries(properties).map(([name, part]) => [name, forDefaults(part)])),
     ...(type === 'string' && format !== undefined && !isKnownFormat(format) ? { format: 'password' } : {}),
     ...(items === undefined ? {} : { items: forDefaults(items) }),

@@ -44,6 +44,18 @@ describe('as in Kubernetes', () => {
     expect(answer).toEqual(refusal === '' ? '' : expect.stringContaining(refusal));
   });
 
+  test.each([{ maxLength: 3 }, { 'x-kubernetes-validations': [{ rule: 'self.size() < 4' }] }])(
+    'a field that has not changed may break %j, but not the kind of the object',
+    (limit) => {
+      const short = { type: 'string', ...limit };
+      const form = customForm({ type: 'object', properties: { kind: short, name: short, size: {} } }, 'Thing');
+      const old = { apiVersion: 'example.com/v1', kind: 'Thing', metadata: {}, name: 'Thing', size: 1 };
+      const faults = new FaultList();
+      form.check({ ...old, size: 2 } as typeof old, old, faults);
+      expect(faults.faults.map(({ path }) => path)).toEqual(['kind']);
+    },
+  );
+
   test.each([
     [{ type: 'array', items: { type: 'integer' }, maxItems: 0 }, [], [1]],
     [{ type: 'object', additionalProperties: { type: 'integer' }, maxProperties: 0 }, {}, { a: 1 }],

@@ -94,6 +94,7 @@ export const refusedSchemas: readonly (readonly [schema: object, refusal: string
   [{ ...set, default: [{ c: 1 }] }, 'must not have unknown fields: default[0].c'],
   [{ ...embedded, default: pod({ name: 'a/b' }) }, 'default.metadata.name'],
   [ruled({ ...integer, default: 1 }, 'self > 1'), 'failed rule'],
+  [{ ...integer, default: 1, allOf: [{ format: 'int32' }] }, 'must be of type string'],
   [ruled({ ...integer, default: 1 }, 'self > oldSelf'), 'failed rule'],
   [{ ...holding(ruled({ type: 'string' }, 'self == oldSelf')), additionalProperties: true }, 'exceeds budget'],
   [{ ...embedded, properties: { kind: integer } }, 'must be string'],

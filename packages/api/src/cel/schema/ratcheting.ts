@@ -7,6 +7,9 @@ export function listKeys(schema: RuleSchema): readonly string[] {
   return schema['x-kubernetes-list-type'] === 'map' ? (schema['x-kubernetes-list-map-keys'] ?? []) : [];
 }
 
+/** Of a whole object, as in Kubernetes, these count as new in every update: a conversion may have set them. */
+export const typeFields: readonly string[] = ['apiVersion', 'kind'];
+
 /** Finds what an item replaces: the first of `before` with the same keys. Without keys, or with keys that are no scalars, it replaces nothing. */
 export function earlierItems(schema: RuleSchema, before: readonly unknown[]): (item: unknown) => unknown {
   const keys = listKeys(schema);

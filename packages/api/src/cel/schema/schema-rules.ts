@@ -3,7 +3,7 @@ import type { DataType } from '../check/data-type.ts';
 import { expressionCostMax } from '../expression-program.ts';
 import { type CelValue, Failure, Optional } from '../value/cel-value.ts';
 import { jsonValue } from '../value/json-value.ts';
-import { earlierItems, isUnchanged } from './ratcheting.ts';
+import { earlierItems, isUnchanged, typeFields } from './ratcheting.ts';
 import { type RuleProgram, ruleProgram } from './rule-program.ts';
 import { type RuleSchema, valueSchema } from './rule-schema.ts';
 import { expressionName, schemaType } from './schema-type.ts';
@@ -42,7 +42,7 @@ export function schemaRules(schema: RuleSchema, isRoot: boolean): SchemaRules | 
   const root = ruleNode(schema, schema, schemaType(schema, isRoot));
   return root === undefined
     ? undefined
-    : { check: (value, before, faults) => new RuleRun(faults).whole(root, value, before) };
+    : { check: (value, before, faults) => new RuleRun(faults, isRoot ? root : undefined).whole(root, value, before) };
 }
 
 /** `rules` is the schema that carries rules, `schema` the one that describes the value: they differ below `allOf`. */
@@ -78,11 +78,14 @@ type Sameness = () => boolean;
 
 class RuleRun {
   readonly #faults: FaultList;
+  /** That of a whole object. */
+  readonly #top: RuleNode | undefined;
   readonly #warnings: string[] = [];
   /** Of the cost; less than nothing ends the run. */
   #left = rulesCostMax;
 
-  constructor(faults: FaultList) {
+  constructor(faults: FaultList, top: RuleNode | undefined) {
+    this.#top = top;
     this.#faults = faults;
   }
 
@@ -105,7 +108,9 @@ class RuleRun {
         if (inner === undefined) continue;
         const was: unknown = Object.hasOwn(old, name) ? (old as Readonly<Record<string, unknown>>)[name] : undefined;
         const step = node.properties.has(name) ? name : `[${name}]`;
-        this.#faults.within(step, () => this.#visit(inner, part, was, isSame));
+        if (node === this.#top && typeFields.includes(name))
+          this.#faults.within(step, () => this.#visit(inner, part, undefined, () => false));
+        else this.#faults.within(step, () => this.#visit(inner, part, was, isSame));
       }
     }
   }
