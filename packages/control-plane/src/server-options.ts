@@ -143,6 +143,8 @@ export function serverUsage(): string {
 
 export interface OptionSources {
   readFile(path: string): string;
+  /** Whether the server with this data directory has been a member before. Default: no. */
+  hasJoined?(dataDir: string): boolean;
 }
 
 /** Throws a `UsageError`. `argv` is without the program and the command. */
@@ -152,8 +154,8 @@ export function parseServerOptions(argv: readonly string[], sources: OptionSourc
   const metricsListen = flags.address('metrics-listen');
   if (metricsListen !== undefined && !isLoopback(metricsListen.host))
     throw new UsageError(`--metrics-listen must be on a loopback address, as it has no TLS, got ${metricsListen.host}`);
-  const join = joinOptions(flags, sources);
   const dataDir = flags.text('data-dir') ?? '/var/lib/berth/server';
+  const join = joinOptions(flags, dataDir, sources);
   return {
     name: flags.text('name') ?? hostname().toLowerCase(),
     dataDir,
@@ -184,12 +186,15 @@ export function parseServerOptions(argv: readonly string[], sources: OptionSourc
   };
 }
 
-function joinOptions(flags: Flags, { readFile }: OptionSources): ServerOptions['join'] {
+function joinOptions(flags: Flags, dataDir: string, { hasJoined, readFile }: OptionSources): ServerOptions['join'] {
   const urls = flags.texts('join');
   const file = flags.text('token-file');
   if (file !== undefined && flags.text('token') !== undefined)
     throw new UsageError('--token and --token-file exclude each other');
-  const token = file === undefined ? flags.text('token') : readFile(file).trim();
+  // A token is a secret that is removed once it was used, while the command line stays with whatever starts the server.
+  if (file !== undefined && hasJoined?.(dataDir) === true) return undefined;
+  const token =
+    file === undefined ? flags.text('token') : parsedFile('token-file', file, readFile, (text) => text.trim());
   if (urls.length === 0 && token === undefined) return undefined;
   if (urls.length === 0)
     throw new UsageError('--token is for joining: --join must name a server, e.g. https://10.0.0.1:6443');

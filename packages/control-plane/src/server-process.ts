@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { keepCompiledCode } from '@berth/world';
+import { hasServerHome } from './composition/server-home.ts';
 import { UsageError } from './flag-reader.ts';
 import { JoinError } from './security/join-client.ts';
 import { type Server, startServer } from './server.ts';
@@ -18,7 +19,8 @@ export async function runServer(argv: readonly string[]): Promise<void> {
     return;
   }
   try {
-    await serveUntilStopped(parseServerOptions(argv, { readFile: (path) => readFileSync(path, 'utf8') }));
+    const readFile = (path: string): string => readFileSync(path, 'utf8');
+    await serveUntilStopped(parseServerOptions(argv, { readFile, hasJoined: hasServerHome }));
   } catch (error) {
     process.stderr.write(`berth server: ${sentence(error)}\n`);
     process.exitCode = error instanceof UsageError ? 2 : 1;

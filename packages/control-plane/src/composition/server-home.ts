@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { containsAddress, type Ipv4Range, parseIpv4Range } from '@berth/registry';
 import { messageOf, type World } from '@berth/world';
@@ -69,6 +70,11 @@ export async function openServerHome(options: ServerHomeOptions): Promise<Server
   const fault = nameFault(options.name);
   if (fault !== undefined) throw new Error(`--name: ${fault}`);
   return options.join === undefined ? await foundCluster(options) : await joinExisting(options, options.join);
+}
+
+/** Whether a server has founded or joined a cluster with this data directory. */
+export function hasServerHome(dataDir: string): boolean {
+  return existsSync(homePath(dataDir));
 }
 
 async function reopen(options: ServerHomeOptions, file: HomeFile): Promise<ServerHome> {

@@ -48,6 +48,15 @@ test('joining takes any number of servers and a token, also from a file', () => 
   expect(parse(...urls, '--token-file', '/t').join?.token).toBe('contents of /t');
 });
 
+test('a file with a token that cannot be read is named with its flag', () => {
+  const readFile = (): string => {
+    throw new Error('no such file');
+  };
+  expect(() => parseServerOptions(['--join', 'https://a:6443', '--token-file', '/t'], { readFile })).toThrow(
+    '--token-file /t: no such file',
+  );
+});
+
 test('an etcd is named by its members, with files for TLS', () => {
   const tls = ['--store-ca', 'ca', '--store-cert', 'cert', '--store-key', 'key'];
   expect(parse('--store', 'etcd://a:2379,b:2379', ...tls).store).toEqual({

@@ -78,7 +78,8 @@ test('a server says when it is ready, keeps what it acknowledged through SIGKILL
   first.process.kill('SIGKILL');
   await first.end();
 
-  const second = run(...flags);
+  // A member needs no token any more: its file may have been removed.
+  const second = run(...flags, '--join', url, '--token-file', `${folder.path}/removed.token`);
   await second.ready();
   expect((await admin.get(`${path}/kept`)).status).toBe(200);
   using hanging = new DisposableStack();
