@@ -4,6 +4,7 @@ import type { World } from '@berth/world';
 import type { AgentOptions } from './agent-options.ts';
 import { ConfigStore } from './container/config-store.ts';
 import { machineResolver } from './dns/machine-resolver.ts';
+import { endStrays } from './host/stray-processes.ts';
 import type { NodeIdentity } from './identity/node-identity.ts';
 import { ImageCleaner } from './image/image-cleaner.ts';
 import { ImageUse } from './image/image-use.ts';
@@ -93,6 +94,7 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
       late.work?.watch.engineAnswers(answers);
       if (answers) late.work?.keeper.retryAll();
     },
+    onLost: (containerIds) => void endStrays(containerIds, log),
   });
   let wake = () => {};
   const reports = new ReportQueue(() => wake());

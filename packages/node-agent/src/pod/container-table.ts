@@ -22,6 +22,8 @@ export interface ContainerTableOptions {
   readonly onChange: (uid: string) => void;
   /** The engine answers, or does so no longer. */
   readonly onHealth: (healthy: boolean) => void;
+  /** The engine is back, and knows nothing of these containers any more. Their programs may run on all the same. */
+  readonly onLost?: (containerIds: readonly string[]) => void;
 }
 
 /**
@@ -180,18 +182,21 @@ export class ContainerTable implements AsyncDisposable {
   async #relist(): Promise<void> {
     const { engine, scope } = this.#options;
     const question = ++this.#questions;
-    const missing = new Set(this.#byId.keys());
+    // Also those that were removed since the last listing.
+    const missing = new Set([...this.#byId.keys(), ...this.#askedAt.keys()]);
     const records = await engine.list(scopeLabels(scope)).catch((error: unknown) => {
       // It may keep the stream of events open and yet answer nobody.
       if (isUnreachable(error)) this.#answers(false);
       throw error;
     });
+    const wasAway = this.#healthy === false;
     this.#answers(true);
     for (const record of records) {
       const observed = observe(record);
       if (observed !== undefined) this.#put(observed, question);
       missing.delete(record.id);
     }
+    if (wasAway && missing.size > 0) this.#options.onLost?.([...missing]);
     for (const id of missing) this.#vanish(id);
     for (const [id, askedAt] of this.#askedAt) {
       if (askedAt < question && !this.#byId.has(id)) this.#askedAt.delete(id);

@@ -4,7 +4,7 @@ import type { ContainerSpec } from '../../src/engine/container-spec.ts';
 import { FakeEngine, type FakeEngineOptions } from '../../src/engine/fake-engine.ts';
 import { silentLog } from '../../src/logging/log.ts';
 import { configHash } from '../../src/pod/config-hash.ts';
-import { containerName, identityLabels } from '../../src/pod/container-identity.ts';
+import { containerName, identityLabels, type NodeScope } from '../../src/pod/container-identity.ts';
 import { ContainerTable } from '../../src/pod/container-table.ts';
 import { PodKeeper } from '../../src/pod/pod-keeper.ts';
 import type { PodEvent, PodPorts } from '../../src/pod/pod-ports.ts';
@@ -12,7 +12,7 @@ import type { PodSituation } from '../../src/pod/pod-situation.ts';
 import { StartLimiter } from '../../src/pod/start-limiter.ts';
 import { FakeWorld } from './fake-world.ts';
 
-const scope = { clusterId: 'cluster', nodeName: 'n1' };
+export const scope: NodeScope = { clusterId: 'cluster', nodeName: 'n1' };
 
 /** A node with a fake engine and nothing around it: pods go in, statuses and events come out. */
 export class FakeNode implements AsyncDisposable {

@@ -1,0 +1,24 @@
+import { readdir } from 'node:fs/promises';
+import { messageOf } from '../engine/engine-error.ts';
+import type { Log } from '../logging/log.ts';
+import { belongsToContainer } from './process-owner.ts';
+
+/**
+ * Kills what still runs of containers that the engine has lost. With `live-restore` an engine that ends while it starts and removes a container
+ * leaves the program running, with the pod's address and volumes, and nobody to stop it. Never rejects.
+ */
+export async function endStrays(containerIds: readonly string[], log: Log): Promise<void> {
+  // Any shorter text could stand in the control group of a stranger.
+  const ids = containerIds.filter((id) => /^[0-9a-f]{64}$/.test(id));
+  const pids = (await readdir('/proc').catch(() => [])).map(Number).filter(Number.isInteger);
+  for (const pid of pids) {
+    if (!(await belongsToContainer(pid, ...ids))) continue;
+    try {
+      process.kill(pid, 'SIGKILL');
+      log.warn({ pid }, 'ended a program of a container that the engine has lost');
+    } catch (error) {
+      // It may have gone with the first process of its container.
+      log.debug({ pid, error: messageOf(error) }, 'a program of a lost container was not ended');
+    }
+  }
+}
