@@ -78,7 +78,9 @@ export function revisionHistory(workload: Workload, view: View, live: ReadonlySe
     .ownedBy(workload.metadata.uid)
     .toSorted((left, right) => left.revision - right.revision);
   const data = contentOf(workload.spec);
-  const same = known.find((revision) => deepEqual(revision.data, data));
+  // Somebody may have made a copy: that is no reason to replace pods, nor to number one after the other for ever.
+  const equal = known.filter((revision) => deepEqual(revision.data, data));
+  const same = equal.findLast((revision) => live.has(labelOf(revision))) ?? equal.at(-1);
   const newest = known.at(-1);
   const hash = podTemplateHash(data);
   const name = same?.metadata.name ?? `${workload.metadata.name}-${hash}`;
@@ -89,7 +91,7 @@ export function revisionHistory(workload: Workload, view: View, live: ReadonlySe
   if (same === undefined) {
     const adopted = adoptions(workload, view);
     keeping.push(...(adopted.length > 0 ? adopted : [creation(workload, { name, label: updateLabel }, data, number)]));
-  } else if (same !== newest) {
+  } else if (equal.at(-1) !== newest) {
     const object: Stored<ControllerRevision> = { ...same, revision: number };
     keeping.push({ kind: 'update', resource: controllerRevisions.resource, object });
   }

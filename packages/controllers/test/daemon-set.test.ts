@@ -191,3 +191,14 @@ test('with maxSurge the new pod works before the old one goes', () => {
   readyAll();
   expect(living().filter(({ status }) => status?.phase === 'Running').length).toBeGreaterThanOrEqual(3);
 });
+
+test('a second revision of the same template, as out of a backup, changes nothing', () => {
+  create();
+  readyAll();
+  const [first] = cluster.all('controllerrevisions.apps') as readonly [Loose];
+  const { namespace, ownerReferences } = first.metadata;
+  const labels = { app: 'web', 'controller-revision-hash': 'copy' };
+  const metadata = { name: 'web-copy', namespace, labels, ownerReferences };
+  cluster.create('controllerrevisions.apps', { ...first, metadata, revision: 2 });
+  expect(daemonSetController.reconcile(cluster, key, cluster.now).writes).toEqual([]);
+});
