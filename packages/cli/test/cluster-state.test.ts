@@ -116,4 +116,7 @@ test('no secret stands on a command line: tokens are named by their files', () =
   expect(processArguments(plan, node, files, undefined).join(' ')).toBe(
     'agent --name node-1 --data-dir /data --node-ip 10.89.1.101 --region local --zone dc-1 --engine-socket /var/run/docker.sock --kubelet-dir /data/kubelet --image-gc-high-threshold 100 --server https://10.89.1.11:6443',
   );
+  expect(processArguments(plan, node, { ...files, kubeletDir: '/own' }, undefined).join(' ')).toContain(
+    '--kubelet-dir /own ',
+  );
 });

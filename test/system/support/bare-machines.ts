@@ -1,4 +1,4 @@
-import { cpSync, existsSync, mkdirSync, mkdtempSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { realWorld } from '@berth/world';
@@ -22,7 +22,6 @@ export class BareMachines implements AsyncDisposable {
   readonly #plan: ClusterPlan;
   readonly #folder: string = mkdtempSync(join(tmpdir(), 'berth-machines-'));
   readonly #fleet: Fleet;
-  readonly #madeDataFolder: boolean = !existsSync(dataFolder);
 
   constructor(count: number) {
     const { hosts: network, podCidr, serviceCidr } = freeNetworks();
@@ -40,7 +39,6 @@ export class BareMachines implements AsyncDisposable {
   async boot(): Promise<void> {
     await this.#fleet.claim();
     await this.#fleet.prepare({ run: (_title, work) => work(() => undefined) });
-    mkdirSync(dataFolder, { recursive: true });
     for (const { name } of this.#plan.hosts) {
       const disk = this.#home(name);
       for (const made of ['data', 'bin', 'root']) mkdirSync(join(disk, made), { recursive: true });
@@ -51,6 +49,7 @@ export class BareMachines implements AsyncDisposable {
         [
           `cp -a /etc ${disk}/etc`,
           `mount -n --bind ${disk}/etc /etc`,
+          `mkdir -p ${dataFolder}`,
           `mount -n --bind ${disk}/data ${dataFolder}`,
           'mkdir -p /run/systemd/system /etc/systemd/system',
           'ln -s /run/host/docker.sock /run/docker.sock',
@@ -82,7 +81,6 @@ export class BareMachines implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#fleet.remove({ keepData: false });
     rmSync(this.#folder, { recursive: true, force: true });
-    if (this.#madeDataFolder) rmdirSync(dataFolder);
   }
 
   #home(name: string): string {

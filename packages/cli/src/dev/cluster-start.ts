@@ -25,7 +25,11 @@ export class ClusterStart {
   async host(host: HostPlan, joining: Joining | undefined): Promise<void> {
     if (livingProcess(this.state, host.name) !== undefined) return;
     const { fleet, folder, plan } = this.#options;
-    const files = { dataDir: folder.dataOf(host.name), engineSocket: fleet.engineSocket(host) };
+    const files = {
+      dataDir: folder.dataOf(host.name),
+      engineSocket: fleet.engineSocket(host),
+      kubeletDir: fleet.kubeletDir(host),
+    };
     const launched = await fleet.launch(host, processArguments(plan, host, files, joining));
     this.#keep({ ...this.state, processes: { ...this.state.processes, [host.name]: launched } });
   }

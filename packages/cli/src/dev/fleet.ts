@@ -24,6 +24,8 @@ export interface Fleet {
   launch(host: HostPlan, args: readonly string[]): Promise<LaunchedProcess>;
   /** Path of the Docker socket of a node, as a process on that node sees it. */
   engineSocket(host: HostPlan): string;
+  /** Where storage drivers serve a node; undefined when it would share that place with other nodes. */
+  kubeletDir(host: HostPlan): string | undefined;
   /** Paths of all engines as seen from this process, each once. */
   engines(): readonly string[];
   /** Power cut: everything of the host ends at once, disks stay. */

@@ -43,6 +43,7 @@ export function localFleet(plan: ClusterPlan, folder: DevFolder): Fleet {
       return launch({ program: berthProgram, args: [...args, ...seenThrough], logFile: folder.logOf(host.name) });
     },
     engineSocket: () => socket,
+    kubeletDir: () => undefined,
     engines: () => [socket],
     kill: (host) => onContainers(host, 'kill'),
     boot: async () => {},

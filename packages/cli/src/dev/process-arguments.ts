@@ -24,6 +24,8 @@ export interface HostFiles {
   readonly dataDir: string;
   /** Of a node, as a process on that node sees it. */
   readonly engineSocket: string;
+  /** Of a node that has this place of storage drivers to itself. */
+  readonly kubeletDir?: string | undefined;
 }
 
 /** The command line of a host's Berth process, behind `berth`. */
@@ -68,7 +70,7 @@ function serverArguments(
 function agentArguments(
   plan: ClusterPlan,
   host: HostPlan,
-  { dataDir, engineSocket }: HostFiles,
+  { dataDir, engineSocket, kubeletDir }: HostFiles,
   joining: Joining | undefined,
 ): readonly string[] {
   return [
@@ -80,8 +82,8 @@ function agentArguments(
       region,
       zone: zoneName(host.dataCenter),
       'engine-socket': engineSocket,
-      // Storage drivers serve a whole machine; on this one are several nodes, and nothing may be left of them.
-      'kubelet-dir': join(dataDir, 'kubelet'),
+      // Storage drivers serve a whole machine; where several nodes share one, nothing may be left of them on it.
+      'kubelet-dir': kubeletDir ?? join(dataDir, 'kubelet'),
       // Images of a local cluster are made on this machine: there may be no other place to get them from.
       'image-gc-high-threshold': '100',
     }),

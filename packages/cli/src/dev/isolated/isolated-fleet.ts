@@ -11,7 +11,7 @@ import { footprintOf, runFolderOwner } from '../machine-footprint.ts';
 import { waitFor } from '../waiting.ts';
 import { cgroupTree, untilEmpty } from './cgroup-tree.ts';
 import { applyLinkRules, type LinkState, makeFabric, removeFabric, routePods, unplug } from './fabric.ts';
-import { bootHost, childrenOf, type HostFolders, initPid, killHost } from './isolated-host.ts';
+import { bootHost, childrenOf, type HostFolders, hasOwnVarLib, initPid, killHost } from './isolated-host.ts';
 import { startWan, stopWan } from './wan.ts';
 
 const bootsAtATime = 3;
@@ -66,6 +66,7 @@ export function isolatedFleet(plan: ClusterPlan, folder: DevFolder, world: World
     launch: (host, args) =>
       launchOn({ host, init: initPid(foldersOf(host)), entrances: cgroups.entrances(host.name), folder, world }, args),
     engineSocket: () => '/run/host/docker.sock',
+    kubeletDir: (host) => (hasOwnVarLib(foldersOf(host)) ? '/var/lib/kubelet' : undefined),
     engines: () =>
       plan.hosts.filter((host) => host.role === 'node').map((host) => join(foldersOf(host).run, 'docker.sock')),
     async kill(host) {

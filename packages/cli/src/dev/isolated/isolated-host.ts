@@ -47,6 +47,11 @@ export async function bootHost(
   });
 }
 
+/** False for a host that an earlier version has booted: its `/var/lib` is the machine's. */
+export function hasOwnVarLib({ run }: HostFolders): boolean {
+  return existsSync(join(run, 'lib'));
+}
+
 async function engineAnswers(folders: HostFolders): Promise<boolean> {
   await new Docker({ socketPath: join(folders.run, 'docker.sock') }).ping();
   return true;

@@ -1,0 +1,74 @@
+import { execFile, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, watch, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { promisify } from 'node:util';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { childrenOf } from '../src/dev/isolated/isolated-host.ts';
+
+const script = new URL('../src/dev/isolated/host-init.sh', import.meta.url).pathname;
+const namespaces = ['--mount', '--net', '--pid', '--uts'];
+const mayBoot = spawnSync('unshare', [...namespaces, '--fork', '--mount-proc', 'true']).status === 0;
+
+/** A machine as systemd leaves it, with shared mounts, and with a `/var/lib` that the test has filled. */
+const machineScript = 'mount -n --bind "$0/lib" /var/lib; mount -n --make-rshared /; "$@"';
+
+function machineFolder(): string {
+  const folder = mkdtempSync(join(tmpdir(), 'host-init-'));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  for (const made of ['lib/disk/etc-docker', 'lib/kubelet/pods', 'lib/tool'])
+    mkdirSync(join(folder, made), { recursive: true });
+  for (const file of ['lib/disk/hosts', 'lib/disk/resolv.conf', 'lib/tool/file', 'lib/state'])
+    writeFileSync(join(folder, file), basename(file));
+  return folder;
+}
+
+/** A host without an engine; disposing of it cuts its power. */
+async function boot(folder: string) {
+  const run = mkdtempSync(join(folder, 'run-'));
+  const watcher = watch(run);
+  const host = ['unshare', ...namespaces, '--propagation=unchanged', '--fork', '--kill-child'];
+  const init = ['bash', script, 'node-1', run, '/var/lib/disk', 'no', ''];
+  const machine = spawn('unshare', ['--mount', 'sh', '-ec', machineScript, folder, ...host, ...init]);
+  const said = text(machine.stderr);
+  const ended = once(machine, 'exit');
+  while (!existsSync(join(run, 'booted')) && machine.exitCode === null)
+    await Promise.race([once(watcher, 'change'), ended]);
+  watcher.close();
+  if (machine.exitCode !== null) throw new Error(await said);
+  const [pid = Number.NaN] = childrenOf(machine.pid ?? Number.NaN).flatMap(childrenOf);
+  const shell = ['--target', String(pid), ...namespaces, 'sh', '-ec'];
+  return {
+    type: async (commands: string) => (await promisify(execFile)('nsenter', [...shell, commands])).stdout,
+    mountsOfMachine: () => readFileSync(`/proc/${machine.pid}/mountinfo`, 'utf8'),
+    async [Symbol.asyncDispose]() {
+      process.kill(pid, 'SIGKILL');
+      await ended;
+    },
+  };
+}
+
+describe.skipIf(!mayBoot)('an isolated host', () => {
+  test('shares mounts with its containers, and none with the machine', async () => {
+    await using host = await boot(machineFolder());
+    await host.type(`mkdir -p /var/lib/kubelet/volume
+      unshare --mount --propagation unchanged mount -n -t tmpfs of-a-driver /var/lib/kubelet/volume`);
+    expect(await host.type('cat /proc/self/mountinfo')).toContain('of-a-driver');
+    expect(host.mountsOfMachine()).not.toContain('of-a-driver');
+  });
+
+  test("keeps what it makes in /var/lib on its own disk, and sees the machine's files there but for the kubelet's", async () => {
+    const folder = machineFolder();
+    {
+      await using host = await boot(folder);
+      expect(await host.type('cat /var/lib/tool/file /var/lib/state; ls /var/lib/kubelet')).toBe('filestate');
+      await host.type('mkdir /var/lib/driver; echo kept > /var/lib/driver/data');
+    }
+    expect(readdirSync(join(folder, 'lib'))).toEqual(['disk', 'kubelet', 'state', 'tool']);
+    mkdirSync(join(folder, 'lib/driver'));
+    await using host = await boot(folder);
+    expect(await host.type('cat /var/lib/driver/data /var/lib/tool/file')).toBe('kept\nfile');
+  });
+});
