@@ -1,4 +1,3 @@
-import { join } from 'node:path';
 import type { World } from '@berth/world';
 import type { ConfigView } from './container/config-store.ts';
 import { DriverMounter, type DriverMounterOptions } from './csi/driver-mounter.ts';
@@ -42,7 +41,7 @@ export async function openNodeStorage(options: NodeStorageOptions): Promise<Node
     report: (report) => reports.folder(report),
   });
   const registry = new DriverRegistry({
-    folder: join(kubeletDir, 'plugins_registry'),
+    kubeletDir,
     own: (path) => folders.own(path),
     world,
     log,

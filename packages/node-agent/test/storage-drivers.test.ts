@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { CSIDriverSpec, PersistentVolume, PersistentVolumeClaim } from '@berth/api';
@@ -30,7 +30,7 @@ beforeEach(async () => {
   present = [];
   changed = () => undefined;
   registry = new DriverRegistry({
-    folder: join(folder, 'plugins_registry'),
+    kubeletDir: folder,
     own: (path) => path,
     world: realWorld,
     log: pino({ level: 'silent' }),
@@ -54,6 +54,10 @@ async function untilPresent(count: number): Promise<void> {
       changed = resolve;
     });
 }
+
+test('the folders that the manifests of drivers expect are there before any driver', () => {
+  expect(readdirSync(folder)).toEqual(['plugins', 'plugins_registry', 'pods']);
+});
 
 test('a driver that comes is asked what it is, told that it is wanted, and forgotten when it goes', async () => {
   await driver.start(folder);
@@ -217,7 +221,7 @@ test('of two pods that leave together one is the last, and no folder of theirs i
 });
 
 test('a volume in a pod is not staged, and is released although the driver does not know it', async () => {
-  const { mounter } = await nodeWith();
+  const { mounter } = await nodeWith({ volumeLifecycleModes: ['Ephemeral'] });
   await mounter.mount(inline());
   await mounter.republish(inline());
   [driver.refusal, driver.refusalCode] = ['no such volume', status.NOT_FOUND];
@@ -225,9 +229,14 @@ test('a volume in a pod is not staged, and is released although the driver does 
   expect(verbs()).toBe('publish unpublish');
 });
 
-test('a driver of lasting volumes alone gets none that a pod describes', async () => {
-  const { mounter } = await nodeWith({ volumeLifecycleModes: ['Persistent'] });
+test('a driver that has not said that it expects them gets no volume that a pod describes', async () => {
+  const { config, mounter } = await nodeWith({ volumeLifecycleModes: ['Persistent'] });
   await expect(mounter.mount(inline())).rejects.toThrow('must have Ephemeral for a volume in a pod, found Persistent');
+  config.delete('CSIDriver', '', name);
+  await expect(mounter.mount(inline())).rejects.toThrow(
+    'must have Ephemeral for a volume in a pod, found no CSIDriver',
+  );
+  expect(verbs()).toBe('');
 });
 
 test('a driver that asks for it is called every minute while the pod lives, with tokens that are good', async () => {

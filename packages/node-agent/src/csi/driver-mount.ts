@@ -43,9 +43,9 @@ export function inlineMount(pod: Pod, { csi, name }: Volume, config: ConfigView)
   const { namespace = '', uid = '' } = pod.metadata;
   // Whoever may make pods chooses the attributes: a driver must have said that it expects this.
   const modes = config.get('CSIDriver', '', driver)?.spec.volumeLifecycleModes;
-  if (modes?.includes('Ephemeral') === false)
+  if (modes?.includes('Ephemeral') !== true)
     throw new Error(
-      `volumeLifecycleModes of CSIDriver ${driver} must have Ephemeral for a volume in a pod, found ${modes.join(', ')}`,
+      `volumeLifecycleModes of CSIDriver ${driver} must have Ephemeral for a volume in a pod, found ${modes?.join(', ') ?? 'no CSIDriver'}`,
     );
   return {
     podUid: uid,

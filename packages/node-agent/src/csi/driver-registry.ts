@@ -9,6 +9,9 @@ import { answerOf, clientAt } from './driver-call.ts';
 
 /** Pause before a driver that does not answer yet is asked again. */
 const retryMs = 1_000;
+const socketsFolder = 'plugins_registry';
+/** The pods of drivers mount these with the type `Directory`, and do not start without. */
+const expectedFolders = ['plugins', socketsFolder, 'pods'];
 
 /** A storage driver that has made itself known on this node. */
 export interface StorageDriver {
@@ -19,8 +22,8 @@ export interface StorageDriver {
 }
 
 export interface DriverRegistryOptions {
-  /** Where drivers put their sockets: a path of the machine. */
-  readonly folder: string;
+  /** Drivers put their sockets below it: a path of the machine. */
+  readonly kubeletDir: string;
   /** The agent's own path of a path of the machine. */
   readonly own: (path: string) => string;
   readonly world: Pick<World, 'timers'>;
@@ -44,9 +47,10 @@ export class DriverRegistry implements Disposable {
 
   /** A node that cannot have drivers is of use for all else. */
   async open(): Promise<void> {
-    const { folder, log, own } = this.#options;
+    const { kubeletDir, log, own } = this.#options;
+    const folder = join(kubeletDir, socketsFolder);
     try {
-      await mkdir(own(folder), { recursive: true });
+      for (const name of expectedFolders) await mkdir(own(join(kubeletDir, name)), { recursive: true });
       this.#watcher = watch(own(folder), () => this.#lookInTurn());
     } catch (error) {
       log.warn({ folder, error: messageOf(error) }, 'storage drivers cannot make themselves known on this node');
@@ -75,8 +79,8 @@ export class DriverRegistry implements Disposable {
   }
 
   async #look(): Promise<void> {
-    const { folder, onChange, own } = this.#options;
-    const sockets = await socketsIn(own(folder));
+    const { kubeletDir, onChange, own } = this.#options;
+    const sockets = await socketsIn(own(join(kubeletDir, socketsFolder)));
     if (this.#closing.signal.aborted) return;
     const gone = [...this.#known].filter(([socket]) => !sockets.has(socket));
     for (const [socket, driver] of gone) {

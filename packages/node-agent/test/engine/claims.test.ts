@@ -74,6 +74,8 @@ test('a storage driver mounts a volume for the pod that asks for it, and takes i
     writeFileSync(join(target, 'from'), 'the driver');
   };
   await driver.start(kubeletDir);
+  const described = { metadata: { name: driver.name }, spec: { volumeLifecycleModes: ['Ephemeral'] } };
+  node.server.send({ $case: 'config', value: { kind: 'CSIDriver', object: json(described) } });
   try {
     const pod = await run('driven', { csi: { driver: driver.name } });
     expect(await node.exec('driven', ['cat', '/data/from'])).toBe('the driver');
