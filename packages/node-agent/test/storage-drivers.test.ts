@@ -78,6 +78,7 @@ test('a volume is staged once for the node, published for each pod, and leaves w
   const mount = (podUid: string): DriverMount => ({
     podUid,
     name: 'data',
+    folderName: 'data',
     driver: name,
     volumeHandle: 'vol-1',
     form: 'filesystem',
@@ -98,6 +99,9 @@ test('a volume is staged once for the node, published for each pod, and leaves w
   const staging = driver.asked[0]?.split(' ')[1] ?? '';
   expect(staging).toMatch(/^\/plugins\/kubernetes\.io\/csi\/disk\.example\.com\/[0-9a-f]{64}\/globalmount$/);
   expect(existsSync(join(folder, staging))).toBe(true);
+
+  // It stays where it was published, whatever name a later version would choose.
+  expect(await volumes.mount({ ...mount('a'), folderName: 'other' })).toBe(join(folder, target('a')));
 
   driver.asked.length = 0;
   await volumes.release('a');
@@ -218,6 +222,28 @@ test('of two pods that leave together one is the last, and no folder of theirs i
   await Promise.all([mounter.release('a'), mounter.release('b')]);
   expect(verbs()).toBe('unpublish unpublish unstage');
   expect(existsSync(join(folder, 'pods/a'))).toBe(false);
+});
+
+test('a claim that a pod names twice is at one place, named after its volume, and writable if one name is', async () => {
+  const { mounter } = await nodeWith();
+  const use = claimed();
+  const volumes = [true, false].map((readOnly) => {
+    return { name: `as-${readOnly}`, persistentVolumeClaim: { claimName: 'data', readOnly } };
+  });
+  const pod = { ...use.pod, spec: { ...use.pod.spec, volumes } };
+  for (const volume of volumes) {
+    await mounter.mount({ ...use, pod, volume });
+    const targetPath = join(folder, 'pods/a/volumes/kubernetes.io~csi/v/mount');
+    expect(driver.last['publish']).toMatchObject({ targetPath, readonly: false });
+  }
+  await mounter.release('a');
+  expect(verbs()).toMatch(/unpublish unstage$/);
+});
+
+test("a volume in a pod that has the name of a claim's volume has a place of its own", async () => {
+  const { mounter } = await nodeWith({ volumeLifecycleModes: ['Persistent', 'Ephemeral'] });
+  const first = await mounter.mount({ ...inline(), volume: { name: 'v', csi: { driver: name } } });
+  expect((await mounter.mount(claimed())).path).not.toBe(first.path);
 });
 
 test('a volume in a pod is not staged, and is released although the driver does not know it', async () => {

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { attachmentName, type PersistentVolume, type Pod, type Volume } from '@berth/api';
+import { attachmentName, type PersistentVolume, type Pod, podClaims, type Volume } from '@berth/api';
 import type { ConfigView } from '../container/config-store.ts';
 import type { DriverMount } from './driver-volumes.ts';
 
@@ -20,10 +20,12 @@ export function claimedMount(
   return {
     podUid: pod.metadata.uid ?? '',
     name,
+    folderName: volume.metadata.name ?? '',
     driver,
     volumeHandle,
     form: volumeMode === 'Block' ? 'block' : 'filesystem',
-    readOnly: readOnly === true || persistentVolumeClaim?.readOnly === true,
+    readOnly:
+      readOnly === true || (persistentVolumeClaim?.readOnly === true && !writes(pod, persistentVolumeClaim.claimName)),
     fsGroup: pod.spec.securityContext?.fsGroup,
     fsType,
     mountOptions,
@@ -34,6 +36,11 @@ export function claimedMount(
     stageSecrets: secret(csi.nodeStageSecretRef),
     publishSecrets: secret(csi.nodePublishSecretRef),
   };
+}
+
+/** A pod may name a claim twice and gets one mount; containers are held to what each name allows. */
+function writes(pod: Pod, claimName: string): boolean {
+  return podClaims(pod).some(({ name, readOnly }) => name === claimName && !readOnly);
 }
 
 /** A volume that the driver makes for the pod alone. */
@@ -50,6 +57,7 @@ export function inlineMount(pod: Pod, { csi, name }: Volume, config: ConfigView)
   return {
     podUid: uid,
     name,
+    folderName: name,
     driver,
     volumeHandle: `csi-${createHash('sha256').update(`${uid}${name}`).digest('hex')}`,
     form: 'inline',

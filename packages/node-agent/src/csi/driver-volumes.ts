@@ -15,6 +15,8 @@ export interface DriverMount {
   readonly podUid: string;
   /** As the pod calls the volume. */
   readonly name: string;
+  /** In the path at which it is published, from which some drivers read it: the name of the PersistentVolume, if there is one. */
+  readonly folderName: string;
   readonly driver: string;
   readonly volumeHandle: string;
   /** `inline`: a file system that is made for the pod alone, and never staged. */
@@ -63,9 +65,9 @@ export class DriverVolumes {
   async mount(mount: DriverMount): Promise<string> {
     const { folders } = this.#options;
     const driver = this.#driver(mount.driver);
-    const note = this.#noteOf(mount, driver);
+    const note = await this.#noteOf(mount, driver);
     await this.#inTurn(mount, async () => {
-      const file = folders.own(join(folders.driverNotes(mount.podUid), `${mount.name}.json`));
+      const file = this.#noteFile(mount.podUid, mount.name);
       await mkdir(dirname(file), { recursive: true });
       await writeFile(file, JSON.stringify(note), { mode: 0o600 });
       if (note.staging === '') return;
@@ -84,7 +86,7 @@ export class DriverVolumes {
   /** The last step of mounting, which some drivers want repeated to renew what the volume holds. */
   async publish(mount: DriverMount): Promise<void> {
     const driver = this.#driver(mount.driver);
-    const note = this.#noteOf(mount, driver);
+    const note = await this.#noteOf(mount, driver);
     await this.#inTurn(mount, async () => {
       await mkdir(this.#options.folders.own(dirname(note.target)), { recursive: true });
       await answerOf(driver.node.nodePublishVolume.bind(driver.node), {
@@ -102,7 +104,7 @@ export class DriverVolumes {
   async expand(mount: DriverMount, requiredBytes: number, secrets: Texts): Promise<void> {
     const driver = this.#driver(mount.driver);
     if (!driver.capabilities.has(can.EXPAND_VOLUME)) return;
-    const note = this.#noteOf(mount, driver);
+    const note = await this.#noteOf(mount, driver);
     const request = {
       ...volumeOf(mount, driver, note),
       volumePath: note.target,
@@ -119,14 +121,9 @@ export class DriverVolumes {
 
   /** Undoes all of a pod; a volume leaves the node with the last pod that uses it. Rejects while a driver is away. */
   async release(podUid: string): Promise<void> {
-    const { folders } = this.#options;
-    const folder = folders.own(folders.driverNotes(podUid));
-    const names = await readdir(folder).catch(() => []);
-    if (names.length === 0) return;
-    for (const name of names) {
-      const file = join(folder, name);
-      const note = await readNote(file);
-      if (note === undefined) continue;
+    const notes = await this.#notesOf(podUid);
+    if (notes.size === 0) return;
+    for (const [file, note] of notes) {
       await this.#inTurn(note, async () => {
         await this.#undo(note, file);
         await rm(file, { force: true });
@@ -152,15 +149,46 @@ export class DriverVolumes {
     return join(this.#options.kubeletDir, 'pods', podUid, 'volumes/kubernetes.io~csi');
   }
 
-  #noteOf({ driver, form, name, podUid, volumeHandle }: DriverMount, { capabilities }: StorageDriver): MountNote {
+  async #noteOf(mount: DriverMount, { capabilities }: StorageDriver): Promise<MountNote> {
+    const { driver, form, podUid, volumeHandle } = mount;
     const shared = join(this.#options.kubeletDir, 'plugins/kubernetes.io/csi');
     const place = createHash('sha256').update(volumeHandle).digest('hex');
     const target =
       form === 'block'
         ? join(shared, 'volumeDevices/publish', `${driver}-${place}`, podUid)
-        : join(this.#volumesOf(podUid), name, 'mount');
+        : await this.#targetOf(mount);
     const isStaged = form !== 'inline' && capabilities.has(can.STAGE_UNSTAGE_VOLUME);
     return { driver, volumeHandle, target, staging: isStaged ? join(shared, driver, place, 'globalmount') : '' };
+  }
+
+  /** One for a pod and a volume, since drivers refuse a second for `ReadWriteOncePod`; and once noted it stays. */
+  async #targetOf({ driver, folderName, name, podUid, volumeHandle }: DriverMount): Promise<string> {
+    const notes = await this.#notesOf(podUid);
+    const all = [...notes.values()];
+    const noted =
+      notes.get(this.#noteFile(podUid, name)) ??
+      all.find((note) => note.driver === driver && note.volumeHandle === volumeHandle);
+    if (noted !== undefined) return noted.target;
+    const at = (folder: string): string => join(this.#volumesOf(podUid), folder, 'mount');
+    // A volume that the pod describes may have the name of a PersistentVolume. No name has a tilde.
+    return all.some(({ target }) => target === at(folderName)) ? at(`~${name}`) : at(folderName);
+  }
+
+  #noteFile(podUid: string, name: string): string {
+    const { folders } = this.#options;
+    return folders.own(join(folders.driverNotes(podUid), `${name}.json`));
+  }
+
+  /** By their files. */
+  async #notesOf(podUid: string): Promise<ReadonlyMap<string, MountNote>> {
+    const { folders } = this.#options;
+    const folder = folders.own(folders.driverNotes(podUid));
+    const notes = new Map<string, MountNote>();
+    for (const name of await readdir(folder).catch(() => [])) {
+      const note = await readNote(join(folder, name));
+      if (note !== undefined) notes.set(join(folder, name), note);
+    }
+    return notes;
   }
 
   async #undo({ driver: name, staging, target, volumeHandle }: MountNote, file: string): Promise<void> {
@@ -182,11 +210,7 @@ export class DriverVolumes {
   async #isStagedForOthers(staging: string, file: string): Promise<boolean> {
     const { folders } = this.#options;
     for (const uid of await readdir(folders.own(folders.onDisk)).catch(() => [])) {
-      const folder = folders.own(folders.driverNotes(uid));
-      for (const name of await readdir(folder).catch(() => [])) {
-        const other = join(folder, name);
-        if (other !== file && (await readNote(other))?.staging === staging) return true;
-      }
+      for (const [other, note] of await this.#notesOf(uid)) if (other !== file && note.staging === staging) return true;
     }
     return false;
   }
