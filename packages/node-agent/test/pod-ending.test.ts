@@ -141,3 +141,30 @@ test('a pod that is deleted before it ever ran has failed: its Job waits for an 
   await node.world.advance(2 * second);
   expect([phase(), node.gone]).toEqual(['Failed', ['u1']]);
 });
+
+test('a container that ends because its pod is deleted is not said to be restarted', async () => {
+  await using node = new FakeNode();
+  const pod = await node.run(aPod());
+  node.engine.end(node.idOf(pod, 'web'), 1);
+  await node.world.advance(10);
+  node.keeper.assign(deleted(pod, 30));
+  await node.world.advance(10);
+  expect(node.gone).toEqual(['u1']);
+  expect(node.events.map(({ reason }) => reason)).not.toContain('BackOff');
+});
+
+test.each(['is deleted', 'has ended'])('a pod that %s says once why its volumes stay mounted', async (how) => {
+  await using node = new FakeNode();
+  const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
+  const pod = await node.run(aPod({ restartPolicy: 'Never', volumes }));
+  node.unmountRefusal = new Error('the disk is busy');
+  if (how === 'is deleted') node.keeper.assign(deleted(pod, 30));
+  else node.engine.end(node.idOf(pod, 'web'), 0);
+  await node.world.advance(5 * second);
+  expect(node.events.filter(({ type }) => type === 'Warning')).toMatchObject([
+    { reason: 'FailedUnmount', message: 'the volumes of the pod cannot be given up yet: the disk is busy' },
+  ]);
+  node.unmountRefusal = undefined;
+  await node.world.advance(2 * second);
+  expect(node.gone).toEqual(how === 'is deleted' ? ['u1'] : []);
+});

@@ -12,6 +12,8 @@ import {
 /** The memory of one pod's worker, written by the steps that it takes. */
 export class PodMemoryBook implements PodMemoryView {
   files: Preparation = { kind: 'pending' };
+  /** What its owner was last told of volumes that stay mounted. */
+  unmountTrouble: string | undefined;
   sandboxAttempt = -1;
   sandboxFailure: Failure | undefined;
   deletionSeenMs: number | undefined;

@@ -236,7 +236,7 @@ export class PodWorker implements Disposable {
   }
 
   #tellBackoffs(situation: PodSituation, pod: Pod): void {
-    if (liveSandbox(situation) === undefined) return;
+    if (isBeingDeleted(pod) || liveSandbox(situation) === undefined) return;
     for (const { spec, role, progress } of podProgress(situation, pod).due) {
       if (progress.kind !== 'waiting' || progress.delaySeconds === 0 || situation.nowMs >= progress.dueMs) continue;
       if (this.#toldBackoffs.has(progress.member.id)) continue;

@@ -28,6 +28,8 @@ export class FakeNode implements AsyncDisposable {
   restarts = 0;
   /** What each container uses. */
   memoryBytes = 0;
+  /** Volumes are not given up while there is one. */
+  unmountRefusal: Error | undefined;
   lastPass: PodSituation | undefined;
   #keeper: PodKeeper | undefined;
   #table: ContainerTable | undefined;
@@ -105,6 +107,9 @@ export class FakeNode implements AsyncDisposable {
   #ports(containers: ContainerTable): PodPorts {
     const { world, engine } = this;
     let addresses = 1;
+    const unmount = async (): Promise<void> => {
+      if (this.unmountRefusal !== undefined) throw this.unmountRefusal;
+    };
     return {
       engine,
       containers,
@@ -120,9 +125,9 @@ export class FakeNode implements AsyncDisposable {
       files: {
         prepare: async () => undefined,
         writeIdentity: async () => undefined,
-        unmount: async () => undefined,
+        unmount,
         readTermination: () => this.readTermination(),
-        release: async () => undefined,
+        release: unmount,
       },
       network: {
         reserve: async () => ({ podIp: `10.244.0.${++addresses}`, [Symbol.dispose]: () => undefined }),

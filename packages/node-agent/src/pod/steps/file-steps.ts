@@ -1,4 +1,5 @@
 import { groupLimits } from '../../container/resource-settings.ts';
+import { messageOf } from '../../engine/engine-error.ts';
 import type { PodAction } from '../pod-action.ts';
 import { PodStepError } from '../pod-ports.ts';
 import { failureOf, knownPod, type StepContext, tellPod } from './step-context.ts';
@@ -61,12 +62,23 @@ async function lastLogLines({ ports }: StepContext, containerId: string): Promis
   return Buffer.concat(chunks).subarray(-terminationLogBytes).toString('utf8');
 }
 
-export async function unmountVolumes({ memory, ports, uid }: StepContext): Promise<void> {
-  await ports.files.unmount(uid);
+export async function unmountVolumes(context: StepContext): Promise<void> {
+  const { memory, ports, uid } = context;
+  await ports.files.unmount(uid).catch((error: unknown) => failUnmount(context, error));
   memory.files = { kind: 'unmounted' };
 }
 
-export async function releasePod({ pod, ports, uid }: StepContext): Promise<void> {
-  await ports.files.release(uid);
+export async function releasePod(context: StepContext): Promise<void> {
+  const { pod, ports, uid } = context;
+  await ports.files.release(uid).catch((error: unknown) => failUnmount(context, error));
   if (pod === undefined || groupLimits(pod) !== undefined) await ports.groups.remove(uid);
+}
+
+/** The step is tried again every second; each reason is told once. */
+function failUnmount(context: StepContext, error: unknown): never {
+  const message = `the volumes of the pod cannot be given up yet: ${messageOf(error)}`;
+  if (context.memory.unmountTrouble !== message)
+    tellPod(context, { type: 'Warning', reason: 'FailedUnmount', message });
+  context.memory.unmountTrouble = message;
+  throw error;
 }
