@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { childrenOf } from '../src/dev/isolated/isolated-host.ts';
 
 const script = new URL('../src/dev/isolated/host-init.sh', import.meta.url).pathname;
@@ -50,7 +50,11 @@ async function boot(folder: string) {
   };
 }
 
-describe.skipIf(!mayBoot)('an isolated host', () => {
+describe('an isolated host', () => {
+  beforeEach(({ skip }) => {
+    if (!mayBoot) skip('this user may not make namespaces');
+  });
+
   test('shares mounts with its containers, and none with the machine', async () => {
     await using host = await boot(machineFolder());
     await host.type(`mkdir -p /var/lib/kubelet/volume
