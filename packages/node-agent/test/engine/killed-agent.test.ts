@@ -12,6 +12,7 @@ const main = fileURLToPath(new URL('../../src/main.ts', import.meta.url));
 function startProcess(node: EngineNode): ChildProcess {
   const { name, dataDir, runtimeDir, nodeIp } = node.options();
   const args = ['--name', name, '--data-dir', dataDir, '--runtime-dir', runtimeDir, '--node-ip', nodeIp ?? ''];
+  args.push('--kubelet-dir', `${dataDir}/kubelet`);
   return spawn(process.execPath, [main, ...args, '--log-level', 'error'], { stdio: ['ignore', 'ignore', 'inherit'] });
 }
 
