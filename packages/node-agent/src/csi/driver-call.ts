@@ -12,6 +12,9 @@ import {
 /** Drivers format disks and wait for clouds. */
 const answerLimitMs = 120_000;
 
+/** A driver that is back after a long crash loop is found within a second: gRPC alone would rest for up to two minutes. */
+const driverChannel = channelOptions({ 'grpc.max_reconnect_backoff_ms': 1_000 });
+
 interface ClientClass<Client> {
   new (address: string, credentials: ChannelCredentials, options?: Partial<ClientOptions>): Client;
 }
@@ -26,7 +29,7 @@ type Method<Request, Response> = (
 
 /** Speaks with a program of this machine that listens at a Unix socket. Nothing is sent before the first question. */
 export function clientAt<Client>(type: ClientClass<Client>, socket: string): Client {
-  return new type(`unix:${socket}`, credentials.createInsecure(), channelOptions({}));
+  return new type(`unix:${socket}`, credentials.createInsecure(), driverChannel);
 }
 
 /** Rejects with the driver's own words. `ask` is a bound method of the client. */
