@@ -18,11 +18,12 @@ const devFolder = join(home, 'dev');
 let before: readonly string[] = [];
 let printed = '';
 
-/** Images that Berth has made, but for those of tests that ran before. */
+/** Images that Berth has made, but for those of tests that ran before. By label: of two that tests import at once, one loses its name. */
 async function imagesOfBerth(): Promise<readonly string[]> {
-  const repositories = ['images', '--format', '{{.Repository}}', '--filter', 'label=berth.dev/image'];
-  const names = (await new Docker().run(...repositories)).split('\n').filter((name) => name !== '');
-  return names.filter((name) => !name.startsWith('berth.test/'));
+  const labelled = async (label: string): Promise<readonly string[]> =>
+    (await new Docker().run('images', '--format', '{{.Repository}} {{.ID}}', '--filter', `label=${label}`)).split('\n');
+  const ofTests = await labelled('berth.dev/image=test');
+  return (await labelled('berth.dev/image')).filter((line) => line !== '' && !ofTests.includes(line));
 }
 
 /** Runs a command in the checkout as a user of the docker group without any other right. */

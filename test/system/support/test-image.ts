@@ -82,6 +82,8 @@ export async function copyTestImages(socketPaths: readonly string[]): Promise<vo
 
 export async function removeTestImages(): Promise<void> {
   await attempt('docker', ['image', 'rm', '--force', image, newerImage]);
+  // Those of the agent's tests that have lost their name to a second import.
+  await attempt('docker', ['image', 'prune', '--force', '--filter', 'label=berth.dev/image=test']);
 }
 
 function fill(rootFolder: string): void {
