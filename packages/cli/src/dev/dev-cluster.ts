@@ -11,6 +11,7 @@ import {
   hostNamed,
   openToContainers,
   planCluster,
+  serversOf,
   shapeOf,
   usualShape,
 } from './cluster-plan.ts';
@@ -145,6 +146,9 @@ async function takeDown(context: DevContext, options: DownOptions): Promise<'rem
   await steps.run('stopping the processes of Berth', async () => {
     // A frozen host would not hear that it is to stop.
     await Promise.all(state.plan.hosts.map((host) => fleet.thaw(host).catch(() => undefined)));
+    // In an orderly end servers would wait for each other to take over, with state that is removed next.
+    const doomed = options.keepData ? [] : serversOf(state.plan).flatMap(({ name }) => state.processes[name] ?? []);
+    for (const launched of doomed) signal(launched, 'SIGKILL');
     await Promise.all(processes.map((launched) => terminate(launched, stopGraceMs, world)));
   });
   await steps.run('removing containers, networks and rules', () => fleet.remove(options));
