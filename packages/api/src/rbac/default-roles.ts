@@ -42,7 +42,6 @@ export const defaultClusterRoles: readonly ClusterRole[] = [
   ...Object.entries(plainRules).map(([name, rules]) => role(name, rules)),
 ];
 
-/** A binding has the name of its role. */
 const boundGroups: Readonly<Record<string, readonly string[]>> = {
   'cluster-admin': ['system:masters'],
   'system:basic-user': ['system:authenticated'],
@@ -53,12 +52,26 @@ const boundGroups: Readonly<Record<string, readonly string[]>> = {
   'system:service-account-issuer-discovery': ['system:serviceaccounts'],
 };
 
-export const defaultClusterRoleBindings: readonly ClusterRoleBinding[] = Object.entries(boundGroups).map(
-  ([name, groups]) => ({
+/** A binding has the name of its role. */
+function binding(name: string, subjects: NonNullable<ClusterRoleBinding['subjects']>): ClusterRoleBinding {
+  return {
     apiVersion,
     kind: 'ClusterRoleBinding',
     metadata: { name, annotations, labels: ownLabels },
     roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name },
-    subjects: groups.map((group) => ({ apiGroup: 'rbac.authorization.k8s.io', kind: 'Group', name: group })),
-  }),
-);
+    subjects,
+  };
+}
+
+export const defaultClusterRoleBindings: readonly ClusterRoleBinding[] = [
+  ...Object.entries(boundGroups).map(([name, groups]) =>
+    binding(
+      name,
+      groups.map((group) => ({ apiGroup: 'rbac.authorization.k8s.io', kind: 'Group', name: group })),
+    ),
+  ),
+  // Autoscalers ask adapters of metrics in this name, and those ask back whether it may.
+  binding('system:controller:horizontal-pod-autoscaler', [
+    { kind: 'ServiceAccount', name: 'horizontal-pod-autoscaler', namespace: 'kube-system' },
+  ]),
+];

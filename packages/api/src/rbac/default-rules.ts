@@ -88,6 +88,10 @@ export const plainRules: Readonly<Record<string, readonly PolicyRule[]>> = {
     on('authorization.k8s.io', ['selfsubjectaccessreviews', 'selfsubjectrulesreviews'], ['create']),
   ],
   'system:cluster-trust-bundle-discovery': [on('certificates.k8s.io', ['clustertrustbundles'], read)],
+  'system:controller:horizontal-pod-autoscaler': [
+    on('custom.metrics.k8s.io', ['*'], read),
+    on('external.metrics.k8s.io', ['*'], read),
+  ],
   'system:discovery': [onPaths('/api', '/api/*', '/apis', '/apis/*', ...health, '/openapi', '/openapi/*', ...version)],
   'system:kube-scheduler': [
     ...writeEvents,
