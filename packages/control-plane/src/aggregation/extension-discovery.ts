@@ -81,18 +81,26 @@ function versionDiscovery({ availability, group, resources, version }: Extension
       }));
   return {
     version,
-    resources: resources
-      .filter(({ name }) => !name.includes('/'))
-      .map((entry) => ({
-        resource: entry.name,
-        responseKind: responseKind(entry),
-        scope: entry.namespaced ? 'Namespaced' : 'Cluster',
-        singularResource: entry.singularName ?? '',
-        verbs: entry.verbs,
-        ...(entry.shortNames === undefined ? {} : { shortNames: entry.shortNames }),
-        ...(entry.categories === undefined ? {} : { categories: entry.categories }),
-        subresources: subresources(entry.name),
-      })),
+    resources: parentsOf(resources).map((entry) => ({
+      resource: entry.name,
+      responseKind: responseKind(entry),
+      scope: entry.namespaced ? 'Namespaced' : 'Cluster',
+      singularResource: entry.singularName ?? '',
+      verbs: entry.verbs,
+      ...(entry.shortNames === undefined ? {} : { shortNames: entry.shortNames }),
+      ...(entry.categories === undefined ? {} : { categories: entry.categories }),
+      subresources: subresources(entry.name),
+    })),
     freshness: availability?.status === 'True' ? 'Current' : 'Stale',
   };
+}
+
+/** Adapters list metrics as `pods/requests`, without `pods`: such a parent is made up, and clients know it by its empty kind. */
+function parentsOf(resources: readonly ExtensionResource[]): readonly ExtensionResource[] {
+  const families = Map.groupBy(resources, ({ name }) => name.split('/', 1)[0] ?? '');
+  return [...families].map(([name, family]) => {
+    const namespaced = family.some((entry) => entry.namespaced);
+    const listed = family.find((entry) => entry.name === name);
+    return listed ?? { name, namespaced, group: '', version: '', kind: '', verbs: [] };
+  });
 }
