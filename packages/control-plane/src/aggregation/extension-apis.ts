@@ -1,5 +1,5 @@
 import { type APIService, ApiError, deepEqual, resources, type Stored } from '@berth/api';
-import type { KindDirectory, Requester } from '@berth/registry';
+import type { KindDirectory, ObjectChange, Requester } from '@berth/registry';
 import type { ProxiedAnswer, ProxiedRequest } from '../streams/proxy/proxy-exchange.ts';
 import { askExtension, documentOf, type ExtensionReach, extensionTarget } from './extension-server.ts';
 import { toldHeaders } from './front-proxy.ts';
@@ -43,7 +43,7 @@ export interface ExtensionApisOptions extends ExtensionReach {
   looked(api: ExtensionApi): void;
 }
 
-const { apiServices } = resources;
+const { apiServices, endpointSlices, services } = resources;
 const lookMs = 30_000;
 /** A server that is starting is found soon. */
 const retryMs = 2_000;
@@ -64,8 +64,10 @@ export class ExtensionApis implements AsyncDisposable {
   constructor(options: ExtensionApisOptions) {
     this.#options = options;
     const { cache } = options;
-    this.#listening = cache.onChange(({ key, resource }) => {
+    this.#listening = cache.onChange((change) => {
+      const { key, resource } = change;
       if (resource === apiServices.resource) this.#follow(key, cache.of(apiServices).get(key));
+      else if (resource === services.resource || resource === endpointSlices.resource) this.#outdate(change);
     });
     for (const apiService of cache.of(apiServices).list()) this.#follow(apiService.metadata.name, apiService);
   }
@@ -106,6 +108,16 @@ export class ExtensionApis implements AsyncDisposable {
     return this.#options.kinds.all.some((kind) => kind.group === group && kind.version === version);
   }
 
+  /** Whoever stands behind the service that has changed is looked at again at once. */
+  #outdate({ after, before, resource }: ObjectChange): void {
+    const { labels, name, namespace } = (after ?? before)?.metadata ?? {};
+    const changed = resource === services.resource ? name : labels?.['kubernetes.io/service-name'];
+    for (const { api, outdated } of this.#followed.values()) {
+      const { service } = api.apiService.spec;
+      if (service !== undefined && service.namespace === namespace && service.name === changed) outdated.abort();
+    }
+  }
+
   #follow(name: string, apiService: Stored<APIService> | undefined): void {
     const known = this.#followed.get(name);
     if (apiService !== undefined && deepEqual(known?.api.apiService.spec, apiService.spec)) return;
@@ -121,7 +133,12 @@ export class ExtensionApis implements AsyncDisposable {
       resources: [],
       openApiUrl: undefined,
     };
-    const followed: Followed = { api, ending: new AbortController(), running: Promise.resolve() };
+    const followed: Followed = {
+      api,
+      ending: new AbortController(),
+      outdated: new AbortController(),
+      running: Promise.resolve(),
+    };
     this.#followed.set(name, followed);
     followed.running = this.#run(followed);
   }
@@ -130,13 +147,15 @@ export class ExtensionApis implements AsyncDisposable {
     const { looked, world } = this.#options;
     const { signal } = followed.ending;
     while (!signal.aborted) {
+      followed.outdated = new AbortController();
       const api = this.#isLocal(followed.api)
         ? { ...followed.api, availability: served }
         : await this.#look(followed.api, signal);
       if (signal.aborted) return;
       followed.api = api;
       looked(api);
-      await world.timers.sleep(api.availability?.status === 'True' ? lookMs : retryMs, signal).catch(() => undefined);
+      const pauseMs = api.availability?.status === 'True' ? lookMs : retryMs;
+      await world.timers.sleep(pauseMs, AbortSignal.any([signal, followed.outdated.signal])).catch(() => undefined);
     }
   }
 
@@ -168,6 +187,8 @@ export class ExtensionApis implements AsyncDisposable {
 interface Followed {
   api: ExtensionApi;
   readonly ending: AbortController;
+  /** Aborted when the service or its endpoints have changed since the last look began. */
+  outdated: AbortController;
   running: Promise<void>;
 }
 
