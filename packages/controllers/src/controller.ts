@@ -64,7 +64,15 @@ export interface MetricReadings {
   ofObject(namespace: string, object: CrossVersionObjectReference, metric: MetricIdentifier): number | undefined;
   /** One value for each series; none while nobody tells them. */
   external(namespace: string, metric: MetricIdentifier): readonly number[];
+  /** Why the adapter that was asked for a metric gives no figure; undefined where no adapter is asked. */
+  whyUntold?(namespace: string, subject: MetricSubject, metric: MetricIdentifier): string | undefined;
 }
+
+/** What a metric is about. */
+export type MetricSubject =
+  | { readonly kind: 'pods' }
+  | { readonly kind: 'object'; readonly object: CrossVersionObjectReference }
+  | { readonly kind: 'external' };
 
 export interface PodUsage {
   /** By the clock of the node. */

@@ -261,6 +261,14 @@ describe('an autoscaler that cannot work says why', () => {
     expect(cluster.events.map(({ reason }) => reason)).toEqual([`FailedGet${metric.type}Metric`]);
   });
 
+  test('in the words of an adapter, where one is asked', () => {
+    const external = { metric: { name: 'queue' }, target: { type: 'AverageValue', averageValue: '10' } };
+    scaled(1, { metrics: [{ type: 'External', external }] });
+    cluster.metrics.whyUntold = (_namespace, { kind }) => `the adapter has no ${kind} metrics`;
+    look();
+    expect(condition(autoscaler(), 'ScalingActive')?.message).toMatch(/queue: the adapter has no external metrics$/);
+  });
+
   test('its target does not exist, or has no scale', () => {
     scaled(1);
     cluster.delete('deployments.apps', key);

@@ -51,6 +51,16 @@ const documentBytesMax = 10 * 1024 * 1024;
 export async function documentOf({ message }: ProxiedAnswer): Promise<unknown> {
   const text = await answerText(message, documentBytesMax);
   const { statusCode = 0 } = message;
-  if (statusCode !== 200) throw new Error(`it answered ${statusCode}: ${text.slice(0, 200)}`);
+  if (statusCode !== 200) throw new Error(`it answered ${statusCode}: ${sentenceOf(text).slice(0, 300)}`);
   return JSON.parse(text);
+}
+
+/** The message of a `Status`, or the text as it is. */
+function sentenceOf(text: string): string {
+  try {
+    const { message } = JSON.parse(text) as { readonly message?: unknown };
+    return typeof message === 'string' ? message : text;
+  } catch {
+    return text;
+  }
 }

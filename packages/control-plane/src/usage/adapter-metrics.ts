@@ -7,14 +7,14 @@ import {
   printLabelRequirements,
   type Stored,
 } from '@berth/api';
-import type { MetricReadings } from '@berth/controllers';
+import type { MetricReadings, MetricSubject } from '@berth/controllers';
 import type { KindDirectory, Requester } from '@berth/registry';
 import type { World } from '@berth/world';
 import type { ExtensionApi, ExtensionApis } from '../aggregation/extension-apis.ts';
 import { documentOf } from '../aggregation/extension-server.ts';
 
 export interface AdapterMetricsOptions {
-  readonly extensions: Pick<ExtensionApis, 'at' | 'ask'>;
+  readonly extensions: Pick<ExtensionApis, 'all' | 'at' | 'ask'>;
   readonly kinds: Pick<KindDirectory, 'all'>;
   readonly world: World;
   /** What is read where there is no adapter. */
@@ -23,6 +23,8 @@ export interface AdapterMetricsOptions {
 
 const custom = 'custom.metrics.k8s.io';
 const external = 'external.metrics.k8s.io';
+/** Between the namespace and the name of the metric. */
+const places = { pods: '/pods/*', external: '' } as const;
 const askEveryMs = 10_000;
 const answerMs = 5_000;
 /** An answer says nothing about now after this, and a question that no autoscaler has is forgotten. */
@@ -42,10 +44,12 @@ interface Item {
 }
 
 interface Question {
-  readonly api: ExtensionApi;
+  api: ExtensionApi;
   readonly path: string;
   readMs: number;
   answer: { readonly items: readonly Item[]; readonly atMs: number } | undefined;
+  /** Of the last time it was asked. */
+  failure: string | undefined;
 }
 
 /** Metrics of the adapter that somebody has installed for an API, and else our own. What autoscalers follow is asked for again and again, so that they never wait. */
@@ -66,49 +70,89 @@ export class AdapterMetrics implements MetricReadings, Disposable {
   }
 
   ofPod(pod: Stored<Pod>, metric: MetricIdentifier): number | undefined {
-    const api = this.#adapter(custom);
-    if (api === undefined) return this.#options.own.ofPod(pod, metric);
     const { name, namespace = '' } = pod.metadata;
-    const items = this.#read(api, `/namespaces/${namespace}/pods/*/${metric.name}`, 'metricLabelSelector', metric);
+    const items = this.#read(namespace, { kind: 'pods' }, metric);
+    if (items === undefined) return this.#options.own.ofPod(pod, metric);
     return amountOf(items.find(({ describedObject }) => describedObject?.name === name));
   }
 
   ofObject(namespace: string, object: CrossVersionObjectReference, metric: MetricIdentifier): number | undefined {
-    const api = this.#adapter(custom);
-    if (api === undefined) return this.#options.own.ofObject(namespace, object, metric);
-    const { apiVersion = 'v1', kind, name } = object;
-    const found = this.#options.kinds.all.find((each) => each.kind === kind && each.apiVersion === apiVersion);
-    if (found === undefined) return undefined;
-    const path = `/namespaces/${namespace}/${found.resource}/${name}/${metric.name}`;
-    return amountOf(this.#read(api, path, 'metricLabelSelector', metric)[0]);
+    const items = this.#read(namespace, { kind: 'object', object }, metric);
+    return items === undefined ? this.#options.own.ofObject(namespace, object, metric) : amountOf(items[0]);
   }
 
   external(namespace: string, metric: MetricIdentifier): readonly number[] {
-    const api = this.#adapter(external);
-    if (api === undefined) return this.#options.own.external(namespace, metric);
-    const items = this.#read(api, `/namespaces/${namespace}/${metric.name}`, 'labelSelector', metric);
+    const items = this.#read(namespace, { kind: 'external' }, metric);
+    if (items === undefined) return this.#options.own.external(namespace, metric);
     return items.map(amountOf).filter((value) => value !== undefined);
   }
 
-  #adapter(group: string): ExtensionApi | undefined {
+  whyUntold(namespace: string, subject: MetricSubject, metric: MetricIdentifier): string | undefined {
+    const api = this.#adapter(subject);
+    if (api === undefined) return undefined;
+    const path = this.#pathOf(api, namespace, subject, metric);
+    if (path === undefined) return 'the kind of the described object is not served';
+    const question = this.#questions.get(path);
+    if (question === undefined && this.#questions.size >= questionsMax)
+      return `adapters are asked for ${questionsMax} metrics already`;
+    if (question?.failure !== undefined) return `unable to fetch metrics from ${api.group}: ${question.failure}`;
+    if (question?.answer === undefined) return `the adapter of ${api.group} has not answered yet`;
+    return `no metrics returned from ${api.group}`;
+  }
+
+  #adapter({ kind }: MetricSubject): ExtensionApi | undefined {
     const { extensions } = this.#options;
+    const group = kind === 'external' ? external : custom;
     return extensions.at(group, 'v1beta2') ?? extensions.at(group, 'v1beta1');
   }
 
-  #read(api: ExtensionApi, path: string, parameter: string, { selector }: MetricIdentifier): readonly Item[] {
-    const nowMs = this.#options.world.clock.monotonicMs();
+  /** Undefined for an object of a kind that nobody serves. */
+  #pathOf(
+    api: ExtensionApi,
+    namespace: string,
+    subject: MetricSubject,
+    { name, selector }: MetricIdentifier,
+  ): string | undefined {
+    const place = subject.kind === 'object' ? this.#placeOf(subject.object) : places[subject.kind];
+    if (place === undefined) return undefined;
     const labels = selector === undefined ? '' : printLabelRequirements(labelSelectorTerms(selector));
+    const parameter = subject.kind === 'external' ? 'labelSelector' : 'metricLabelSelector';
     const query = labels === '' ? '' : `?${parameter}=${encodeURIComponent(labels)}`;
-    const key = `/apis/${api.group}/${api.version}${path}${query}`;
-    const known = this.#questions.get(key);
+    return `/apis/${api.group}/${api.version}/namespaces/${namespace}${place}/${encodeURIComponent(name)}${query}`;
+  }
+
+  /** Whatever the version. A namespace is the autoscaler's own, whichever it names: it sees no other. */
+  #placeOf({ apiVersion = '', kind, name }: CrossVersionObjectReference): string | undefined {
+    const { extensions, kinds } = this.#options;
+    const group = apiVersion.slice(0, Math.max(0, apiVersion.indexOf('/')));
+    if (group === '' && kind === 'Namespace') return '/metrics';
+    const resource =
+      kinds.all.find((each) => each.kind === kind && each.group === group)?.resource ??
+      extensions.all
+        .flatMap((api) => (api.group === group ? api.resources : []))
+        .filter((each) => each.kind === kind && !each.name.includes('/'))
+        .map((each) => `${each.name}.${group}`)[0];
+    return resource === undefined ? undefined : `/${resource}/${encodeURIComponent(name)}`;
+  }
+
+  /** Undefined where there is no adapter. */
+  #read(namespace: string, subject: MetricSubject, metric: MetricIdentifier): readonly Item[] | undefined {
+    const api = this.#adapter(subject);
+    if (api === undefined) return undefined;
+    const path = this.#pathOf(api, namespace, subject, metric);
+    if (path === undefined) return [];
+    const nowMs = this.#options.world.clock.monotonicMs();
+    const known = this.#questions.get(path);
     if (known !== undefined) {
       known.readMs = nowMs;
+      // The APIService may name another service or authority by now.
+      known.api = api;
       const { answer } = known;
       return answer !== undefined && nowMs - answer.atMs <= lifetimeMs ? answer.items : [];
     }
     if (this.#questions.size >= questionsMax) return [];
-    const question: Question = { api, path: key, readMs: nowMs, answer: undefined };
-    this.#questions.set(key, question);
+    const question: Question = { api, path, readMs: nowMs, answer: undefined, failure: undefined };
+    this.#questions.set(path, question);
     void this.#ask(question);
     return [];
   }
@@ -128,12 +172,15 @@ export class AdapterMetrics implements MetricReadings, Disposable {
     try {
       const asked = { method: 'GET', path: question.path, headers: { accept: 'application/json' }, body: undefined };
       const signal = AbortSignal.any([ending.signal, this.#closing.signal]);
-      const { items = [] } = (await documentOf(await extensions.ask(question.api, requester, asked, signal))) as {
-        readonly items?: readonly Item[];
+      const { items } = (await documentOf(await extensions.ask(question.api, requester, asked, signal))) as {
+        readonly items?: readonly Item[] | null;
       };
-      question.answer = { items, atMs: world.clock.monotonicMs() };
-    } catch {
+      question.answer = { items: items ?? [], atMs: world.clock.monotonicMs() };
+      question.failure = undefined;
+    } catch (error) {
       // The last answer holds until it is too old.
+      const cause: unknown = ending.signal.aborted ? ending.signal.reason : error;
+      question.failure = cause instanceof Error ? cause.message : String(cause);
     }
   }
 }

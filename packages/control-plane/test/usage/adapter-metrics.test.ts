@@ -13,23 +13,29 @@ function adapterFor(group: string, answers: Readonly<Record<string, object>>) {
   const world = new FakeWorld();
   const asked: string[] = [];
   const api = { group, version: 'v1beta1' } as ExtensionApi;
+  const askedApis: ExtensionApi[] = [];
   const metrics = new AdapterMetrics({
     world,
     kinds: { all: Object.values(resources) },
     extensions: {
-      at: (wanted, version) => (wanted === group && version === 'v1beta1' ? api : undefined),
-      async ask(_api, { user }, { path }) {
+      all: [{ group: 'example.com', resources: [{ name: 'flunders', kind: 'Flunder' }] } as unknown as ExtensionApi],
+      at: (wanted, version) => (wanted === group && version === 'v1beta1' ? { ...api } : undefined),
+      async ask(askedApi, { user }, { path }) {
+        askedApis.push(askedApi);
         asked.push(`${user.split(':').at(-1)} ${path}`);
         const body = answers[path];
-        const message = Object.assign(Readable.from([Buffer.from(JSON.stringify(body ?? {}))]), {
-          statusCode: body === undefined ? 404 : 200,
-        });
+        const message = Object.assign(
+          Readable.from([Buffer.from(JSON.stringify(body ?? { kind: 'Status', message: 'no such metric' }))]),
+          {
+            statusCode: body === undefined ? 404 : 200,
+          },
+        );
         return { kind: 'answer', message } as never;
       },
     },
     own: { ofPod: () => 1, ofObject: () => 1, external: () => [1] },
   });
-  return { asked, metrics, world };
+  return { api, asked, askedApis, metrics, world };
 }
 
 test('an adapter that somebody has installed is asked instead of our own metrics, until it has said nothing for a minute', async () => {
@@ -64,4 +70,43 @@ test('series from outside are summed up by who asks, and a question that nobody 
   await world.advance(300_000);
   expect(asked.length).toBeLessThan(10);
   expect(metrics.ofPod(pod, metric)).toBe(1);
+});
+
+test.each([
+  ['a namespace', { apiVersion: 'v1', kind: 'Namespace', name: 'default' }, 'metrics'],
+  ['a kind in any version', { apiVersion: 'apps/v1beta2', kind: 'Deployment', name: 'a' }, 'deployments.apps/a'],
+  ['a kind of another server', { apiVersion: 'example.com/v1', kind: 'Flunder', name: 'a' }, 'flunders.example.com/a'],
+])('a metric of %s is asked for where adapters serve it', async (_case, object, place) => {
+  const path = `/apis/custom.metrics.k8s.io/v1beta1/namespaces/default/${place}/open%20orders`;
+  const { metrics, world } = adapterFor('custom.metrics.k8s.io', { [path]: { items: [{ value: '7' }] } });
+  using _closing = metrics;
+  metrics.ofObject('default', object, { name: 'open orders' });
+  await world.advance(1);
+  expect(metrics.ofObject('default', object, { name: 'open orders' })).toBe(7);
+});
+
+test('why an adapter gives no figure is kept for the autoscaler to tell', async () => {
+  const answers: Record<string, object> = {};
+  const { metrics, world } = adapterFor('external.metrics.k8s.io', answers);
+  using _closing = metrics;
+  const why = () => metrics.whyUntold('default', { kind: 'external' }, { name: 'queue' });
+  metrics.external('default', { name: 'queue' });
+  expect(why()).toBe('the adapter of external.metrics.k8s.io has not answered yet');
+  await world.advance(1);
+  expect(why()).toBe('unable to fetch metrics from external.metrics.k8s.io: it answered 404: no such metric');
+  answers['/apis/external.metrics.k8s.io/v1beta1/namespaces/default/queue'] = { items: [] };
+  await world.advance(10_000);
+  expect(why()).toBe('no metrics returned from external.metrics.k8s.io');
+  expect(metrics.whyUntold('default', { kind: 'pods' }, metric)).toBeUndefined();
+});
+
+test('questions follow an APIService that is changed', async () => {
+  const { api, askedApis, metrics, world } = adapterFor('external.metrics.k8s.io', {});
+  using _closing = metrics;
+  metrics.external('default', metric);
+  const apiService = { spec: { service: { name: 'another' } } };
+  Object.assign(api, { apiService });
+  metrics.external('default', metric);
+  await world.advance(10_000);
+  expect(askedApis.at(-1)?.apiService).toBe(apiService);
 });

@@ -25,7 +25,10 @@ export function followPods(
     return { pod, amount: value === undefined ? undefined : value * 1_000 };
   });
   const groups = groupPods(measured, metric.name, now);
-  if (groups.measured.size === 0) return untold(metric, `no pod of the workload in namespace ${namespace} tells it`);
+  if (groups.measured.size === 0) {
+    const ofAdapter = metrics.whyUntold?.(namespace, { kind: 'pods' }, metric);
+    return untold(metric, ofAdapter ?? unscraped(`no pod of the workload in namespace ${namespace} tells it`));
+  }
   const wanted = millis(target.averageValue);
   if (wanted <= 0) return notPositive(target);
   const total = [...groups.measured.values()].reduce((sum, amount) => sum + amount, 0);
@@ -44,7 +47,9 @@ export function followObject(
 ): ResourceAnswer {
   const value = scaled.metrics.ofObject(namespace, describedObject, metric);
   if (value !== undefined) return followValue(value, target, scaled);
-  return untold(metric, `nobody tells it of ${describedObject.kind} ${namespace}/${describedObject.name}`);
+  const ofAdapter = scaled.metrics.whyUntold?.(namespace, { kind: 'object', object: describedObject }, metric);
+  const { kind, name } = describedObject;
+  return untold(metric, ofAdapter ?? unscraped(`nobody tells it of ${kind} ${namespace}/${name}`));
 }
 
 export function followExternal(
@@ -53,7 +58,10 @@ export function followExternal(
   scaled: ScaledPods,
 ): ResourceAnswer {
   const values = scaled.metrics.external(namespace, metric);
-  if (values.length === 0) return untold(metric, `nobody in namespace ${namespace} tells it`);
+  if (values.length === 0) {
+    const ofAdapter = scaled.metrics.whyUntold?.(namespace, { kind: 'external' }, metric);
+    return untold(metric, ofAdapter ?? unscraped(`nobody in namespace ${namespace} tells it`));
+  }
   return followValue(
     values.reduce((sum, value) => sum + value, 0),
     target,
@@ -79,8 +87,11 @@ function followValue(value: number, target: MetricTarget, { pods, replicas, tole
 }
 
 function untold({ name }: MetricIdentifier, why: string): ResourceAnswer {
-  const help = 'pods are read that have the annotation prometheus.io/scrape: "true"';
-  return { kind: 'unknown', why: `unable to get metric ${name}: ${why}; ${help}` };
+  return { kind: 'unknown', why: `unable to get metric ${name}: ${why}` };
+}
+
+function unscraped(why: string): string {
+  return `${why}; pods are read that have the annotation prometheus.io/scrape: "true"`;
 }
 
 function notPositive({ averageValue, value }: MetricTarget): ResourceAnswer {
