@@ -172,7 +172,7 @@ export class ExtensionApis implements AsyncDisposable {
     };
     try {
       extensionTarget(this.#options, api.apiService);
-      const { resources: found = [] } = (await read(path)) as { readonly resources?: readonly ExtensionResource[] };
+      const found = resourcesOf(await read(path));
       const index = (await read('/openapi/v3').catch(() => undefined)) as OpenApiIndex | undefined;
       const openApiUrl = index?.paths?.[path.slice(1)]?.serverRelativeURL;
       return { ...api, resources: found, openApiUrl, availability: passed };
@@ -198,6 +198,14 @@ interface OpenApiIndex {
 
 const passed: Availability = { status: 'True', reason: 'Passed', message: 'all checks passed' };
 const served: Availability = { status: 'True', reason: 'Local', message: 'Berth serves this version itself' };
+
+/** Of an APIResourceList. Servers in Go write `null` for an empty list; what has no name cannot be asked for. */
+function resourcesOf(document: unknown): readonly ExtensionResource[] {
+  const { resources: listed } = document as { readonly resources?: readonly (ExtensionResource | null)[] | null };
+  return (listed ?? []).flatMap((entry) =>
+    typeof entry?.name === 'string' ? [{ ...entry, verbs: Array.isArray(entry.verbs) ? entry.verbs : [] }] : [],
+  );
+}
 
 function failureOf({ apiService: { spec }, group, version }: ExtensionApi, error: unknown): Availability {
   const { name = '', namespace = '', port = 443 } = spec.service ?? {};

@@ -128,3 +128,13 @@ test('what Berth serves itself it goes on serving', async () => {
   await expect.poll(() => availabilityOf('v1.apps')).toEqual(['True', 'Local']);
   expect((await server.call('GET', '/apis/apps/v1/deployments')).json.kind).toBe('DeploymentList');
 });
+
+test('a server that lists `null` or entries without names spoils discovery for nobody', async () => {
+  for (const version of ['v2', 'v3']) {
+    await create(apiServices, apiService(version, group, 'flunder'));
+    await expect.poll(() => availabilityOf(`${version}.${group}`)).toEqual(['True', 'Passed']);
+  }
+  const accept = 'application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList';
+  expect((await server.call('GET', '/apis', undefined, { accept })).code).toBe(200);
+  expect(extensions.at(group, 'v3')?.resources).toMatchObject([{ name: 'flunders', verbs: [] }]);
+});

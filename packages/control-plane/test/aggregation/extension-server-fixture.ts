@@ -37,6 +37,9 @@ export class ExtensionServer implements AsyncDisposable {
         answer.setHeader('content-type', 'application/json').end(JSON.stringify(body));
       if (url === `/apis/${group}/v1`)
         return said({ kind: 'APIResourceList', groupVersion: `${group}/v1`, resources: [flunder, status] });
+      if (url === `/apis/${group}/v2`) return said({ kind: 'APIResourceList', resources: null });
+      if (url === `/apis/${group}/v3`)
+        return said({ resources: [null, { namespaced: true }, { ...flunder, verbs: null }] });
       if (url === '/openapi/v3')
         return said({ paths: { [`apis/${group}/v1`]: { serverRelativeURL: `/openapi/v3/apis/${group}/v1?hash=AB` } } });
       const { CN } = (asked.socket as TLSSocket).getPeerCertificate().subject;
