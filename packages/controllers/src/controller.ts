@@ -3,6 +3,7 @@ import type {
   CrossVersionObjectReference,
   Kind,
   MetricIdentifier,
+  Namespace,
   ObjectMeta,
   Pod,
   Stored,
@@ -56,6 +57,24 @@ export interface View {
   /** What a pod uses, as its agent has measured last; undefined while nobody knows. */
   podUsage(pod: Stored<Pod>): PodUsage | undefined;
   readonly metrics: MetricReadings;
+  /** Of a namespace that is being deleted; undefined while nobody knows. No watch tells when it changes. */
+  extensionContent(namespace: Stored<Namespace>): ExtensionContent | undefined;
+}
+
+/** What servers of other APIs still have of a namespace, or may have, after they were asked to delete it all. */
+export interface ExtensionContent {
+  readonly remaining: readonly ExtensionRemainder[];
+  /** APIs whose kinds are not known, each with the reason. */
+  readonly unavailable: readonly string[];
+  /** Kinds that could not be deleted or listed, each with the reason. */
+  readonly failures: readonly string[];
+}
+
+export interface ExtensionRemainder {
+  readonly resource: Resource;
+  readonly count: number;
+  /** Each as often as objects have it. */
+  readonly finalizers: readonly string[];
 }
 
 /** Whatever is measured besides processor time and memory, as it was last heard of. */

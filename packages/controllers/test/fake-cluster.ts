@@ -21,6 +21,7 @@ import type {
   ApiServerAddress,
   Dependent,
   EventDraft,
+  ExtensionContent,
   KindView,
   MetricReadings,
   NewObject,
@@ -74,6 +75,8 @@ export class FakeCluster implements View {
   readonly usage: Map<string, PodUsage> = new Map();
   /** By `POD METRIC`, `KIND/NAME METRIC`, or `METRIC` for what comes from outside. */
   readonly told: Map<string, number> = new Map();
+  /** What servers of other APIs have of any namespace. */
+  elsewhere: ExtensionContent | undefined = { remaining: [], unavailable: [], failures: [] };
   now: Now = { wallMs: 1_700_000_000_000, monotonicMs: 1_000_000, hearingSinceMonotonicMs: 0 };
   #revision = 100;
   #counter = 0;
@@ -138,6 +141,10 @@ export class FakeCluster implements View {
 
   apiServers(): readonly ApiServerAddress[] {
     return this.servers;
+  }
+
+  extensionContent(): ExtensionContent | undefined {
+    return this.elsewhere;
   }
 
   readonly metrics: MetricReadings = {

@@ -49,8 +49,8 @@ const lookMs = 30_000;
 const retryMs = 2_000;
 const timeoutMs = 5_000;
 
-/** Who looks at the documents of a server. */
-const ownself: Requester = { user: 'system:aggregator', groups: ['system:masters', 'system:authenticated'] };
+/** Who looks at the documents of a server, and empties namespaces there. */
+export const aggregator: Requester = { user: 'system:aggregator', groups: ['system:masters', 'system:authenticated'] };
 
 /**
  * Every version of an API that is served by a service of the cluster, by the APIServices there are. Each server asks them for itself what they serve, again and
@@ -168,7 +168,7 @@ export class ExtensionApis implements AsyncDisposable {
     const signal = AbortSignal.any([ending.signal, ended]);
     const read = async (at: string): Promise<unknown> => {
       const asked = { method: 'GET', path: at, headers: { accept: 'application/json' }, body: undefined };
-      return await documentOf(await this.ask(api, ownself, asked, signal));
+      return await documentOf(await this.ask(api, aggregator, asked, signal));
     };
     try {
       extensionTarget(this.#options, api.apiService);

@@ -2,6 +2,7 @@ import type { Pod, Stored } from '@berth/api';
 import { type ControllerSettings, defaultTimings } from '@berth/controllers';
 import type { Fence } from '@berth/store';
 import type { ExtensionApis } from '../aggregation/extension-apis.ts';
+import { NamespaceSweeps } from '../aggregation/namespace-sweeps.ts';
 import { apiServerAddresses } from '../cluster/server-list.ts';
 import type { EventReport } from '../loops/event-recorder.ts';
 import { duringReigns } from '../loops/leader-reigns.ts';
@@ -68,6 +69,7 @@ function startLoops(
     const recordEvent = events.record;
     const own = new ToldMetrics(cache, nodes.usage);
     const readings = loops.use(new AdapterMetrics({ extensions, kinds: registry.kinds, world, own }));
+    const sweeps = loops.use(new NamespaceSweeps({ extensions, cache, registry, world }));
     loops.use(
       startControllers({
         ...common,
@@ -77,6 +79,7 @@ function startLoops(
         apiServers,
         podUsage: (pod) => usageOfPod(pod, nodes.usage),
         readings,
+        extensionContent: (namespace) => sweeps.contentOf(namespace),
         settings,
         agentsComeFromMs: startedMs + (gracesAfterOutage - 1) * settings.newLeaderGraceMs,
       }),

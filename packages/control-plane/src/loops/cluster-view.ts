@@ -8,10 +8,12 @@ export interface ClusterViewOptions {
   readonly apiServers: ApiServers;
   readonly podUsage: PodUsages;
   readonly readings: View['metrics'];
+  readonly extensionContent?: View['extensionContent'];
 }
 
 /** What the control loops see. A reconciliation never waits, so all it sees is of one revision. */
-export function clusterView({ apiServers, cache, podUsage, readings, registry, sessions }: ClusterViewOptions): View {
+export function clusterView(options: ClusterViewOptions): View {
+  const { apiServers, cache, extensionContent, podUsage, readings, registry, sessions } = options;
   return {
     of: cache.of.bind(cache),
     kinds: () => registry.kinds.all,
@@ -21,5 +23,6 @@ export function clusterView({ apiServers, cache, podUsage, readings, registry, s
     apiServers,
     podUsage,
     metrics: readings,
+    extensionContent: extensionContent ?? (() => ({ remaining: [], unavailable: [], failures: [] })),
   };
 }

@@ -25,6 +25,8 @@ export interface ControllersOptions {
   readonly apiServers: ApiServers;
   readonly podUsage: PodUsages;
   readonly readings: View['metrics'];
+  /** Default: there are no servers of other APIs. */
+  readonly extensionContent?: View['extensionContent'];
   /** Of the reign in which these loops run; every write carries it. */
   readonly fence: Fence;
   readonly world: World;

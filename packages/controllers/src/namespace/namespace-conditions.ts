@@ -1,41 +1,34 @@
 import { formatTime, type NamespaceCondition } from '@berth/api';
 import { withCondition } from '../conditions.ts';
-import type { Now } from '../controller.ts';
+import type { ExtensionContent, ExtensionRemainder, Now } from '../controller.ts';
 import { compareText } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import type { Remainder } from './namespace-content.ts';
 
-/** What can go wrong in Kubernetes, where other servers know some of the kinds; clients wait for all five conditions. */
-const neverFailing: readonly NamespaceCondition[] = [
-  {
-    type: 'NamespaceDeletionDiscoveryFailure',
-    status: 'False',
-    reason: 'ResourcesDiscovered',
-    message: 'All resources successfully discovered',
-  },
-  {
-    type: 'NamespaceDeletionGroupVersionParsingFailure',
-    status: 'False',
-    reason: 'ParsedGroupVersions',
-    message: 'All legacy kube types successfully parsed',
-  },
-  {
-    type: 'NamespaceDeletionContentFailure',
-    status: 'False',
-    reason: 'ContentDeleted',
-    message: 'All content successfully deleted, may be waiting on finalization',
-  },
-];
+/** Never fails here; clients wait for all five conditions. */
+const parsed: NamespaceCondition = {
+  type: 'NamespaceDeletionGroupVersionParsingFailure',
+  status: 'False',
+  reason: 'ParsedGroupVersions',
+  message: 'All legacy kube types successfully parsed',
+};
 
 /** What a namespace that is being deleted still waits for, in Kubernetes' words. */
 export function deletionConditions(
   before: readonly NamespaceCondition[] | undefined,
-  content: readonly Remainder[],
+  own: readonly Remainder[],
+  elsewhere: ExtensionContent | undefined,
   now: Now,
 ): readonly NamespaceCondition[] {
-  return [...neverFailing, remainingContent(content), remainingFinalizers(content)].reduce<
-    readonly NamespaceCondition[]
-  >((conditions, next) => {
+  const { failures = [], remaining = [], unavailable = [] } = elsewhere ?? {};
+  const content = [...own.map(counted), ...remaining];
+  return [
+    discovery(unavailable),
+    parsed,
+    deletion(failures),
+    remainingContent(content),
+    remainingFinalizers(content),
+  ].reduce<readonly NamespaceCondition[]>((conditions, next) => {
     const known = conditions.find(({ type }) => type === next.type);
     if (known?.status === next.status && known.reason === next.reason && known.message === next.message) {
       return conditions;
@@ -44,12 +37,36 @@ export function deletionConditions(
   }, before ?? []);
 }
 
-function remainingContent(content: readonly Remainder[]): NamespaceCondition {
+function counted({ kind, objects }: Remainder): ExtensionRemainder {
+  const finalizers = objects.filter(isDeleting).flatMap(({ metadata }) => metadata.finalizers ?? []);
+  return { resource: kind.resource, count: objects.length, finalizers };
+}
+
+function discovery(unavailable: readonly string[]): NamespaceCondition {
+  const type = 'NamespaceDeletionDiscoveryFailure';
+  if (unavailable.length === 0)
+    return { type, status: 'False', reason: 'ResourcesDiscovered', message: 'All resources successfully discovered' };
+  const failing = `Discovery failed for some groups, ${unavailable.length} failing: ${unavailable.join(', ')}`;
+  const message = `${failing}; bring the server back, or delete its APIService`;
+  return { type, status: 'True', reason: 'DiscoveryFailed', message };
+}
+
+function deletion(failures: readonly string[]): NamespaceCondition {
+  const type = 'NamespaceDeletionContentFailure';
+  if (failures.length === 0) {
+    const message = 'All content successfully deleted, may be waiting on finalization';
+    return { type, status: 'False', reason: 'ContentDeleted', message };
+  }
+  const message = `Failed to delete all resource types, ${failures.length} remaining: ${failures.join(', ')}`;
+  return { type, status: 'True', reason: 'ContentDeletionFailed', message };
+}
+
+function remainingContent(content: readonly ExtensionRemainder[]): NamespaceCondition {
   const type = 'NamespaceContentRemaining';
   if (content.length === 0) {
     return { type, status: 'False', reason: 'ContentRemoved', message: 'All content successfully removed' };
   }
-  const counts = content.map(({ kind, objects }) => `${kind.resource} has ${objects.length} resource instances`);
+  const counts = content.map(({ count, resource }) => `${resource} has ${count} resource instances`);
   return {
     type,
     status: 'True',
@@ -58,7 +75,7 @@ function remainingContent(content: readonly Remainder[]): NamespaceCondition {
   };
 }
 
-function remainingFinalizers(content: readonly Remainder[]): NamespaceCondition {
+function remainingFinalizers(content: readonly ExtensionRemainder[]): NamespaceCondition {
   const type = 'NamespaceFinalizersRemaining';
   const counts = countFinalizers(content);
   if (counts.size === 0) {
@@ -80,12 +97,9 @@ function remainingFinalizers(content: readonly Remainder[]): NamespaceCondition 
   };
 }
 
-function countFinalizers(content: readonly Remainder[]): ReadonlyMap<string, number> {
+function countFinalizers(content: readonly ExtensionRemainder[]): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();
-  for (const { objects } of content)
-    for (const object of objects)
-      if (isDeleting(object))
-        for (const finalizer of object.metadata.finalizers ?? [])
-          counts.set(finalizer, (counts.get(finalizer) ?? 0) + 1);
+  for (const { finalizers } of content)
+    for (const finalizer of finalizers) counts.set(finalizer, (counts.get(finalizer) ?? 0) + 1);
   return counts;
 }

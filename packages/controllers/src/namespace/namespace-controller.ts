@@ -22,6 +22,9 @@ const finalizer = 'kubernetes';
 /** Deletions in one plan. */
 const batch = 500;
 
+/** While servers of other APIs are waited for. */
+const lookElsewhereMs = 500;
+
 /** Empties namespaces that are being deleted, then lets them go. */
 export const namespaceController: Controller = {
   name: 'namespace',
@@ -34,17 +37,21 @@ export const namespaceController: Controller = {
     if (namespace === undefined || !isDeleting(namespace)) return { writes: [] };
     const remaining = contentOf(key, view);
     const { isPutOff, writes } = deletions(remaining, view, now);
+    const elsewhere = view.extensionContent(namespace);
+    const waitsElsewhere = elsewhere === undefined || Object.values(elsewhere).some(({ length }) => length > 0);
+    const isEmpty = remaining.length === 0 && !waitsElsewhere;
     const status: NamespaceStatus = {
       ...namespace.status,
       phase: 'Terminating',
-      conditions: deletionConditions(namespace.status?.conditions, remaining, now),
+      conditions: deletionConditions(namespace.status?.conditions, remaining, elsewhere, now),
     };
     return {
       writes: [
         ...writes,
-        ...(remaining.length === 0 ? finalization(namespace) : statusWrites(resources.namespaces, namespace, status)),
+        ...(isEmpty ? finalization(namespace) : statusWrites(resources.namespaces, namespace, status)),
       ],
       ...(isPutOff ? { requeueAfterMs: endLookAgainMs } : {}),
+      ...(waitsElsewhere ? { requeueAfterMs: lookElsewhereMs } : {}),
     };
   },
 };

@@ -1,0 +1,167 @@
+import { type Namespace, type ObjectMeta, resources, type Stored } from '@berth/api';
+import type { ExtensionContent, ExtensionRemainder } from '@berth/controllers';
+import type { ObjectCache, Registry } from '@berth/registry';
+import type { World } from '@berth/world';
+import { aggregator, type ExtensionApi, type ExtensionApis, type ExtensionResource } from './extension-apis.ts';
+import { documentOf } from './extension-server.ts';
+
+export interface NamespaceSweepsOptions {
+  readonly extensions: Pick<ExtensionApis, 'all' | 'ask'>;
+  readonly cache: Pick<ObjectCache, 'of' | 'onChange'>;
+  readonly registry: Pick<Registry, 'read'>;
+  readonly world: World;
+}
+
+const { namespaces, pods } = resources;
+/** Between two sweeps of a namespace; it doubles while something stays. */
+const pauseMsMin = 500;
+const pauseMsMax = 8_000;
+/** For one kind in one namespace. What is not done by then counts as failed, and the next sweep goes on with it. */
+const kindMs = 60_000;
+
+const nothing: ExtensionContent = { remaining: [], unavailable: [], failures: [] };
+const metadataOnly = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json';
+
+interface Sweep {
+  readonly ending: AbortController;
+  content: ExtensionContent | undefined;
+}
+
+/** Deletes what servers of other APIs keep in namespaces that are being deleted, once their pods have gone, and knows what is left. For one reign. */
+export class NamespaceSweeps implements Disposable {
+  readonly #options: NamespaceSweepsOptions;
+  /** By the uid of the namespace. */
+  readonly #sweeps = new Map<string, Sweep>();
+  readonly #listening: Disposable;
+
+  constructor(options: NamespaceSweepsOptions) {
+    this.#options = options;
+    const { cache } = options;
+    this.#listening = cache.onChange(({ after, before, key, resource }) => {
+      if (resource !== namespaces.resource) return;
+      if (before !== undefined && before.metadata.uid !== after?.metadata.uid) this.#end(before.metadata.uid);
+      const namespace = cache.of(namespaces).get(key);
+      if (namespace !== undefined) this.#begin(namespace);
+    });
+    for (const namespace of cache.of(namespaces).list()) this.#begin(namespace);
+  }
+
+  [Symbol.dispose](): void {
+    this.#listening[Symbol.dispose]();
+    for (const uid of this.#sweeps.keys()) this.#end(uid);
+  }
+
+  /** What the last sweep has left; undefined before the first. */
+  contentOf({ metadata }: Stored<Namespace>): ExtensionContent | undefined {
+    return this.#apis.length === 0 ? nothing : this.#sweeps.get(metadata.uid)?.content;
+  }
+
+  /** Adapters of metrics keep no objects, so one that is down holds no namespace. */
+  get #apis(): readonly ExtensionApi[] {
+    return this.#options.extensions.all.filter(({ group }) => !group.endsWith('.metrics.k8s.io'));
+  }
+
+  #begin(namespace: Stored<Namespace>): void {
+    const { deletionTimestamp, uid } = namespace.metadata;
+    if (deletionTimestamp === undefined || this.#sweeps.has(uid)) return;
+    const sweep: Sweep = { ending: new AbortController(), content: undefined };
+    this.#sweeps.set(uid, sweep);
+    void this.#run(namespace, sweep);
+  }
+
+  #end(uid: string): void {
+    this.#sweeps.get(uid)?.ending.abort(new Error('the namespace is not swept any more'));
+    this.#sweeps.delete(uid);
+  }
+
+  async #run(namespace: Stored<Namespace>, sweep: Sweep): Promise<void> {
+    const { signal } = sweep.ending;
+    let pauseMs = pauseMsMin;
+    while (!signal.aborted) {
+      if (await this.#isDue(namespace)) {
+        sweep.content = await this.#sweep(namespace.metadata.name, signal);
+        if (Object.values(sweep.content).every(({ length }) => length === 0)) return;
+        pauseMs = Math.min(pauseMs * 2, pauseMsMax);
+      }
+      await this.#options.world.timers.sleep(pauseMs, signal).catch(() => undefined);
+    }
+  }
+
+  async #isDue({ metadata: { name, uid } }: Stored<Namespace>): Promise<boolean> {
+    const { cache, registry } = this.#options;
+    const apis = this.#apis;
+    if (apis.length === 0 || apis.some(({ availability }) => availability === undefined)) return false;
+    if (cache.of(pods).list(name).length > 0) return false;
+    // No fence guards what is deleted elsewhere, and a cache that lags may show a namespace whose name another one has by now.
+    const newest = await registry.read(namespaces, { name }, { kind: 'linearizable' }).catch(() => undefined);
+    return newest?.object().metadata.uid === uid;
+  }
+
+  async #sweep(namespace: string, signal: AbortSignal): Promise<ExtensionContent> {
+    const remaining: ExtensionRemainder[] = [];
+    const unavailable: string[] = [];
+    const failures: string[] = [];
+    const seen = new Set<string>();
+    for (const api of this.#apis) {
+      if (api.availability?.status !== 'True') {
+        unavailable.push(`${api.group}/${api.version}: ${api.availability?.message ?? 'it has not answered yet'}`);
+        continue;
+      }
+      for (const kind of api.resources.filter(isDeletable)) {
+        const resource = `${kind.name}.${api.group}`;
+        // Versions of one kind show the same objects.
+        if (seen.has(resource) || signal.aborted) continue;
+        seen.add(resource);
+        try {
+          const left = await this.#empty(api, kind, namespace, signal);
+          const finalizers = left.flatMap(({ finalizers: own = [] }) => own);
+          if (left.length > 0) remaining.push({ resource, count: left.length, finalizers });
+        } catch (error) {
+          failures.push(`${resource}: ${error instanceof Error ? error.message : String(error)}`);
+        }
+      }
+    }
+    return { remaining, unavailable, failures };
+  }
+
+  /** Resolves to the objects that are still there. */
+  async #empty(
+    api: ExtensionApi,
+    { name, verbs }: ExtensionResource,
+    namespace: string,
+    ended: AbortSignal,
+  ): Promise<readonly ObjectMeta[]> {
+    const { extensions, world } = this.#options;
+    const ending = new AbortController();
+    using closing = new DisposableStack();
+    closing.defer(() => ending.abort());
+    closing.use(world.timers.after(kindMs, () => ending.abort(new Error(`not done within ${kindMs / 1000} s`))));
+    const signal = AbortSignal.any([ending.signal, ended]);
+    const collection = `/apis/${api.group}/${api.version}/namespaces/${namespace}/${encodeURIComponent(name)}`;
+    const ask = (method: string, path: string, accept: string) =>
+      extensions.ask(api, aggregator, { method, path, headers: { accept }, body: undefined }, signal);
+    const remove = async (path: string): Promise<void> => {
+      const answer = await ask('DELETE', `${path}?propagationPolicy=Background`, 'application/json');
+      if ([200, 202, 204, 404].includes(answer.message.statusCode ?? 0)) answer.message.resume();
+      else await documentOf(answer);
+    };
+    const list = async (): Promise<readonly ObjectMeta[]> => {
+      if (!verbs.includes('list')) return [];
+      const { items } = (await documentOf(await ask('GET', collection, metadataOnly))) as ObjectList;
+      return (items ?? []).map(({ metadata }) => metadata);
+    };
+    if (verbs.includes('deletecollection')) await remove(collection);
+    else
+      for (const { deletionTimestamp, name: object = '' } of await list())
+        if (deletionTimestamp === undefined) await remove(`${collection}/${encodeURIComponent(object)}`);
+    return await list();
+  }
+}
+
+interface ObjectList {
+  readonly items?: readonly { readonly metadata: ObjectMeta }[] | null;
+}
+
+function isDeletable({ name, namespaced, verbs }: ExtensionResource): boolean {
+  return namespaced && !name.includes('/') && verbs.includes('delete');
+}
