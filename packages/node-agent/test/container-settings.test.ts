@@ -27,6 +27,11 @@ test.each<{ what: string; resources: ResourceRequirements; wanted: object }>([
     wanted: { cpuShares: 2048, cpuQuotaMicros: 200_000, memoryBytes: gib, oomScoreAdjust: 0 },
   },
   { what: 'a crumb of CPU', resources: { limits: { cpu: '1m' } }, wanted: { cpuShares: 2, cpuQuotaMicros: 1000 } },
+  {
+    what: 'limits of 0',
+    resources: { limits: { cpu: '0', memory: '0' } },
+    wanted: { cpuQuotaMicros: 0, memoryBytes: 0 },
+  },
 ])('$what become what the kernel understands', ({ resources, wanted }) => {
   expect(settings(resources)).toMatchObject(wanted);
 });

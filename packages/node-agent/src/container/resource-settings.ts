@@ -33,14 +33,14 @@ function limitsOf({ limits, requests }: ResourceRequirements): ContainerLimits {
   return {
     cpuShares: Math.min(sharesMax, Math.max(sharesMin, shares)),
     cpuQuotaMicros:
-      cpuLimit === undefined ? 0 : Math.max(quotaMicrosMin, Math.floor((cpuMillis(cpuLimit) * periodMicros) / 1000)),
+      cpuLimit === undefined ? 0 : atLeast(quotaMicrosMin, Math.floor((cpuMillis(cpuLimit) * periodMicros) / 1000)),
     memoryBytes: memoryLimit === undefined ? 0 : atLeast(memoryBytesMin, wholeAmount(memoryLimit)),
   };
 }
 
 /** 0 stays: it means no limit. */
-function atLeast(least: number, bytes: number): number {
-  return bytes === 0 ? 0 : Math.max(least, bytes);
+function atLeast(least: number, limit: number): number {
+  return limit === 0 ? 0 : Math.max(least, limit);
 }
 
 /**
