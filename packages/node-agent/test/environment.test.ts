@@ -104,6 +104,19 @@ test.each([
   });
 });
 
+test('a limit of 0 is none, so the node sets it; a request of 0 is 0', () => {
+  const zeros = { cpu: '0', memory: '0Mi' };
+  const env = ['limits.cpu', 'limits.memory', 'requests.cpu'].map((resource) => ({
+    name: resource,
+    valueFrom: { resourceFieldRef: { resource } },
+  }));
+  expect(environment({ resources: { limits: zeros, requests: zeros }, env })).toEqual({
+    'limits.cpu': '2',
+    'limits.memory': String(8 * 2 ** 30),
+    'requests.cpu': '0',
+  });
+});
+
 test.each([
   {
     what: 'a ConfigMap',

@@ -67,8 +67,9 @@ export function resourceFieldValue(
 ): string {
   const [kind, name] = splitResource(resource);
   const { limits, requests } = container.resources ?? {};
-  const own = kind === 'limits' ? limits?.[name] : requests?.[name];
-  const amount = own ?? (kind === 'limits' ? facts.allocatable[name] : undefined) ?? '0';
+  const own = (kind === 'limits' ? limits?.[name] : requests?.[name]) ?? '0';
+  const isUnlimited = kind === 'limits' && parseQuantity(own).nanos === 0n;
+  const amount = isUnlimited ? (facts.allocatable[name] ?? '0') : own;
   const unit = divisor === undefined || divisor === '0' || divisor === '' ? '1' : divisor;
   return name === 'cpu'
     ? String(Math.ceil(cpuMillis(amount) / cpuMillis(unit)))
