@@ -83,7 +83,9 @@ function verdictOf(claims: JWTPayload, settings: OidcSettings): TokenVerdict {
     if (claims[name] !== value) return refuse(`the claim ${name} of this token must be ${JSON.stringify(value)}`);
   const name = claims[usernameClaim];
   if (typeof name !== 'string' || name === '') return refuse(`this token has no claim ${usernameClaim}`);
-  if (usernameClaim === 'email' && claims['email_verified'] === false)
+  // Some providers say it as a text.
+  const { email_verified: verified = true } = claims;
+  if (usernameClaim === 'email' && verified !== true && verified !== 'true')
     return refuse('the email of this token is not verified');
   const user = usernamePrefix + name;
   // Names of the cluster itself are not given away by others.

@@ -78,12 +78,17 @@ test.each([
   ['that has ended', {}, 'berth', '-1h', /"exp" claim/],
   ['without the claim that is asked for', { hd: 'elsewhere' }, 'berth', '1h', /the claim hd of this token must be/],
   ['whose mail is not verified', { email_verified: false }, 'berth', '1h', /not verified/],
+  ['that says so as a text', { email_verified: 'false' }, 'berth', '1h', /not verified/],
   ['for a name of the cluster', { email: 'system:admin' }, 'berth', '1h', /one of the cluster itself/],
 ])('one %s is refused', async (_what, more, audience, ends, reason) => {
   expect(await judge(await tokenWith(more, audience, ends))).toMatchObject({
     kind: 'refused',
     reason: expect.stringMatching(reason),
   });
+});
+
+test.each([undefined, 'true'])('a mail counts when email_verified is %j', async (verified) => {
+  expect(await judge(await tokenWith({ email_verified: verified }))).toMatchObject({ kind: 'accepted' });
 });
 
 test('one that somebody else has signed is refused', async () => {
