@@ -1,4 +1,6 @@
+import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { CSIDriverSpec, PersistentVolume, PersistentVolumeClaim } from '@berth/api';
@@ -6,8 +8,9 @@ import { type agentV1, csiV1 } from '@berth/wire';
 import { realWorld } from '@berth/world';
 import { status } from '@grpc/grpc-js';
 import { pino } from 'pino';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { ConfigStore } from '../src/container/config-store.ts';
+import { answerOf, clientAt } from '../src/csi/driver-call.ts';
 import { DriverMounter, type VolumeUse } from '../src/csi/driver-mounter.ts';
 import { DriverRegistry, type StorageDriver as RegisteredDriver } from '../src/csi/driver-registry.ts';
 import { type DriverMount, DriverVolumes } from '../src/csi/driver-volumes.ts';
@@ -67,6 +70,33 @@ test('a driver that comes is asked what it is, told that it is wanted, and forgo
   rmSync(join(folder, 'plugins_registry', `${name}-reg.sock`));
   await untilPresent(0);
   expect(registry.find(name)).toBeUndefined();
+});
+
+test('a driver that is back after a long crash loop is found within a second', async () => {
+  // Where the registry does not look: this channel is the only one.
+  const apart = join(folder, 'apart');
+  for (const path of [join('plugins', name), 'plugins_registry']) mkdirSync(join(apart, path), { recursive: true });
+  const socket = join(apart, 'plugins', name, 'csi.sock');
+  await using crashing = createServer((connection) => connection.destroy()).listen(socket);
+  await once(crashing, 'listening');
+  // gRPC rests by the global timers, and adds up to a fifth by chance.
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  const passSecond = () => vi.advanceTimersByTime(1_200);
+  const client = clientAt(csiV1.NodeClient, socket);
+  onTestFinished(() => {
+    client.close();
+    vi.useRealTimers();
+  });
+  const found = new Promise((resolve) => client.waitForReady(Number.POSITIVE_INFINITY, resolve));
+  for (let crashes = 0; crashes < 15; crashes++) {
+    await once(crashing, 'connection');
+    passSecond();
+  }
+  await crashing[Symbol.asyncDispose]();
+  await driver.start(apart);
+  passSecond();
+  await found;
+  expect(await answerOf(client.nodeGetInfo.bind(client), {})).toMatchObject({ nodeId: 'node-7' });
 });
 
 test('a volume is staged once for the node, published for each pod, and leaves with the last of them', async () => {
