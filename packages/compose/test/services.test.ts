@@ -60,6 +60,14 @@ test('a limit takes no room from others, a reservation does', () => {
   });
 });
 
+test.each([
+  ['cpu_quota: 25000', '250m'],
+  ['cpu_quota: 25000, cpu_period: 50000', '500m'],
+  ['cpu_quota: 25000, cpu_period: 0', '250m'],
+])('%s is a limit of %s', (lines, cpu) => {
+  expect(containerOf(lines)?.resources?.limits).toEqual({ cpu });
+});
+
 test('GPUs are asked for by the resource under which nodes offer them', () => {
   const devices = '[{driver: nvidia, count: 2, capabilities: [gpu]}]';
   const gpus = { 'nvidia.com/gpu': '2' };

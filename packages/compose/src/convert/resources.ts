@@ -11,7 +11,7 @@ export function resourcesOf(fields: Fields): ResourceRequirements | undefined {
   const reservations = resources?.fields('reservations');
   const quota = fields.whole('cpu_quota');
   const shares = fields.whole('cpu_shares');
-  const ofQuota = quota === undefined || quota <= 0 ? undefined : quota / (fields.whole('cpu_period') ?? 100_000);
+  const ofQuota = quota === undefined || quota <= 0 ? undefined : quota / (fields.whole('cpu_period') || 100_000);
   const most = amounts({
     cpu: limits?.decimal('cpus') ?? fields.decimal('cpus') ?? ofQuota,
     memory: limits?.bytes('memory') ?? fields.bytes('mem_limit'),
