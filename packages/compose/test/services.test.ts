@@ -68,6 +68,16 @@ test.each([
   expect(containerOf(lines)?.resources?.limits).toEqual({ cpu });
 });
 
+test.each([
+  ['cpu_shares: 2048', '2000m'],
+  ['cpu_shares: 2048, cpus: 0', '2000m'],
+  ['cpu_shares: 256, cpus: 0.5', '250m'],
+  ['cpu_shares: 1024, cpus: 0.5', '500m'],
+])('shares set aside no more than the limit: %s asks for %s', (lines, cpu) => {
+  expect(convert(`services: {web: {image: a, ${lines}}}`).refusals).toEqual([]);
+  expect(containerOf(lines)?.resources?.requests).toEqual({ cpu });
+});
+
 test('GPUs are asked for by the resource under which nodes offer them', () => {
   const devices = '[{driver: nvidia, count: 2, capabilities: [gpu]}]';
   const gpus = { 'nvidia.com/gpu': '2' };

@@ -12,12 +12,12 @@ export function resourcesOf(fields: Fields): ResourceRequirements | undefined {
   const quota = fields.whole('cpu_quota');
   const shares = fields.whole('cpu_shares');
   const ofQuota = quota === undefined || quota <= 0 ? undefined : quota / (fields.whole('cpu_period') || 100_000);
-  const most = amounts({
-    cpu: limits?.decimal('cpus') ?? fields.decimal('cpus') ?? ofQuota,
-    memory: limits?.bytes('memory') ?? fields.bytes('mem_limit'),
-  });
+  const cpus = limits?.decimal('cpus') ?? fields.decimal('cpus') ?? ofQuota;
+  // For Docker shares are a weight, which may be more than the limit; a request may not.
+  const ofShares = shares === undefined ? undefined : Math.min(shares / 1024, cpus || Number.POSITIVE_INFINITY);
+  const most = amounts({ cpu: cpus, memory: limits?.bytes('memory') ?? fields.bytes('mem_limit') });
   const least = amounts({
-    cpu: reservations?.decimal('cpus') ?? (shares === undefined ? undefined : shares / 1024),
+    cpu: reservations?.decimal('cpus') ?? ofShares,
     memory: reservations?.bytes('memory') ?? fields.bytes('mem_reservation'),
   });
   const gpus = gpusOf(reservations?.items('devices') ?? []);

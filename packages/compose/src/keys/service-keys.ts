@@ -93,7 +93,7 @@ export const serviceKeys: KeyTable = {
   cpu_quota: asSpecified,
   cpu_rt_period: withoutEffect('there is no real-time scheduling'),
   cpu_rt_runtime: withoutEffect('there is no real-time scheduling'),
-  cpu_shares: served('request of CPU: 1024 is one'),
+  cpu_shares: served('request of CPU, up to its limit: 1024 is one'),
   cpus: asSpecified,
   cpuset: withoutEffect('the node chooses the CPUs'),
   credential_spec: refused('Windows'),
