@@ -318,6 +318,51 @@ test('what keeps a container from starting is told in the words of the engine', 
   expect(state.note).toBe('0/1 ready: web cannot be started: exec: "serve": not found, 2 times');
 });
 
+/** Of a Deployment in its second generation. */
+function stateOfWeb(replicas: number, status: object, ...containerStatuses: readonly object[]) {
+  const workload = {
+    kind: 'Deployment',
+    metadata: { generation: 2 },
+    spec: { replicas },
+    status: { observedGeneration: 2, ...status },
+  };
+  const pod = { metadata: {}, spec: { containers: [] }, status: { containerStatuses } };
+  return serviceState(workload as never, [pod as never]);
+}
+
+const oneReady = { replicas: 1, updatedReplicas: 1, availableReplicas: 1 };
+const stuck = { conditions: [{ type: 'Progressing', reason: 'ProgressDeadlineExceeded' }] };
+
+test.each([
+  [
+    'a service is not ready while the copy that serves may be an old one',
+    1,
+    { ...oneReady, replicas: 2 },
+    'on its way',
+  ],
+  ['a service that wants no copy is ready without one', 0, {}, 'ready'],
+  ['a service that makes no progress has failed', 1, stuck, 'failed'],
+  ['but not when that was said of the update before', 1, { ...stuck, observedGeneration: 1 }, 'on its way'],
+])('%s', (_, replicas, status, phase) => {
+  expect(stateOfWeb(replicas, status).phase).toBe(phase);
+});
+
+test.each([
+  [3, false, 'on its way'],
+  [4, false, 'failed'],
+  [4, true, 'on its way'],
+])('with a copy that was restarted %i times (ready: %s) a service is %s', (restartCount, ready, phase) => {
+  const web = { name: 'web', ready, restartCount, lastState: { terminated: { exitCode: 1 } } };
+  expect(stateOfWeb(2, oneReady, web).phase).toBe(phase);
+});
+
+test('a service is done when all its containers have ended well, not the first', () => {
+  const ended = { ready: true, state: { terminated: { exitCode: 0 } } };
+  const running = { ready: true, state: { running: {} } };
+  expect(stateOfWeb(1, oneReady, ended, running)).toMatchObject({ isCompleted: false, note: '1/1 ready' });
+  expect(stateOfWeb(1, oneReady, ended, ended)).toMatchObject({ isCompleted: true, note: 'done' });
+});
+
 test('names of stacks are those of namespaces', () => {
   expect(() => checkStackName('My_Shop')).toThrow(
     'a stack is called by small letters, digits and hyphens, e.g. my-shop; got "My_Shop"',
