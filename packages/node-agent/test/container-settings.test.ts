@@ -36,6 +36,12 @@ test.each<{ what: string; resources: ResourceRequirements; wanted: object }>([
   expect(settings(resources)).toMatchObject(wanted);
 });
 
+test('memory that a pod asks for beyond its containers protects each of them by an equal part', () => {
+  const containers = [{ name: 'web', resources: { requests: { memory: '4Gi' } } }, { name: 'log' }];
+  const pod = aPod({ containers, resources: { requests: { memory: '12Gi' } } });
+  expect(containers.map((container) => resourceSettings(pod, container, 16 * gib).oomScoreAdjust)).toEqual([500, 750]);
+});
+
 function security(container: Partial<Container>, spec: Partial<PodSpec> = {}, imageUser = '') {
   return securitySettings(aPod(spec), { name: 'web', ...container }, imageUser);
 }
@@ -46,6 +52,12 @@ test('the container’s own context wins over the pod’s', () => {
     user: '10:2',
     supplementalGroups: [3, 4],
   });
+});
+
+test('a container may be root in a pod whose others may not', () => {
+  const ofPod = { securityContext: { runAsNonRoot: true, runAsUser: 1, runAsGroup: 2 } };
+  expect(security({ securityContext: { runAsNonRoot: false, runAsUser: 0, runAsGroup: 0 } }, ofPod).user).toBe('0:0');
+  expect(() => security({ securityContext: { runAsUser: 0 } }, ofPod)).toThrow('breaks non-root policy');
 });
 
 test.each([

@@ -177,6 +177,15 @@ test('a client that never asks over TCP gets the addresses that fit, one that do
   expect(whole).toMatchObject({ flag_tc: false, answers: large.answers?.map(() => ({ type: 'A' })) });
 });
 
+test('an answer is no larger than the client can take, the record that says so included', async () => {
+  // An address takes 16 bytes: one of these sizes leaves no byte to spare.
+  for (let udpPayloadSize = 600; udpPayloadSize < 616; udpPayloadSize++) {
+    const answer = await respond('many.default.svc.cluster.local', { udpPayloadSize });
+    expect(answer).toMatchObject({ flag_tc: true, additionals: [{ type: 'OPT' }] });
+    expect(decode.bytes).toBeLessThanOrEqual(udpPayloadSize);
+  }
+});
+
 test('what is written short reads as it was, names of aliases and authorities included, and never exceeds its limit', () => {
   const name = fc.constantFrom('a.example', 'b.a.example', 'c');
   const record = fc.oneof(

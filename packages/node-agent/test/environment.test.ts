@@ -117,6 +117,17 @@ test('a limit of 0 is none, so the node sets it; a request of 0 is 0', () => {
   });
 });
 
+test('resourceFieldRef tells of another container when it names one', () => {
+  const limited = (name: string, cpu: string) => ({ name, resources: { limits: { cpu } } });
+  const web = limited('web', '1');
+  const pod = aPod({ initContainers: [limited('setup', '3')], containers: [web, limited('log', '4')] });
+  const env = ['setup', 'web', 'log'].map((containerName) => ({
+    name: containerName,
+    valueFrom: { resourceFieldRef: { containerName, resource: 'limits.cpu' } },
+  }));
+  expect(environment({ ...web, env }, pod)).toEqual({ setup: '3', web: '1', log: '4' });
+});
+
 test.each([
   {
     what: 'a ConfigMap',
@@ -173,6 +184,17 @@ test('services of the namespace and the API are told as Docker links were', () =
     KUBERNETES_SERVICE_HOST: '10.96.0.1',
   });
   expect(Object.keys(variables).some((name) => name.startsWith('OTHER') || name.startsWith('BARE'))).toBe(false);
+});
+
+test('of two ports each is told by its name and number, and the first is the port of the service', () => {
+  const web = entry('web', 'default', '10.96.0.7');
+  const ports = web.ports.flatMap((http) => [http, { ...http, name: 'dns', protocol: 'UDP', port: 53 }]);
+  expect(Object.fromEntries(serviceEnvironment(aPod(), [{ ...web, ports }]))).toMatchObject({
+    WEB_SERVICE_PORT: '80',
+    WEB_PORT: 'tcp://10.96.0.7:80',
+    WEB_SERVICE_PORT_DNS: '53',
+    WEB_PORT_53_UDP: 'udp://10.96.0.7:53',
+  });
 });
 
 test('without service links only the API is told', () => {

@@ -70,6 +70,10 @@ test('resolv.conf reads and prints the same; comments and unknown lines are pass
   expect(parseResolverSettings(formatResolverSettings(settings))).toEqual(settings);
 });
 
+test('of two search lines the last counts, as for the programs of the machine', () => {
+  expect(parseResolverSettings('search old.example\nsearch a b\n').searches).toEqual(['a', 'b']);
+});
+
 test('a pod finds itself under its short and its full name, and its aliases', () => {
   const pod = aPod({ hostname: 'db-0', subdomain: 'db', hostAliases: [{ ip: '192.0.2.7', hostnames: ['a', 'b'] }] });
   expect(hostsFile(pod, '10.244.1.5', 'cluster.local').split('\n').slice(-5)).toEqual([

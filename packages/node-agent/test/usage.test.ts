@@ -106,6 +106,26 @@ describe('averages between two looks', () => {
     expect(told.at(-1)?.pods[0]?.containers[0]?.usage?.cpuNanocores).toBe(1_000_000_000);
   });
 
+  test('a pod of which only some containers can be measured would look smaller than it is, and is left out', async () => {
+    containers = [running('web', 'a', 4_000), running('log', 'a', 100), running('web', 'b', 4_000)];
+    for (const { id } of containers) readings.set(id, { cpuNanos: 0, memoryBytes: 1_000 });
+    using _meter = new UsageMeter({
+      series: () => Promise.resolve([]),
+      source,
+      containers: () => containers,
+      world,
+      log: silentLog,
+      onUsage: (usage) => told.push(usage),
+    });
+    await world.advance(0);
+    expect(told.at(-1)?.pods).toMatchObject([{ uid: 'b' }]);
+    await world.advance(5_000);
+    expect(told.at(-1)?.pods).toMatchObject([
+      { uid: 'a', containers: [{ name: 'web' }, { name: 'log' }] },
+      { uid: 'b' },
+    ]);
+  });
+
   test.each([
     { cpu: 1.8, load: 0 },
     { cpu: 0, load: 3 },
