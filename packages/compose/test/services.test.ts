@@ -43,6 +43,31 @@ test('a port of one number for TCP and UDP is two, wherever it is named', () => 
   expect(ports?.map(({ port, protocol }) => `${port} ${protocol}`)).toEqual(['53 TCP', '53 UDP']);
 });
 
+test('a port that is opened at two addresses of the machine is open at both', () => {
+  const ports = containerOf('ports: ["127.0.0.1:8080:80", "192.0.2.1:8080:80", "127.0.0.1:8081:80"]')?.ports;
+  expect(ports?.map(({ hostIP, hostPort }) => `${hostIP}:${hostPort}`)).toEqual([
+    '127.0.0.1:8080',
+    '192.0.2.1:8080',
+    '127.0.0.1:8081',
+  ]);
+});
+
+test.each([
+  [0, true],
+  [1, false],
+  [65_535, false],
+  [65_536, true],
+])('ports go from 1 to 65535 (%i, refused: %s)', (port, isRefused) => {
+  expect(convert(`services: {web: {image: a, ports: ["8080:${port}"]}}`).refusals.length > 0).toBe(isRefused);
+});
+
+test('at most 0 copies on a node means any number', () => {
+  const spread = (most: number) =>
+    podOf(`deploy: {placement: {max_replicas_per_node: ${most}}}`).topologySpreadConstraints;
+  expect(spread(0)).toBeUndefined();
+  expect(spread(1)).toMatchObject([{ maxSkew: 1, whenUnsatisfiable: 'DoNotSchedule' }]);
+});
+
 test('0 in a health check means what Docker does without it', () => {
   const zeros = 'interval: 0s, timeout: 0s, retries: 0, start_interval: 0s';
   const unsaid = containerOf('healthcheck: {test: "true"}');
