@@ -177,21 +177,28 @@ describe('a pod', () => {
     expect(at(await engine.registry.get(ref('web'), newest), 'spec', 'nodeName')).toBeUndefined();
   });
 
-  test('is evicted as long as its budget allows it', async () => {
+  const budget = { resource: 'poddisruptionbudgets.policy', namespace: 'default', name: 'web' };
+
+  /** Ready pods, of which a budget in `namespace` wants one to stay. */
+  async function guarded(names: readonly string[], namespace = 'default'): Promise<void> {
     await addNode(engine.registry);
-    for (const name of ['a', 'b']) {
+    for (const name of names) {
       const made = await create(name, {}, { labels: { app: 'web' } });
       await engine.registry.bind('default', name, made.metadata.uid, 'n1', admin);
       const conditions = [{ type: 'Ready', status: 'True' }];
       const running = (now: object) => ({ ...now, status: { phase: 'Running', qosClass: 'BestEffort', conditions } });
       await engine.registry.modify(ref(name), 'status', running, admin);
     }
-    const budget = { resource: 'poddisruptionbudgets.policy', namespace: 'default', name: 'web' };
     const spec = { minAvailable: 1, selector: { matchLabels: { app: 'web' } } };
-    await engine.registry.create(budget.resource, 'default', { metadata: { name: 'web' }, spec }, admin);
-    const counts = { disruptionsAllowed: 1, currentHealthy: 2, desiredHealthy: 1, expectedPods: 2 };
+    await engine.registry.create(budget.resource, namespace, { metadata: { name: 'web' }, spec }, admin);
+    const { length } = names;
+    const counts = { disruptionsAllowed: length - 1, currentHealthy: length, desiredHealthy: 1, expectedPods: length };
     const status = { observedGeneration: 1, ...counts };
-    await engine.registry.modify(budget, 'status', (now) => ({ ...now, status }), admin);
+    await engine.registry.modify({ ...budget, namespace }, 'status', (now) => ({ ...now, status }), admin);
+  }
+
+  test('is evicted as long as its budget allows it', async () => {
+    await guarded(['a', 'b']);
     await engine.registry.typed.evict(ref('a'), {}, admin);
     expect((await engine.registry.get(ref('a'), newest)).metadata.deletionTimestamp).toBeDefined();
     expect(at(await engine.registry.get(budget, newest), 'status')).toMatchObject({ disruptionsAllowed: 0 });
@@ -200,6 +207,22 @@ describe('a pod', () => {
       reason: 'TooManyRequests',
       message: "Cannot evict pod as it would violate the pod's disruption budget.",
     });
+  });
+
+  test('is taken from its budget once, however often it is evicted, and noted beside the others', async () => {
+    await guarded(['a', 'b', 'c', 'd']);
+    for (const name of ['a', 'a', 'b']) await engine.registry.typed.evict(ref(name), {}, admin);
+    expect(at(await engine.registry.get(budget, newest), 'status')).toMatchObject({
+      disruptionsAllowed: 1,
+      disruptedPods: { a: '2026-05-02T10:00:00Z', b: '2026-05-02T10:00:00Z' },
+    });
+  });
+
+  test('is not kept by a budget of another namespace', async () => {
+    await engine.registry.create('namespaces', undefined, { metadata: { name: 'shop' } }, admin);
+    await guarded(['a'], 'shop');
+    await engine.registry.typed.evict(ref('a'), {}, admin);
+    expect((await engine.registry.get(ref('a'), newest)).metadata.deletionTimestamp).toBeDefined();
   });
 });
 

@@ -319,6 +319,12 @@ describe('finalizers', () => {
     expect(marked?.metadata.generation).toBe(2);
   });
 
+  test('a second deletion that names no policy leaves the first one in force', async () => {
+    await engine.registry.create('deployments.apps', 'default', deployment('web'), admin);
+    await engine.registry.delete(web, { propagation: 'Orphan' }, admin);
+    expect((await engine.registry.delete(web, {}, admin))?.metadata.finalizers).toEqual(['orphan']);
+  });
+
   test('Background takes a waiting object out of the hands of the garbage collector', async () => {
     await engine.registry.create('deployments.apps', 'default', deployment('web'), admin);
     await engine.registry.delete(web, { propagation: 'Foreground' }, admin);
