@@ -133,6 +133,19 @@ describe('the status of pods', () => {
     expect(bench.cache.of('pods').get('default/other')).not.toHaveProperty('status');
   });
 
+  test('no longer tells of a resize once the agent does not', async () => {
+    const conditions = ['PodResizePending', 'PodResizeInProgress'].map((type) => ({ type, status: 'True' }));
+    const { uid } = (await bench.registry.put(web, { ...pod('n1'), status: { phase: 'Pending', conditions } }))
+      .metadata;
+    const agent = await bench.agent('n1');
+    agent.hello();
+    await agent.next('synced');
+    const ready = { type: 'Ready', status: 'True' };
+    agent.podStatus({ namespace: 'default', name: 'web', uid }, { phase: 'Running', conditions: [ready] });
+    const written = await bench.settled<Pod>('pods', 'default/web', ({ status }) => status?.phase === 'Running');
+    expect(written.status?.conditions).toEqual([ready]);
+  });
+
   test('of a burst only the latest is written, and failed writes are tried again', async () => {
     const { uid } = (await bench.registry.put(web, pod('n1'))).metadata;
     const agent = await bench.agent('n1');

@@ -32,6 +32,16 @@ describe('one object', () => {
     expect((await server.call('GET', `${maps}/a`)).code).toBe(404);
   });
 
+  test('that takes time to end is given the seconds of the query, and none with 0', async () => {
+    const pods = '/api/v1/namespaces/default/pods';
+    await addNode(server.registry);
+    await server.call('POST', pods, pod('a', { nodeName: 'n1' }));
+    const marked = await server.call('DELETE', `${pods}/a?gracePeriodSeconds=7`);
+    expect(marked.json.metadata).toMatchObject({ deletionGracePeriodSeconds: 7 });
+    await server.call('DELETE', `${pods}/a?gracePeriodSeconds=0`);
+    expect((await server.call('GET', `${pods}/a`)).code).toBe(404);
+  });
+
   test('is answered as YAML, table or metadata alone when the client asks for that', async () => {
     await server.call('POST', maps, map('a', { k: 'yes' }));
     const yaml = await server.call('GET', `${maps}/a`, undefined, { accept: 'application/yaml' });

@@ -1,5 +1,6 @@
-import { notFound, serviceUnavailable } from '@berth/api';
+import { notFound, type Pod, type Stored, serviceUnavailable } from '@berth/api';
 import { expect, test } from 'vitest';
+import { type PendingStatus, withPendingStatus } from '../../src/scheduling/pod-status-change.ts';
 import { RefusalWriter } from '../../src/scheduling/refusal-writer.ts';
 import { manualWorld } from './manual-world.ts';
 import { clusterPod } from './small-cluster.ts';
@@ -51,4 +52,24 @@ test('a pod is told the same once, but again when it had a node in between', asy
   await tell('no room');
   expect(told).toHaveLength(4);
   await writer.close();
+});
+
+/** The status of a pod that was told these things, one a minute from 1970 on. */
+function statusAfter(...told: readonly PendingStatus[]): Pod['status'] {
+  let pod = clusterPod('web') as Stored<Pod>;
+  for (const [minute, status] of told.entries())
+    pod = (withPendingStatus(pod, 'web', status, minute * 60_000) ?? pod) as Stored<Pod>;
+  return pod.status;
+}
+
+test('a pod waits since it was first refused, whatever the reason is now', () => {
+  expect(statusAfter({ message: 'no node' }, { message: 'no room' })?.conditions).toMatchObject([
+    { message: 'no room', lastTransitionTime: '1970-01-01T00:00:00Z' },
+  ]);
+});
+
+test('a node that was promised to a pod is taken back, also when the reason stays', () => {
+  const promised = { message: 'no room', nominatedNodeName: 'n1' };
+  expect(statusAfter(promised)?.nominatedNodeName).toBe('n1');
+  expect(statusAfter(promised, { message: 'no room' })).not.toHaveProperty('nominatedNodeName');
 });

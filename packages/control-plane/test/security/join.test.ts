@@ -1,5 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { FailureLimiter } from '../../src/security/failure-limiter.ts';
 import { JoinError, joinCluster } from '../../src/security/join-client.ts';
 import { type JoinServer, startJoinServer } from './join-server.ts';
 
@@ -152,6 +153,18 @@ test('who tries out tokens has to wait after ten of them, even with a good one',
   expect(refusal.retry).toBe(true);
   guarded.world.advance(60_000);
   await expect(joinCluster({ url: guarded.url, token: good.text, name: 'n1' })).resolves.toBeDefined();
+});
+
+test('who has waited and goes on trying has to wait again, and nobody else has', () => {
+  let nowMs = 0;
+  const limiter = new FailureLimiter({ monotonicMs: () => nowMs, wallMs: () => nowMs });
+  for (nowMs of [0, 60_000]) {
+    for (let attempt = 0; attempt < 10; attempt++) {
+      expect(limiter.waitMs('192.0.2.1')).toBe(0);
+      limiter.fail('192.0.2.1');
+    }
+    expect(['192.0.2.1', '192.0.2.2'].map((address) => limiter.waitMs(address))).toEqual([60_000, 0]);
+  }
 });
 
 test('a server that cannot be reached is worth another try', async () => {

@@ -19,3 +19,29 @@ test.each([
 ])('$name with the ports $ports means port $wanted', ({ name, ports, wanted }) => {
   expect(portOf(name, ports)).toBe(wanted);
 });
+
+test.each([
+  ['web:metrics', 9999],
+  ['web:9090', 9999],
+  ['web:80', 8080],
+])('of a service with two ports %s means port %i of its endpoint', (name, wanted) => {
+  const service = {
+    spec: {
+      ports: [
+        { name: 'http', port: 80 },
+        { name: 'metrics', port: 9090 },
+      ],
+    },
+  };
+  const slice = {
+    ports: [
+      { name: 'http', port: 8080 },
+      { name: 'metrics', port: 9999 },
+    ],
+    endpoints: [{ addresses: ['192.0.2.7'] }],
+  };
+  const cache = { of: () => ({ get: () => service, labelled: () => [slice] }) };
+  const server = { cache, world: { random: { integer: () => 0 } } } as unknown as ProxyQuestion['server'];
+  const path = { plural: 'services', namespace: 'default', name } as ProxyQuestion['path'];
+  expect(proxyTarget({ path, server }).port).toBe(wanted);
+});
