@@ -1,6 +1,6 @@
 import type { Pod } from '@berth/api';
 import { expect, test } from 'vitest';
-import { type ProxyQuestion, proxyTarget } from '../../src/streams/proxy/proxy-target.ts';
+import { type ProxyQuestion, type ProxyTarget, proxyTarget } from '../../src/streams/proxy/proxy-target.ts';
 
 function portOf(name: string, ports: readonly (readonly number[])[]): number {
   const containers = ports.map((numbers) => ({ ports: numbers.map((containerPort) => ({ containerPort })) }));
@@ -20,28 +20,26 @@ test.each([
   expect(portOf(name, ports)).toBe(wanted);
 });
 
+/** Of a service with two ports and one endpoint, which is no pod. */
+function serviceTarget(name: string, address: string): ProxyTarget {
+  const named = (http: number, metrics: number) =>
+    Object.entries({ http, metrics }).map(([portName, port]) => ({ name: portName, port }));
+  const service = { spec: { ports: named(80, 9090) } };
+  const slice = { ports: named(8080, 9999), endpoints: [{ addresses: [address] }] };
+  const cache = { of: () => ({ get: () => service, labelled: () => [slice] }) };
+  const server = { cache, world: { random: { integer: () => 0 } } } as unknown as ProxyQuestion['server'];
+  const path = { plural: 'services', namespace: 'default', name } as ProxyQuestion['path'];
+  return proxyTarget({ path, server });
+}
+
 test.each([
   ['web:metrics', 9999],
   ['web:9090', 9999],
   ['web:80', 8080],
 ])('of a service with two ports %s means port %i of its endpoint', (name, wanted) => {
-  const service = {
-    spec: {
-      ports: [
-        { name: 'http', port: 80 },
-        { name: 'metrics', port: 9090 },
-      ],
-    },
-  };
-  const slice = {
-    ports: [
-      { name: 'http', port: 8080 },
-      { name: 'metrics', port: 9999 },
-    ],
-    endpoints: [{ addresses: ['192.0.2.7'] }],
-  };
-  const cache = { of: () => ({ get: () => service, labelled: () => [slice] }) };
-  const server = { cache, world: { random: { integer: () => 0 } } } as unknown as ProxyQuestion['server'];
-  const path = { plural: 'services', namespace: 'default', name } as ProxyQuestion['path'];
-  expect(proxyTarget({ path, server }).port).toBe(wanted);
+  expect(serviceTarget(name, '192.0.2.7').port).toBe(wanted);
+});
+
+test.each(['0.0.0.0', '127.0.0.2', '169.254.1.1', '224.0.0.1', '::1'])('an endpoint at %s is no target', (address) => {
+  expect(() => serviceTarget('web:80', address)).toThrow(`address not allowed: ${address}`);
 });
