@@ -299,6 +299,31 @@ test('an init container whose record was removed stays completed, also for the n
   expect(node.engine.calls.filter((call) => call.startsWith('create'))).toHaveLength(3);
 });
 
+const endOf = (exitCode: number) => ({ terminated: { exitCode, reason: exitCode === 0 ? 'Completed' : 'Error' } });
+
+test.each([
+  { what: 'that it runs', told: { state: { running: {} } }, lastState: {} },
+  { what: 'that it has failed', told: { state: endOf(1) }, lastState: endOf(1) },
+  { what: 'that it waits', told: { state: { waiting: {} }, lastState: endOf(0) }, lastState: {} },
+])(
+  'an init container without a record is completed when the next runs, though the last report was $what',
+  async ({ lastState, told }) => {
+    await using node = new FakeNode({ images: { sandbox: {}, web: {}, quick: { endsAfterMs: 50 } } });
+    const pod = await node.run(aPod({ initContainers: [{ name: 'setup', image: 'quick' }] }));
+    await node.world.advance(second);
+    const setup = { name: 'setup', image: 'quick', imageID: '', ready: false, restartCount: 0, ...told };
+    const status = { ...node.status('web-1'), initContainerStatuses: [setup] };
+    await node.kill();
+    node.engine.vanish(node.idOf(pod, 'setup'));
+    await node.boot();
+    node.keeper.assign({ ...pod, status });
+    await node.world.advance(second);
+    const [shown] = node.status('web-1').initContainerStatuses ?? [];
+    expect(shown).toMatchObject({ ready: true, state: endOf(0) });
+    expect(shown?.lastState).toEqual(lastState);
+  },
+);
+
 test.each([
   { restartPolicy: 'Always', next: 'web' },
   { restartPolicy: 'Never', next: 'web' },

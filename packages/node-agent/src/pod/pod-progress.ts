@@ -6,6 +6,8 @@ import { currentMember, type PodSituation, type SpecifiedContainer, specifiedCon
 
 export interface TrackedContainer extends SpecifiedContainer {
   readonly progress: ContainerProgress;
+  /** An init container after which something has begun: it has succeeded, whatever the engine still knows of it. */
+  readonly isPassed: boolean;
 }
 
 /** How far a pod has come as a whole. */
@@ -28,16 +30,15 @@ export function podProgress(situation: PodSituation, pod: Pod): PodProgress {
   const lastBegun = specified.findLastIndex(
     ({ role, spec }) => role !== 'debug' && isOfNewestSandbox(situation, spec.name),
   );
-  const isPassed = ({ role, sidecar }: SpecifiedContainer, index: number): boolean =>
-    role === 'init' && !sidecar && index < lastBegun;
   const containers = specified.map((container, index): TrackedContainer => {
     const progress = containerProgress(situation, pod, container);
-    return { ...container, progress: isPassed(container, index) ? asCompleted(progress) : progress };
+    const isPassed = container.role === 'init' && !container.sidecar && index < lastBegun;
+    return { ...container, isPassed, progress: isPassed ? asCompleted(progress) : progress };
   });
   const init = containers.filter(({ role }) => role === 'init');
   const main = containers.filter(({ role }) => role === 'container');
   const mainBegan = lastBegun >= init.length;
-  const blocked = mainBegan ? undefined : init.find((each, index) => !isPassed(each, index) && !letsNextBegin(each));
+  const blocked = mainBegan ? undefined : init.find((each) => !each.isPassed && !letsNextBegin(each));
   const initialized = blocked === undefined;
   const reached = initialized ? init : init.slice(0, init.indexOf(blocked) + 1);
   const due = initialized

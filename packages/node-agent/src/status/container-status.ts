@@ -22,6 +22,7 @@ export function containerStatus(
   previous: ContainerStatus | undefined,
 ): ContainerStatus {
   const { spec, progress } = container;
+  if (progress.kind === 'absent' && container.isPassed) return completedWithoutRecord(pod, container, previous);
   const isOver = isEnding(pod) || (container.role === 'init' && !container.sidecar);
   if (progress.kind === 'absent' && previous?.state?.terminated !== undefined && isOver) return previous;
   const known = situation.memory.containers.get(spec.name) ?? freshContainer;
@@ -44,6 +45,30 @@ export function containerStatus(
       : { containerID: engineId(newest.id) }),
     // Of an init container it is its end that counts, not its start.
     started: (container.role === 'container' || container.sidecar) && progress.kind === 'running' && progress.started,
+  };
+}
+
+/** Its end may never have been reported, or an agent of an earlier release has taken the report back. */
+function completedWithoutRecord(
+  pod: Pod,
+  container: TrackedContainer,
+  previous: ContainerStatus | undefined,
+): ContainerStatus {
+  if (previous?.ready === true && previous.state?.terminated?.exitCode === 0) return previous;
+  const { image = '', name } = container.spec;
+  const ends = [previous?.state?.terminated, previous?.lastState?.terminated];
+  const failure = ends.find((ended) => ended !== undefined && ended.exitCode !== 0);
+  return {
+    ...sizeTold(pod, container, previous),
+    name,
+    state: { terminated: ends.find((ended) => ended?.exitCode === 0) ?? { exitCode: 0, reason: 'Completed' } },
+    lastState: failure === undefined ? {} : { terminated: failure },
+    ready: true,
+    restartCount: previous?.restartCount ?? 0,
+    image,
+    imageID: previous?.imageID ?? '',
+    ...keptId(previous),
+    started: false,
   };
 }
 
