@@ -2,6 +2,7 @@ import type {
   ApiObject,
   CrossVersionObjectReference,
   Kind,
+  LabelRequirements,
   MetricIdentifier,
   Namespace,
   ObjectMeta,
@@ -79,7 +80,8 @@ export interface ExtensionRemainder {
 
 /** Whatever is measured besides processor time and memory, as it was last heard of. */
 export interface MetricReadings {
-  ofPod(pod: Stored<Pod>, metric: MetricIdentifier): number | undefined;
+  /** `selector` is that of the pod's workload: an adapter is asked once for all its pods. */
+  ofPod(pod: Stored<Pod>, metric: MetricIdentifier, selector: LabelRequirements): number | undefined;
   ofObject(namespace: string, object: CrossVersionObjectReference, metric: MetricIdentifier): number | undefined;
   /** One value for each series; none while nobody tells them. */
   external(namespace: string, metric: MetricIdentifier): readonly number[];
@@ -89,7 +91,7 @@ export interface MetricReadings {
 
 /** What a metric is about. */
 export type MetricSubject =
-  | { readonly kind: 'pods' }
+  | { readonly kind: 'pods'; readonly selector: LabelRequirements }
   | { readonly kind: 'object'; readonly object: CrossVersionObjectReference }
   | { readonly kind: 'external' };
 

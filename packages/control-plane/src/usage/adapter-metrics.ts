@@ -1,5 +1,6 @@
 import {
   type CrossVersionObjectReference,
+  type LabelRequirements,
   labelSelectorTerms,
   type MetricIdentifier,
   type Pod,
@@ -69,10 +70,10 @@ export class AdapterMetrics implements MetricReadings, Disposable {
     this.#closing.abort(new Error('nobody scales here any more'));
   }
 
-  ofPod(pod: Stored<Pod>, metric: MetricIdentifier): number | undefined {
+  ofPod(pod: Stored<Pod>, metric: MetricIdentifier, selector: LabelRequirements): number | undefined {
     const { name, namespace = '' } = pod.metadata;
-    const items = this.#read(namespace, { kind: 'pods' }, metric);
-    if (items === undefined) return this.#options.own.ofPod(pod, metric);
+    const items = this.#read(namespace, { kind: 'pods', selector }, metric);
+    if (items === undefined) return this.#options.own.ofPod(pod, metric, selector);
     return amountOf(items.find(({ describedObject }) => describedObject?.name === name));
   }
 
@@ -117,7 +118,11 @@ export class AdapterMetrics implements MetricReadings, Disposable {
     if (place === undefined) return undefined;
     const labels = selector === undefined ? '' : printLabelRequirements(labelSelectorTerms(selector));
     const parameter = subject.kind === 'external' ? 'labelSelector' : 'metricLabelSelector';
-    const query = labels === '' ? '' : `?${parameter}=${encodeURIComponent(labels)}`;
+    const ofPods = subject.kind === 'pods' ? printLabelRequirements(subject.selector) : '';
+    const terms = Object.entries({ labelSelector: ofPods, [parameter]: labels })
+      .filter(([, value]) => value !== '')
+      .map(([key, value]) => `${key}=${encodeURIComponent(value)}`);
+    const query = terms.length === 0 ? '' : `?${terms.join('&')}`;
     return `/apis/${api.group}/${api.version}/namespaces/${namespace}${place}/${encodeURIComponent(name)}${query}`;
   }
 

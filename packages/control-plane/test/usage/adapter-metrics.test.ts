@@ -1,11 +1,12 @@
 import { Readable } from 'node:stream';
-import { type Pod, resources, type Stored } from '@berth/api';
+import { labelSelectorTerms, type Pod, resources, type Stored } from '@berth/api';
 import { expect, test } from 'vitest';
 import { FakeWorld } from '../../../node-agent/test/support/fake-world.ts';
 import type { ExtensionApi } from '../../src/aggregation/extension-apis.ts';
 import { AdapterMetrics } from '../../src/usage/adapter-metrics.ts';
 
 const pod = { metadata: { name: 'web-1', namespace: 'default' } } as Stored<Pod>;
+const selector = labelSelectorTerms({ matchLabels: { app: 'web' } });
 const metric = { name: 'requests', selector: { matchLabels: { path: '/' } } };
 
 /** An adapter for one API, which answers from a table. */
@@ -39,21 +40,22 @@ function adapterFor(group: string, answers: Readonly<Record<string, object>>) {
 }
 
 test('an adapter that somebody has installed is asked instead of our own metrics, until it has said nothing for a minute', async () => {
-  const path = '/apis/custom.metrics.k8s.io/v1beta1/namespaces/default/pods/*/requests?metricLabelSelector=path%3D%2F';
+  const path =
+    '/apis/custom.metrics.k8s.io/v1beta1/namespaces/default/pods/*/requests?labelSelector=app%3Dweb&metricLabelSelector=path%3D%2F';
   const answers: Record<string, object> = {
     [path]: { items: [{ describedObject: { name: 'web-1' }, value: '2500m' }] },
   };
   const { asked, metrics, world } = adapterFor('custom.metrics.k8s.io', answers);
   using _closing = metrics;
-  expect(metrics.ofPod(pod, metric)).toBeUndefined();
+  expect(metrics.ofPod(pod, metric, selector)).toBeUndefined();
   await world.advance(1);
-  expect(metrics.ofPod(pod, metric)).toBe(2.5);
+  expect(metrics.ofPod(pod, metric, selector)).toBe(2.5);
   expect(asked).toEqual([`horizontal-pod-autoscaler ${path}`]);
   delete answers[path];
   await world.advance(50_000);
-  expect(metrics.ofPod(pod, metric)).toBe(2.5);
+  expect(metrics.ofPod(pod, metric, selector)).toBe(2.5);
   await world.advance(15_000);
-  expect(metrics.ofPod(pod, metric)).toBeUndefined();
+  expect(metrics.ofPod(pod, metric, selector)).toBeUndefined();
   // The other API has no adapter.
   expect(metrics.external('default', metric)).toEqual([1]);
 });
@@ -69,7 +71,7 @@ test('series from outside are summed up by who asks, and a question that nobody 
   expect(metrics.external('default', { name: 'queue' })).toEqual([3, 1000]);
   await world.advance(300_000);
   expect(asked.length).toBeLessThan(10);
-  expect(metrics.ofPod(pod, metric)).toBe(1);
+  expect(metrics.ofPod(pod, metric, selector)).toBe(1);
 });
 
 test.each([
@@ -97,7 +99,7 @@ test('why an adapter gives no figure is kept for the autoscaler to tell', async 
   answers['/apis/external.metrics.k8s.io/v1beta1/namespaces/default/queue'] = { items: [] };
   await world.advance(10_000);
   expect(why()).toBe('no metrics returned from external.metrics.k8s.io');
-  expect(metrics.whyUntold('default', { kind: 'pods' }, metric)).toBeUndefined();
+  expect(metrics.whyUntold('default', { kind: 'pods', selector }, metric)).toBeUndefined();
 });
 
 test('questions follow an APIService that is changed', async () => {

@@ -97,6 +97,7 @@ function follow(
   const { metrics } = view;
   const scaled = {
     pods,
+    selector: target.selector,
     replicas,
     tolerance: toleranceOf(autoscaler),
     now,

@@ -1,4 +1,11 @@
-import { type MetricTarget, type MetricValueStatus, type Pod, resourceAmount, type Stored } from '@berth/api';
+import {
+  type LabelRequirements,
+  type MetricTarget,
+  type MetricValueStatus,
+  type Pod,
+  resourceAmount,
+  type Stored,
+} from '@berth/api';
 import type { MetricReadings, Now, PodUsage } from '../controller.ts';
 import { neededReplicas, type Tolerance, type Yardstick } from './needed-replicas.ts';
 import { groupPods, type MeasuredPod } from './pod-groups.ts';
@@ -13,6 +20,7 @@ export interface ResourceQuestion {
 
 export interface ScaledPods {
   readonly pods: readonly Stored<Pod>[];
+  readonly selector: LabelRequirements;
   readonly replicas: number;
   readonly tolerance: Tolerance;
   readonly now: Now;

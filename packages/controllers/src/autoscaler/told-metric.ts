@@ -19,14 +19,14 @@ export function followPods(
   namespace: string,
   scaled: ScaledPods,
 ): ResourceAnswer {
-  const { metrics, now, pods, replicas, tolerance } = scaled;
+  const { metrics, now, pods, replicas, selector, tolerance } = scaled;
   const measured = pods.map((pod) => {
-    const value = metrics.ofPod(pod, metric);
+    const value = metrics.ofPod(pod, metric, selector);
     return { pod, amount: value === undefined ? undefined : value * 1_000 };
   });
   const groups = groupPods(measured, metric.name, now);
   if (groups.measured.size === 0) {
-    const ofAdapter = metrics.whyUntold?.(namespace, { kind: 'pods' }, metric);
+    const ofAdapter = metrics.whyUntold?.(namespace, { kind: 'pods', selector }, metric);
     return untold(metric, ofAdapter ?? unscraped(`no pod of the workload in namespace ${namespace} tells it`));
   }
   const wanted = millis(target.averageValue);
