@@ -47,6 +47,8 @@ export interface View {
   of(resource: Resource): KindView<ApiObject>;
   /** Every kind that is served now; another array after each change. */
   kinds(): readonly Kind[];
+  /** With those of servers of other APIs, for a controller that `seesExtensions`; another array after each change. Default: `kinds`. */
+  ownerKinds?(): readonly OwnerKind[];
   /** Objects of every kind that name this uid in any owner reference, sorted by resource, then key. */
   dependents(uid: string): readonly Dependent[];
   /** When the servers last heard of a node's agent, on the same clock as `now`; undefined: not since this leader reigns. */
@@ -61,6 +63,9 @@ export interface View {
   /** Of a namespace that is being deleted; undefined while nobody knows. No watch tells when it changes. */
   extensionContent(namespace: Stored<Namespace>): ExtensionContent | undefined;
 }
+
+/** What it takes to find an owner. */
+export type OwnerKind = Pick<Kind, 'apiVersion' | 'kind' | 'namespaced' | 'resource'>;
 
 /** What servers of other APIs still have of a namespace, or may have, after they were asked to delete it all. */
 export interface ExtensionContent {
@@ -206,8 +211,29 @@ export type Write =
     }
   | ({ readonly kind: 'event' } & EventDraft);
 
+/** What a plan has concluded from objects that no precondition of its writes guards. */
+export type Premise = OwnerIsOver | NobodyHolds;
+
+/** An owner is gone, or waits for its dependents to go. */
+export interface OwnerIsOver {
+  readonly kind: 'ownerIsOver';
+  readonly dependent: Resource;
+  readonly resource: Resource;
+  readonly place: { readonly namespace?: string; readonly name: string };
+  readonly uid: string;
+}
+
+/** No dependent is left that an owner which is being deleted has to wait for. */
+export interface NobodyHolds {
+  readonly kind: 'nobodyHolds';
+  readonly owner: Dependent;
+  readonly propagation: 'Orphan' | 'Foreground';
+}
+
 export interface Plan {
   readonly writes: readonly Write[];
+  /** Where they reach across servers, whose watches lag each by itself, nothing is written before live reads have confirmed them. */
+  readonly premises?: readonly Premise[];
   /** Look at this key again after so long, even if nothing changes. */
   readonly requeueAfterMs?: number;
 }
@@ -233,6 +259,8 @@ export interface Controller {
     readonly resource: Resource | typeof everyKind;
     keys(object: AnyObject, view: View, resource: Resource): readonly ReconcileKey[];
   }[];
+  /** Its view and watches include the metadata of objects of servers of other APIs. It may update that and delete them, and names its `premises`. */
+  readonly seesExtensions?: true;
   /** How many times as long as a look at a key took it rests before the next; ten, unless nobody waits for this loop. */
   readonly restPerPlan?: number;
   /** Reconciled at the start whatever exists. */

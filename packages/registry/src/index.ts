@@ -2,7 +2,7 @@ export type { AdmissionRequest, AdmissionStep, WriteOperation } from './admissio
 export type { AdmissionSubject, DynamicAdmission, Inquiry } from './admission/dynamic-admission.ts';
 export { containsAddress, formatIpv4, type Ipv4Range, parseIpv4, parseIpv4Range } from './allocation/ipv4-range.ts';
 export { type ObjectCache, type ObjectCacheOptions, type ObjectChange, openObjectCache } from './cache/object-cache.ts';
-export type { IndexName, KindCache } from './cache/object-index.ts';
+export { type IndexName, type KindCache, ObjectIndex } from './cache/object-index.ts';
 export { type Cause, controllerCause, parseCause, type Trigger } from './history/cause.ts';
 export { type CauseChain, keyOf, type Origin } from './history/cause-chain.ts';
 export type { Moment } from './history/moment.ts';

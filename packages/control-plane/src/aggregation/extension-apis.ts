@@ -49,8 +49,13 @@ const lookMs = 30_000;
 const retryMs = 2_000;
 const timeoutMs = 5_000;
 
-/** Who looks at the documents of a server, and empties namespaces there. */
+/** Who looks at the documents of a server, and deletes there what has lost its namespace or its owners. */
 export const aggregator: Requester = { user: 'system:aggregator', groups: ['system:masters', 'system:authenticated'] };
+
+/** Adapters of metrics keep no objects, so nothing waits for one that is down. */
+export function keepsObjects({ group }: ExtensionApi): boolean {
+  return !group.endsWith('.metrics.k8s.io');
+}
 
 /**
  * Every version of an API that is served by a service of the cluster, by the APIServices there are. Each server asks them for itself what they serve, again and
@@ -59,6 +64,7 @@ export const aggregator: Requester = { user: 'system:aggregator', groups: ['syst
 export class ExtensionApis implements AsyncDisposable {
   readonly #options: ExtensionApisOptions;
   readonly #followed = new Map<string, Followed>();
+  readonly #listeners = new Set<() => void>();
   readonly #listening: Disposable;
 
   constructor(options: ExtensionApisOptions) {
@@ -91,6 +97,12 @@ export class ExtensionApis implements AsyncDisposable {
     return api === undefined || this.#isLocal(api) ? undefined : api;
   }
 
+  /** Called when `all` may have changed. */
+  onChange(listener: () => void): Disposable {
+    this.#listeners.add(listener);
+    return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
+  }
+
   /** In the name of `requester`. Rejects with an `ApiError` when the server cannot be reached. */
   async ask(
     { apiService }: ExtensionApi,
@@ -100,6 +112,10 @@ export class ExtensionApis implements AsyncDisposable {
   ): Promise<ProxiedAnswer> {
     const headers = toldHeaders(asked.headers, requester) as ProxiedRequest['headers'];
     return await askExtension(this.#options, apiService, { ...asked, headers }, signal);
+  }
+
+  #tell(): void {
+    for (const listener of this.#listeners) listener();
   }
 
   /** Such as metrics of pods and nodes, whatever somebody installs for them. */
@@ -123,6 +139,7 @@ export class ExtensionApis implements AsyncDisposable {
     if (apiService !== undefined && deepEqual(known?.api.apiService.spec, apiService.spec)) return;
     known?.ending.abort();
     this.#followed.delete(name);
+    this.#tell();
     if (apiService === undefined) return;
     const { group = '', version = '' } = apiService.spec;
     const api: ExtensionApi = {
@@ -154,6 +171,7 @@ export class ExtensionApis implements AsyncDisposable {
       if (signal.aborted) return;
       followed.api = api;
       looked(api);
+      this.#tell();
       const pauseMs = api.availability?.status === 'True' ? lookMs : retryMs;
       await world.timers.sleep(pauseMs, AbortSignal.any([signal, followed.outdated.signal])).catch(() => undefined);
     }

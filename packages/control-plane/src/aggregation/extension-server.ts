@@ -45,7 +45,7 @@ export async function askExtension(
 }
 
 /** Longer documents are refused. */
-const documentBytesMax = 10 * 1024 * 1024;
+export const documentBytesMax: number = 10 * 1024 * 1024;
 
 /** The body of an answer, as JSON. Rejects when it is none, or says that something failed. */
 export async function documentOf({ message }: ProxiedAnswer): Promise<unknown> {
@@ -56,7 +56,7 @@ export async function documentOf({ message }: ProxiedAnswer): Promise<unknown> {
 }
 
 /** The message of a `Status`, or the text as it is. */
-function sentenceOf(text: string): string {
+export function sentenceOf(text: string): string {
   try {
     const { message } = JSON.parse(text) as { readonly message?: unknown };
     return typeof message === 'string' ? message : text;

@@ -2,7 +2,13 @@ import { type Namespace, type ObjectMeta, resources, type Stored } from '@berth/
 import type { ExtensionContent, ExtensionRemainder } from '@berth/controllers';
 import type { ObjectCache, Registry } from '@berth/registry';
 import type { World } from '@berth/world';
-import { aggregator, type ExtensionApi, type ExtensionApis, type ExtensionResource } from './extension-apis.ts';
+import {
+  aggregator,
+  type ExtensionApi,
+  type ExtensionApis,
+  type ExtensionResource,
+  keepsObjects,
+} from './extension-apis.ts';
 import { documentOf } from './extension-server.ts';
 
 export interface NamespaceSweepsOptions {
@@ -56,9 +62,8 @@ export class NamespaceSweeps implements Disposable {
     return this.#apis.length === 0 ? nothing : this.#sweeps.get(metadata.uid)?.content;
   }
 
-  /** Adapters of metrics keep no objects, so one that is down holds no namespace. */
   get #apis(): readonly ExtensionApi[] {
-    return this.#options.extensions.all.filter(({ group }) => !group.endsWith('.metrics.k8s.io'));
+    return this.#options.extensions.all.filter(keepsObjects);
   }
 
   #begin(namespace: Stored<Namespace>): void {

@@ -2,6 +2,7 @@ import type { Pod, Stored } from '@berth/api';
 import { type ControllerSettings, defaultTimings } from '@berth/controllers';
 import type { Fence } from '@berth/store';
 import type { ExtensionApis } from '../aggregation/extension-apis.ts';
+import { ExtensionObjects } from '../aggregation/extension-objects.ts';
 import { NamespaceSweeps } from '../aggregation/namespace-sweeps.ts';
 import { apiServerAddresses } from '../cluster/server-list.ts';
 import type { EventReport } from '../loops/event-recorder.ts';
@@ -70,6 +71,7 @@ function startLoops(
     const own = new ToldMetrics(cache, nodes.usage);
     const readings = loops.use(new AdapterMetrics({ extensions, kinds: registry.kinds, world, own }));
     const sweeps = loops.use(new NamespaceSweeps({ extensions, cache, registry, world }));
+    const objects = loops.use(new ExtensionObjects({ apis: extensions, cache, registry, world, log }));
     loops.use(
       startControllers({
         ...common,
@@ -80,6 +82,7 @@ function startLoops(
         podUsage: (pod) => usageOfPod(pod, nodes.usage),
         readings,
         extensionContent: (namespace) => sweeps.contentOf(namespace),
+        extensions: objects,
         settings,
         agentsComeFromMs: startedMs + (gracesAfterOutage - 1) * settings.newLeaderGraceMs,
       }),

@@ -16,7 +16,7 @@ import type { Logger } from 'pino';
 import type { AwakeWatch } from './awake-watch.ts';
 import { untilSeen } from './cache-barrier.ts';
 import type { LoopMetrics, ReconcileResult } from './loop-metrics.ts';
-import type { LoopCache, LoopRegistry } from './loop-ports.ts';
+import type { LoopCache, LoopExtensions, LoopRegistry } from './loop-ports.ts';
 import { PlanExecution, type PlanOutcome } from './plan-execution.ts';
 import { RetryBackoff } from './retry-backoff.ts';
 import { WakeReasons, type WokenBy, wokenByChange } from './wake-reasons.ts';
@@ -27,6 +27,8 @@ export interface Reign {
   readonly registry: LoopRegistry;
   readonly cache: LoopCache;
   readonly view: View;
+  /** Only for the loops that see them; then `view` has their objects too. */
+  readonly extensions?: LoopExtensions | undefined;
   readonly world: World;
   readonly fence: Fence;
   readonly log: Logger;
@@ -66,6 +68,9 @@ const longestRestMs = 2_000;
 
 /** Conflicts and an unavailable store pass: a key waits no longer than this, so that all goes on soon afterwards. */
 const passingDelayMs = 1_000;
+
+/** A plan that is doubted waits for another server, which may be down for long, and each look may cost requests. */
+const doubtDelayMs = 8_000;
 
 /** Runs one controller: takes keys, asks for a plan, carries it out, and looks again until there is nothing to do. */
 export class ControlLoop implements AsyncDisposable {
@@ -190,7 +195,13 @@ export class ControlLoop implements AsyncDisposable {
   }
 
   async #carryOut(key: string, plan: Plan, trigger: Trigger | undefined): Promise<ReconcileResult> {
-    const { log } = this.#reign;
+    const { catchUp, extensions, log } = this.#reign;
+    const doubt = extensions && (await extensions.doubt(plan, catchUp));
+    if (doubt !== undefined) {
+      log.debug({ loop: this.name, key }, doubt.why);
+      if (doubt.event !== undefined) this.#reign.announce(this.name, doubt.event);
+      return 'doubted';
+    }
     const outcome = await this.#execute(plan, trigger);
     switch (outcome.kind) {
       case 'done':
@@ -220,9 +231,10 @@ export class ControlLoop implements AsyncDisposable {
 
   /** Carries a plan out and waits until the cache shows what it did. */
   async #execute(plan: Plan, trigger: Trigger | undefined): Promise<PlanOutcome> {
-    const { cache, fence, metrics, registry, signal } = this.#reign;
+    const { cache, extensions, fence, metrics, registry, signal } = this.#reign;
     const execution = new PlanExecution({
       registry,
+      extensions,
       context: this.#context(fence, trigger),
       onWritten: (write, name) => {
         metrics.writes.inc({ loop: this.name, kind: write.kind });
@@ -259,10 +271,8 @@ export class ControlLoop implements AsyncDisposable {
     }
     this.#reasons.note(key, reason);
     const mayLast = result === 'refused' || result === 'faulty';
-    this.#queue.addAfter(
-      key,
-      mayLast ? this.#backoff.nextDelayMs(key) : this.#backoff.nextDelayMs(key, passingDelayMs),
-    );
+    const longestMs = result === 'doubted' ? doubtDelayMs : passingDelayMs;
+    this.#queue.addAfter(key, this.#backoff.nextDelayMs(key, mayLast ? undefined : longestMs));
   }
 
   #now(): Now {

@@ -5,6 +5,7 @@ export type ReconcileResult =
   | 'idle'
   | 'done'
   | 'conflict'
+  | 'doubted'
   | 'refused'
   | 'unavailable'
   | 'unknown'
@@ -35,7 +36,7 @@ export function loopMetrics(registry: Registry): LoopMetrics {
     }),
     reconciliations: new Counter({
       name: 'berth_loop_reconciliations_total',
-      help: 'Looks at a key: idle, done, conflict, refused, unavailable, unknown, moot, faulty, fenced.',
+      help: 'Looks at a key: idle, done, conflict, doubted, refused, unavailable, unknown, moot, faulty, fenced.',
       labelNames: ['loop', 'result'],
       registers,
     }),

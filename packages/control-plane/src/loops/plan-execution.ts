@@ -2,7 +2,7 @@ import { ApiError, unreachable } from '@berth/api';
 import type { AnyObject, Plan, Refusal, Resource, Write } from '@berth/controllers';
 import type { ChangedPart, DeleteRequest, ObjectName, WriteContext, Written } from '@berth/registry';
 import type { Departed, PlanWrites } from './cache-barrier.ts';
-import type { LoopRegistry } from './loop-ports.ts';
+import type { LoopExtensions, LoopRegistry } from './loop-ports.ts';
 import { failureOf, type WriteFailure } from './write-outcome.ts';
 
 /** How a plan ended. All but `done` end at the first write that failed. */
@@ -13,6 +13,7 @@ export type PlanOutcome =
 
 export interface PlanExecutionOptions {
   readonly registry: LoopRegistry;
+  readonly extensions?: LoopExtensions | undefined;
   readonly context: WriteContext;
   /** Called after each write that succeeded; `name` is the one the registry gave. */
   onWritten(write: Write, name: string): void;
@@ -101,9 +102,13 @@ export class PlanExecution {
   }
 
   async #replace(resource: Resource, part: ChangedPart, object: AnyObject): Promise<string> {
-    const { registry, context } = this.#options;
-    const kind = registry.kinds.of(resource);
+    const { registry, context, extensions } = this.#options;
     const latest = this.#latest(object);
+    if (extensions?.has(resource) === true) {
+      this.#versions.set(object.metadata.uid, await extensions.update(resource, latest));
+      return object.metadata.name;
+    }
+    const kind = registry.kinds.of(resource);
     // Loops know of custom resources what every object has; the rest may lie in the store in an older version.
     const { written } =
       kind.isCustom === true
@@ -121,8 +126,12 @@ export class PlanExecution {
   async #delete(write: DeleteWrite): Promise<string> {
     const { resource, key, uid } = write;
     const [name = '', namespace] = key.split('/').reverse();
-    const { registry, context } = this.#options;
+    const { registry, context, extensions } = this.#options;
     const place = { name, ...(namespace === undefined ? {} : { namespace }) };
+    if (extensions?.has(resource) === true) {
+      await extensions.delete(resource, place, this.#deleteRequest(write));
+      return name;
+    }
     const outcome = await registry
       .delete(registry.kinds.of(resource), place, this.#deleteRequest(write), context)
       .catch((error: unknown) => {

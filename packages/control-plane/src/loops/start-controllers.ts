@@ -4,6 +4,7 @@ import {
   type Controller,
   type ControllerSettings,
   type EventDraft,
+  type Resource,
   type View,
 } from '@berth/controllers';
 import { selectionOf } from '@berth/registry';
@@ -15,7 +16,7 @@ import { clusterView } from './cluster-view.ts';
 import { ControlLoop, type Reign } from './control-loop.ts';
 import type { EventReport, RecordEvent } from './event-report.ts';
 import type { LoopMetrics } from './loop-metrics.ts';
-import type { ApiServers, LoopCache, LoopRegistry, NodeSessions, PodUsages } from './loop-ports.ts';
+import type { ApiServers, LoopCache, LoopExtensions, LoopRegistry, NodeSessions, PodUsages } from './loop-ports.ts';
 import { LoopTurns } from './loop-turns.ts';
 
 export interface ControllersOptions {
@@ -27,6 +28,8 @@ export interface ControllersOptions {
   readonly readings: View['metrics'];
   /** Default: there are no servers of other APIs. */
   readonly extensionContent?: View['extensionContent'];
+  /** Default: there are none. */
+  readonly extensions?: LoopExtensions;
   /** Of the reign in which these loops run; every write carries it. */
   readonly fence: Fence;
   readonly world: World;
@@ -53,13 +56,14 @@ const catchUpRetryMs = 200;
  * that are under way; after it nothing more is written.
  */
 export function startControllers(options: ControllersOptions): AsyncDisposable {
-  const { cache, log, registry, sessions, world } = options;
+  const { cache, extensions, log, registry, sessions, world } = options;
   const ending = new AbortController();
   const view = clusterView(options);
   const awake = new AwakeWatch(world, options.agentsComeFromMs);
   const reign: Reign = {
     ...options,
     view,
+    extensions: undefined,
     awake,
     signal: ending.signal,
     announce: (loop, event) => options.recordEvent(reportOf(loop, event)),
@@ -79,24 +83,28 @@ export function startControllers(options: ControllersOptions): AsyncDisposable {
 
   async function run(): Promise<void> {
     await reign.catchUp();
-    for (const controller of options.controllers ?? allControllers(options.settings))
-      loops.push(new ControlLoop(controller, reign, () => turns.wake()));
+    const wide: Reign = { ...reign, extensions, view: extensions?.widen(view) ?? view };
+    for (const controller of options.controllers ?? allControllers(options.settings)) {
+      const loop = new ControlLoop(controller, controller.seesExtensions ? wide : reign, () => turns.wake());
+      loops.push(loop);
+      if (controller.seesExtensions && extensions !== undefined) listening.use(offerExtensions(wide, extensions, loop));
+    }
     listening.use(cache.onChange((change) => offerToAll(loops, change)));
     listening.use(
       sessions.onChange((nodeName) => {
         for (const loop of loops) loop.nodeSessionChanged(nodeName);
       }),
     );
-    const offer = (kinds: readonly Kind[]): Promise<void> => offerObjects(options, kinds, loops, ending.signal);
+    const offer = (kinds: readonly Kind[]): Promise<void> => offerObjects(reign, resourcesOf(kinds), loops);
     // What is stored of a kind that is served from now on is new to these loops as well.
     listening.use(
       registry.kinds.onChange((added) => {
-        offer(storedKinds(added)).catch((error: unknown) => {
+        offer(added).catch((error: unknown) => {
           if (!ending.signal.aborted) log.error({ err: error }, 'the objects of a new kind were not looked at');
         });
       }),
     );
-    await offer(storedKinds(registry.kinds.all));
+    await offer(registry.kinds.all);
   }
 
   return {
@@ -115,16 +123,42 @@ function offerToAll(loops: readonly ControlLoop[], change: Parameters<ControlLoo
   for (const loop of loops) loop.offer(change);
 }
 
+function resourcesOf(kinds: readonly Kind[]): readonly Resource[] {
+  return storedKinds(kinds).map(({ resource }) => resource);
+}
+
+/** Once a kind is listed, any object may turn out to have lost an owner of it. One pass serves all kinds that were listed during the one before. */
+function offerExtensions(reign: Reign, extensions: LoopExtensions, loop: ControlLoop): Disposable {
+  let passes = Promise.resolve();
+  let isDue = false;
+  const offerAll = (): void => {
+    if (isDue) return;
+    isDue = true;
+    passes = passes
+      .then(() => {
+        isDue = false;
+        return offerObjects(reign, [...resourcesOf(reign.view.kinds()), ...extensions.resources], [loop]);
+      })
+      .catch((error: unknown) => {
+        if (!reign.signal.aborted) reign.log.error({ err: error }, 'the dependents of a new kind were not looked at');
+      });
+  };
+  const listening = new DisposableStack();
+  listening.use(extensions.onChange((change) => loop.offer(change)));
+  listening.use(extensions.onListed(offerAll));
+  if (extensions.resources.length > 0) offerAll();
+  return listening;
+}
+
 /** What exists already is new to these loops. In slices: there may be a hundred thousand objects. */
 async function offerObjects(
-  { cache, world }: ControllersOptions,
-  kinds: readonly Kind[],
+  { signal, view, world }: Reign,
+  offered: readonly Resource[],
   loops: readonly ControlLoop[],
-  signal: AbortSignal,
 ): Promise<void> {
   let sliceEndsMs = world.clock.monotonicMs() + sliceMs;
-  for (const { resource } of kinds) {
-    for (const after of cache.of(resource).list()) {
+  for (const resource of offered) {
+    for (const after of view.of(resource).list()) {
       offerToAll(loops, { resource, after });
       if (world.clock.monotonicMs() < sliceEndsMs) continue;
       await world.timers.sleep(0, signal);

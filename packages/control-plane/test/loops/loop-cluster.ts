@@ -12,6 +12,7 @@ import { type MemoryStore, memoryStore } from '@berth/store';
 import { pino } from 'pino';
 import { Registry as MetricsRegistry } from 'prom-client';
 import { PlainObjects } from '../../../registry/test/plain-objects.ts';
+import { ExtensionObjects, type ExtensionObjectsOptions } from '../../src/aggregation/extension-objects.ts';
 import { createEventRecorder, type EventRecorder } from '../../src/loops/event-recorder.ts';
 import { duringReigns } from '../../src/loops/leader-reigns.ts';
 import { type LoopMetrics, loopMetrics } from '../../src/loops/loop-metrics.ts';
@@ -40,6 +41,8 @@ export interface LoopClusterOptions {
   readonly agentsComeAfterMs?: number;
   /** What agents have measured; default: nothing. */
   readonly podUsage?: PodUsages;
+  /** Servers of other APIs; default: none. */
+  readonly apis?: ExtensionObjectsOptions['apis'];
   /** Stands between the loops and the registry. */
   readonly around?: (registry: Registry, world: ManualWorld) => LoopRegistry;
 }
@@ -109,24 +112,31 @@ export class LoopCluster implements AsyncDisposable {
   start(): void {
     const { cache, metrics, sessions, world } = this;
     const registry = this.registry.typed;
-    this.#reigns = duringReigns(this.store, (fence) =>
-      startControllers({
-        registry: this.#options.around?.(registry, world) ?? registry,
-        cache,
-        sessions,
-        apiServers: () => [{ ip: '192.0.2.10', port: 6443 }],
-        podUsage: (pod) => this.#options.podUsage?.(pod),
-        readings: { ofPod: () => undefined, ofObject: () => undefined, external: () => [] },
-        fence,
-        world,
-        log: pino({ level: 'silent' }),
-        metrics,
-        recordEvent: this.events.record,
-        settings,
-        agentsComeFromMs: world.clock.monotonicMs() + (this.#options.agentsComeAfterMs ?? 0),
-        ...(this.#options.controllers === undefined ? {} : { controllers: this.#options.controllers }),
-      }),
-    );
+    this.#reigns = duringReigns(this.store, (fence) => {
+      const reign = new AsyncDisposableStack();
+      const { apis } = this.#options;
+      const log = pino({ level: 'silent' });
+      reign.use(
+        startControllers({
+          ...(apis && { extensions: reign.use(new ExtensionObjects({ apis, cache, registry, world, log })) }),
+          registry: this.#options.around?.(registry, world) ?? registry,
+          cache,
+          sessions,
+          apiServers: () => [{ ip: '192.0.2.10', port: 6443 }],
+          podUsage: (pod) => this.#options.podUsage?.(pod),
+          readings: { ofPod: () => undefined, ofObject: () => undefined, external: () => [] },
+          fence,
+          world,
+          log,
+          metrics,
+          recordEvent: this.events.record,
+          settings,
+          agentsComeFromMs: world.clock.monotonicMs() + (this.#options.agentsComeAfterMs ?? 0),
+          ...(this.#options.controllers === undefined ? {} : { controllers: this.#options.controllers }),
+        }),
+      );
+      return reign;
+    });
   }
 
   async stop(): Promise<void> {

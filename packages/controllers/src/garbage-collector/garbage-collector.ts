@@ -1,9 +1,11 @@
-import type { Kind, Pod, Stored } from '@berth/api';
+import type { Pod, Stored } from '@berth/api';
 import {
   type AnyObject,
   type Controller,
   type Dependent,
   everyKind,
+  type NobodyHolds,
+  type OwnerKind,
   type Plan,
   type ReconcileKey,
   type View,
@@ -21,6 +23,7 @@ import {
   waitsForDependents,
   waitsForOrphaning,
 } from './owner-directory.ts';
+import { holdsOwner, ownersAreOver } from './premises.ts';
 
 /** Dependents changed in one plan. */
 const batch = 500;
@@ -28,24 +31,25 @@ const batch = 500;
 /** Deletes what no owner keeps alive any more: in the background, in the foreground, or not at all (`Orphan`). */
 export const garbageCollector: Controller = {
   name: 'garbage-collector',
+  seesExtensions: true,
   watches: [
     { resource: everyKind, keys: (object, view, resource) => concerned({ resource, object }, view, ownersIn(view)) },
   ],
   reconcile(view, key, now): Plan {
     const item = itemOf(key, view);
     if (item === undefined) return { writes: [] };
-    const writes = collect(item, view, ownersIn(view));
-    const endsPod = item.resource === 'pods' && writes.at(-1)?.kind === 'delete';
+    const plan = collect(item, view, ownersIn(view));
+    const endsPod = item.resource === 'pods' && plan.writes.at(-1)?.kind === 'delete';
     const instead = endsPod ? postponedEnd(item.object as Stored<Pod>, view, now) : undefined;
-    return instead === undefined ? { writes } : { writes: instead, requeueAfterMs: endLookAgainMs };
+    return instead === undefined ? plan : { ...plan, writes: instead, requeueAfterMs: endLookAgainMs };
   },
 };
 
-const directories = new WeakMap<readonly Kind[], OwnerDirectory>();
+const directories = new WeakMap<readonly OwnerKind[], OwnerDirectory>();
 
 /** Made once for each state of the kinds. */
 function ownersIn(view: View): OwnerDirectory {
-  const kinds = view.kinds();
+  const kinds = view.ownerKinds?.() ?? view.kinds();
   const owners = directories.get(kinds) ?? ownerDirectory(kinds);
   directories.set(kinds, owners);
   return owners;
@@ -82,16 +86,18 @@ function isHeld(object: AnyObject): boolean {
   return waitsForDependents(object) || waitsForOrphaning(object);
 }
 
-function collect(item: Dependent, view: View, owners: OwnerDirectory): readonly Write[] {
+function collect(item: Dependent, view: View, owners: OwnerDirectory): Plan {
   if (waitsForOrphaning(item.object)) return orphan(item, view);
   if (waitsForDependents(item.object)) return awaitDependents(item, view);
-  if (isDeleting(item.object)) return [];
-  return judge(item, view, owners.classify(item.object, view));
+  if (isDeleting(item.object)) return { writes: [] };
+  const classes = owners.classify(item.object, view);
+  const over = [...classes.absent, ...classes.waiting];
+  if (over.length === 0) return { writes: [] };
+  return { writes: judge(item, view, classes), premises: ownersAreOver(over, item, owners) };
 }
 
 /** One living owner is enough to stay; the references to all others are struck out. */
 function judge(item: Dependent, view: View, { solid, absent, waiting }: OwnerClasses): readonly Write[] {
-  if (absent.length === 0 && waiting.length === 0) return [];
   if (solid.length > 0) {
     const over = new Set([...absent, ...waiting].map(({ uid }) => uid));
     return [update(item, withoutOwners(item.object, over))];
@@ -107,23 +113,25 @@ function judge(item: Dependent, view: View, { solid, absent, waiting }: OwnerCla
 }
 
 /** Its dependents are deleted by their own keys; when the last that blocks it is gone, it may go. */
-function awaitDependents(item: Dependent, view: View): readonly Write[] {
-  const { uid } = item.object.metadata;
-  const isBlocked = view
-    .dependents(uid)
-    .some(({ object }) =>
-      object.metadata.ownerReferences?.some((owner) => owner.uid === uid && owner.blockOwnerDeletion === true),
-    );
-  return isBlocked ? [] : [update(item, withoutFinalizer(item.object, foregroundFinalizer))];
+function awaitDependents(item: Dependent, view: View): Plan {
+  const premise: NobodyHolds = { kind: 'nobodyHolds', owner: item, propagation: 'Foreground' };
+  if (view.dependents(item.object.metadata.uid).some(({ object }) => holdsOwner(premise, object)))
+    return { writes: [] };
+  return { writes: [update(item, withoutFinalizer(item.object, foregroundFinalizer))], premises: [premise] };
 }
 
-function orphan(item: Dependent, view: View): readonly Write[] {
+/** The owner goes in a plan of its own: written side by side with a dependent that meets a conflict, it would take that one along. */
+function orphan(item: Dependent, view: View): Plan {
   const { uid } = item.object.metadata;
-  const below = view.dependents(uid);
-  const freed = below
+  const freed = view
+    .dependents(uid)
     .slice(0, batch)
     .map((dependent) => update(dependent, withoutOwners(dependent.object, new Set([uid]))));
-  return below.length > batch ? freed : [...freed, update(item, withoutFinalizer(item.object, orphanFinalizer))];
+  if (freed.length > 0) return { writes: freed };
+  return {
+    writes: [update(item, withoutFinalizer(item.object, orphanFinalizer))],
+    premises: [{ kind: 'nobodyHolds', owner: item, propagation: 'Orphan' }],
+  };
 }
 
 /** A deletion that somebody began with a finalizer goes on as he wanted. */

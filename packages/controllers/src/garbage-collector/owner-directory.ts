@@ -1,5 +1,5 @@
-import type { Kind, OwnerReference } from '@berth/api';
-import type { AnyObject, Dependent, View } from '../controller.ts';
+import type { OwnerReference } from '@berth/api';
+import type { AnyObject, Dependent, OwnerKind, View } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 
@@ -20,12 +20,14 @@ export interface OwnerClasses {
 export interface OwnerDirectory {
   find(owner: OwnerReference, dependent: AnyObject, view: View): Dependent | undefined;
   classify(dependent: AnyObject, view: View): OwnerClasses;
+  /** Undefined for an owner that cannot be looked for. */
+  kindOf(owner: OwnerReference, dependent: AnyObject): OwnerKind | undefined;
 }
 
-export function ownerDirectory(kinds: readonly Kind[]): OwnerDirectory {
+export function ownerDirectory(kinds: readonly OwnerKind[]): OwnerDirectory {
   const byKind = new Map(kinds.map((kind) => [kindId(kind), kind]));
   /** Nothing is deleted on ignorance: kinds not served here, and owners that a cluster-scoped object cannot have. */
-  const resolvable = (owner: OwnerReference, dependent: AnyObject): Kind | undefined => {
+  const resolvable = (owner: OwnerReference, dependent: AnyObject): OwnerKind | undefined => {
     const kind = byKind.get(kindId(owner));
     return kind?.namespaced === true && dependent.metadata.namespace === undefined ? undefined : kind;
   };
@@ -33,7 +35,7 @@ export function ownerDirectory(kinds: readonly Kind[]): OwnerDirectory {
     const kind = resolvable(owner, dependent);
     if (kind === undefined) return undefined;
     const namespace = kind.namespaced ? dependent.metadata.namespace : undefined;
-    const object = view.of(kind).get(keyOf(namespace, owner.name));
+    const object = view.of(kind.resource).get(keyOf(namespace, owner.name));
     return object?.metadata.uid === owner.uid ? { resource: kind.resource, object } : undefined;
   };
   const classOf = (owner: OwnerReference, dependent: AnyObject, view: View): keyof OwnerClasses => {
@@ -43,6 +45,7 @@ export function ownerDirectory(kinds: readonly Kind[]): OwnerDirectory {
   };
   return {
     find,
+    kindOf: resolvable,
     classify(dependent, view) {
       const classes: Record<keyof OwnerClasses, OwnerReference[]> = { solid: [], absent: [], waiting: [] };
       for (const owner of dependent.metadata.ownerReferences ?? [])

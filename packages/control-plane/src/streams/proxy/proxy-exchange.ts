@@ -4,7 +4,7 @@ import {
   type OutgoingHttpHeaders,
   request as openRequest,
 } from 'node:http';
-import type { Duplex } from 'node:stream';
+import type { Duplex, Readable } from 'node:stream';
 import { type ConnectionOptions, connect as openTls } from 'node:tls';
 import { withoutSession } from '../../browser/session-cookie.ts';
 
@@ -13,7 +13,7 @@ export interface ProxiedRequest {
   /** With the query, as the program is to see it. */
   readonly path: string;
   readonly headers: IncomingHttpHeaders;
-  readonly body: IncomingMessage | undefined;
+  readonly body: Readable | undefined;
 }
 
 export type ProxiedAnswer =

@@ -1,0 +1,151 @@
+import { ApiError, deepEqual, type Kind } from '@berth/api';
+import type { AnyObject, OwnerKind, Plan, Resource, View } from '@berth/controllers';
+import type { DeleteRequest, ObjectName } from '@berth/registry';
+import type { World } from '@berth/world';
+import type { Logger } from 'pino';
+import type { Doubt, ExtensionChange, LoopExtensions } from '../loops/loop-ports.ts';
+import { type ExtensionApi, type ExtensionApis, keepsObjects } from './extension-apis.ts';
+import type { ExtensionKind, KindClient } from './kind-client.ts';
+import { KindMirror } from './kind-mirror.ts';
+import { doubtOf, type LiveSources } from './live-premises.ts';
+
+export interface ExtensionObjectsOptions extends Pick<LiveSources, 'cache' | 'registry'> {
+  readonly apis: Pick<ExtensionApis, 'all' | 'at' | 'ask' | 'onChange'>;
+  readonly world: World;
+  readonly log: Logger;
+}
+
+/** Each has a watch. Those of the lowest priority are left out. */
+const kindsMax = 200;
+const neededVerbs = ['list', 'watch', 'delete'];
+
+/** What servers of other APIs keep, as the garbage collector needs it. For one reign. */
+export class ExtensionObjects implements LoopExtensions, Disposable {
+  readonly #options: ExtensionObjectsOptions;
+  readonly #mirrors = new Map<Resource, KindMirror>();
+  readonly #changeListeners = new Set<(change: ExtensionChange) => void>();
+  readonly #listedListeners = new Set<() => void>();
+  readonly #listening = new DisposableStack();
+  #ownerKinds: { readonly own: readonly Kind[]; readonly all: readonly OwnerKind[] } | undefined;
+
+  constructor(options: ExtensionObjectsOptions) {
+    this.#options = options;
+    this.#listening.use(options.apis.onChange(() => this.#follow()));
+    this.#listening.use(options.registry.kinds.onChange(() => this.#follow()));
+    this.#follow();
+  }
+
+  [Symbol.dispose](): void {
+    this.#listening.dispose();
+    for (const mirror of this.#mirrors.values()) mirror[Symbol.dispose]();
+  }
+
+  get resources(): readonly Resource[] {
+    return [...this.#mirrors.keys()];
+  }
+
+  has(resource: Resource): boolean {
+    return this.#mirrors.has(resource);
+  }
+
+  widen(view: View): View {
+    const of = (kind: Kind | Resource) => {
+      const resource = typeof kind === 'string' ? kind : kind.resource;
+      return this.#mirrors.get(resource)?.index ?? view.of(resource);
+    };
+    return {
+      ...view,
+      of: of as View['of'],
+      ownerKinds: () => this.#withListed(view.kinds()),
+      dependents: (uid) => {
+        if (this.#mirrors.size === 0) return view.dependents(uid);
+        const foreign = [...this.#mirrors].flatMap(([resource, { index }]) =>
+          index.withOwner(uid).map((object) => ({ resource, object })),
+        );
+        return [...view.dependents(uid), ...foreign].sort(
+          (left, right) => Number(left.resource > right.resource) - Number(left.resource < right.resource),
+        );
+      },
+    };
+  }
+
+  onChange(listener: (change: ExtensionChange) => void): Disposable {
+    this.#changeListeners.add(listener);
+    return { [Symbol.dispose]: () => void this.#changeListeners.delete(listener) };
+  }
+
+  onListed(listener: () => void): Disposable {
+    this.#listedListeners.add(listener);
+    return { [Symbol.dispose]: () => void this.#listedListeners.delete(listener) };
+  }
+
+  async doubt(plan: Plan, catchUp: () => Promise<void>): Promise<Doubt | undefined> {
+    const { cache, registry } = this.#options;
+    const apis = this.#options.apis.all.filter(keepsObjects);
+    if (apis.length === 0) return undefined;
+    const clients = new Map([...this.#mirrors].map(([resource, { client }]) => [resource, client]));
+    return await doubtOf(plan, { apis, cache, catchUp, clients, registry });
+  }
+
+  async update(resource: Resource, object: AnyObject): Promise<string> {
+    return await this.#clientOf(resource).update(object);
+  }
+
+  async delete(resource: Resource, place: ObjectName, request: DeleteRequest): Promise<void> {
+    await this.#clientOf(resource).delete(place, request);
+  }
+
+  #clientOf(resource: Resource): KindClient {
+    const mirror = this.#mirrors.get(resource);
+    if (mirror === undefined) throw new ApiError('Gone', `${resource} is not served any more`);
+    return mirror.client;
+  }
+
+  /** Owners of a kind that is not listed count as alive, like those of any kind that nobody serves. */
+  #withListed(own: readonly Kind[]): readonly OwnerKind[] {
+    if (this.#ownerKinds?.own !== own) {
+      const listed = [...this.#mirrors.values()].filter(({ isListed }) => isListed).map(({ client }) => client.kind);
+      this.#ownerKinds = { own, all: [...listed, ...own] };
+    }
+    return this.#ownerKinds.all;
+  }
+
+  #follow(): void {
+    const { apis, registry } = this.#options;
+    const wanted = collectedKinds(apis.all, registry.kinds.all);
+    for (const [resource, mirror] of this.#mirrors) {
+      if (deepEqual(wanted.get(resource), mirror.client.kind)) continue;
+      mirror[Symbol.dispose]();
+      mirror.forget();
+      this.#mirrors.delete(resource);
+    }
+    for (const [resource, kind] of wanted) if (!this.has(resource)) this.#mirrors.set(resource, this.#mirror(kind));
+  }
+
+  #mirror(kind: ExtensionKind): KindMirror {
+    const mirror: KindMirror = new KindMirror(kind, {
+      ...this.#options,
+      changed: (change) => {
+        for (const listener of this.#changeListeners) listener(change);
+      },
+      listedChanged: () => {
+        this.#ownerKinds = undefined;
+        if (mirror.isListed) for (const listener of this.#listedListeners) listener();
+      },
+    });
+    return mirror;
+  }
+}
+
+/** Versions of one kind show the same objects: the one that has priority is taken. */
+function collectedKinds(apis: readonly ExtensionApi[], own: readonly Kind[]): ReadonlyMap<Resource, ExtensionKind> {
+  const kinds = new Map<Resource, ExtensionKind>();
+  for (const { group, resources, version } of apis.filter(keepsObjects))
+    for (const { kind, name: plural, namespaced, verbs } of resources) {
+      const resource = `${plural}.${group}`;
+      if (plural.includes('/') || !neededVerbs.every((verb) => verbs.includes(verb))) continue;
+      if (kinds.has(resource) || kinds.size >= kindsMax || own.some((each) => each.resource === resource)) continue;
+      kinds.set(resource, { apiVersion: `${group}/${version}`, group, version, kind, plural, namespaced, resource });
+    }
+  return kinds;
+}

@@ -1,0 +1,196 @@
+import type { IncomingMessage } from 'node:http';
+import { addAbortSignal, Readable } from 'node:stream';
+import { ApiError, type Status } from '@berth/api';
+import type { AnyObject, OwnerKind } from '@berth/controllers';
+import type { DeleteRequest, ObjectName, StoredObject } from '@berth/registry';
+import type { World } from '@berth/world';
+import { answerText } from '../http/answer-text.ts';
+import { aggregator, type ExtensionApi, type ExtensionApis } from './extension-apis.ts';
+import { documentBytesMax, sentenceOf } from './extension-server.ts';
+import { metadataOf, watchEvents } from './sent-metadata.ts';
+
+/** A kind that another server keeps, in one of its versions. */
+export interface ExtensionKind extends OwnerKind {
+  readonly group: string;
+  readonly version: string;
+  readonly plural: string;
+}
+
+export interface KindClientOptions {
+  readonly apis: Pick<ExtensionApis, 'at' | 'ask'>;
+  readonly world: World;
+}
+
+export interface MetadataPage {
+  readonly objects: readonly StoredObject[];
+  readonly resourceVersion: string;
+}
+
+/** A bookmark has no object. */
+export interface MetadataEvent {
+  readonly type: string;
+  readonly object: StoredObject | undefined;
+  readonly resourceVersion: string;
+}
+
+interface Asked {
+  readonly method: string;
+  readonly path: string;
+  readonly accept: string;
+  readonly body?: { readonly type: string; readonly value: object };
+}
+
+interface SentList {
+  readonly metadata?: { readonly resourceVersion?: string; readonly continue?: string };
+  readonly items?: readonly unknown[] | null;
+}
+
+const answerMs = 10_000;
+const pageObjects = 250;
+const watchSeconds = 300;
+const oneObject = 'application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json';
+const manyObjects = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json';
+
+/** Why a server cannot be asked now; undefined when it can. */
+export function outageOf({ availability, group, version }: ExtensionApi): string | undefined {
+  if (availability?.status === 'True') return undefined;
+  return `${group}/${version} is not available: ${availability?.message ?? 'it has not answered yet'}`;
+}
+
+/** Reads and writes the metadata of one kind at its server. Reads are live: none names a resourceVersion that an old state could satisfy. */
+export class KindClient {
+  readonly kind: ExtensionKind;
+  readonly #options: KindClientOptions;
+  readonly #ended: AbortSignal;
+
+  constructor(kind: ExtensionKind, options: KindClientOptions, ended: AbortSignal) {
+    this.kind = kind;
+    this.#options = options;
+    this.#ended = ended;
+  }
+
+  /** Undefined only when the server says that this very object is not there: a 404 may also be about the route. */
+  async read(place: ObjectName): Promise<StoredObject | undefined> {
+    const { code, text } = await this.#exchange({ method: 'GET', path: this.#pathOf(place), accept: oneObject });
+    if (code === 404 && text.startsWith('{') && (JSON.parse(text) as Status).details?.name === place.name)
+      return undefined;
+    if (code !== 200) throw this.#refusal(code, text);
+    const object = metadataOf(this.kind, JSON.parse(text));
+    if (object?.metadata.name !== place.name) throw new Error(`${this.kind.resource}: the answer is not the object`);
+    return object;
+  }
+
+  /** Of all namespaces when none is given. */
+  async *list(namespace?: string): AsyncGenerator<MetadataPage> {
+    let token = '';
+    do {
+      const from = token === '' ? '' : `&continue=${encodeURIComponent(token)}`;
+      const path = `${this.#collection(namespace)}?limit=${pageObjects}${from}`;
+      const { items, metadata } = JSON.parse(
+        await this.#succeed({ method: 'GET', path, accept: manyObjects }),
+      ) as SentList;
+      const objects = (items ?? []).flatMap((item) => metadataOf(this.kind, item) ?? []);
+      yield { objects, resourceVersion: metadata?.resourceVersion ?? '' };
+      token = metadata?.continue ?? '';
+    } while (token !== '');
+  }
+
+  /** Ends when the server ends it; rejects when it cannot go on from there. */
+  async *watch(from: string): AsyncGenerator<MetadataEvent> {
+    const query = `watch=true&allowWatchBookmarks=true&timeoutSeconds=${watchSeconds}&resourceVersion=${encodeURIComponent(from)}`;
+    using deadline = this.#deadline(watchSeconds * 1000 + answerMs);
+    const asked = { method: 'GET', path: `${this.#collection()}?${query}`, accept: oneObject };
+    const message = await this.#open(asked, deadline.signal);
+    if (message.statusCode !== 200)
+      throw this.#refusal(message.statusCode ?? 0, await answerText(message, documentBytesMax));
+    for await (const { object, type } of watchEvents(message)) {
+      if (type === 'ERROR') throw new Error(`the watch failed: ${object?.message}`);
+      const resourceVersion = object?.metadata?.resourceVersion ?? from;
+      yield { type, object: metadataOf(this.kind, object), resourceVersion };
+    }
+  }
+
+  /** Writes owners and finalizers, unless the object has changed; resolves to its new resourceVersion. */
+  async update({ metadata }: AnyObject): Promise<string> {
+    const { finalizers = null, ownerReferences = null, resourceVersion, uid } = metadata;
+    const value = { metadata: { uid, resourceVersion, ownerReferences, finalizers } };
+    const body = { type: 'application/merge-patch+json', value };
+    const text = await this.#succeed({ method: 'PATCH', path: this.#pathOf(metadata), accept: oneObject, body });
+    return metadataOf(this.kind, JSON.parse(text))?.metadata.resourceVersion ?? resourceVersion;
+  }
+
+  async delete(place: ObjectName, { preconditions, propagation = 'Background' }: DeleteRequest): Promise<void> {
+    const value = { apiVersion: 'v1', kind: 'DeleteOptions', preconditions, propagationPolicy: propagation };
+    const body = { type: 'application/json', value };
+    const { code, text } = await this.#exchange({
+      method: 'DELETE',
+      path: this.#pathOf(place),
+      accept: body.type,
+      body,
+    });
+    if (code >= 300 && code !== 404) throw this.#refusal(code, text);
+  }
+
+  #collection(namespace?: string): string {
+    const { apiVersion, plural } = this.kind;
+    const within = namespace === undefined ? '' : `/namespaces/${encodeURIComponent(namespace)}`;
+    return `/apis/${apiVersion}${within}/${encodeURIComponent(plural)}`;
+  }
+
+  #pathOf({ name, namespace }: ObjectName): string {
+    return `${this.#collection(namespace)}/${encodeURIComponent(name)}`;
+  }
+
+  async #succeed(asked: Asked): Promise<string> {
+    const { code, text } = await this.#exchange(asked);
+    if (code !== 200) throw this.#refusal(code, text);
+    return text;
+  }
+
+  async #exchange(asked: Asked): Promise<{ readonly code: number; readonly text: string }> {
+    using deadline = this.#deadline(answerMs);
+    try {
+      const message = await this.#open(asked, deadline.signal);
+      return { code: message.statusCode ?? 0, text: await answerText(message, documentBytesMax) };
+    } catch (error) {
+      const cause: unknown = deadline.signal.aborted ? deadline.signal.reason : error;
+      const why = cause instanceof Error ? cause.message : String(cause);
+      throw new ApiError('ServiceUnavailable', `${this.kind.resource}: ${why}`, undefined, { cause });
+    }
+  }
+
+  async #open({ accept, body, method, path }: Asked, signal: AbortSignal): Promise<IncomingMessage> {
+    signal.throwIfAborted();
+    const { apis } = this.#options;
+    const api = apis.at(this.kind.group, this.kind.version);
+    if (api === undefined) throw new Error(`${this.kind.apiVersion} is not served any more`);
+    const outage = outageOf(api);
+    if (outage !== undefined) throw new Error(outage);
+    const bytes = body && Buffer.from(JSON.stringify(body.value));
+    // Without a length, Node sends the body of a DELETE in a way that no server reads.
+    const headers = { accept, ...(body && { 'content-type': body.type, 'content-length': String(bytes?.length) }) };
+    const asked = { method, path, headers, body: bytes && Readable.from([bytes]) };
+    return addAbortSignal(signal, (await apis.ask(api, aggregator, asked, signal)).message);
+  }
+
+  /** Disposing closes the connection. */
+  #deadline(withinMs: number): Disposable & { readonly signal: AbortSignal } {
+    const ending = new AbortController();
+    const late = (): void => ending.abort(new Error(`no answer within ${withinMs / 1000} s`));
+    const timer = this.#options.world.timers.after(withinMs, late);
+    return {
+      signal: AbortSignal.any([ending.signal, this.#ended]),
+      [Symbol.dispose]() {
+        timer[Symbol.dispose]();
+        ending.abort();
+      },
+    };
+  }
+
+  /** By what it means for a loop: to look again, to try again soon, or to wait until somebody changes something. */
+  #refusal(code: number, text: string): ApiError {
+    const message = `${this.kind.resource}: the server answered ${code}: ${sentenceOf(text).slice(0, 300)}`;
+    if (code === 404 || code === 409) return new ApiError('Conflict', message);
+    return new ApiError(code === 429 || code >= 500 ? 'ServiceUnavailable' : 'Forbidden', message);
+  }
+}

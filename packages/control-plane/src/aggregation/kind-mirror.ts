@@ -1,0 +1,128 @@
+import { ObjectIndex, objectKey, type StoredObject } from '@berth/registry';
+import type { Logger } from 'pino';
+import type { ExtensionChange } from '../loops/loop-ports.ts';
+import { type ExtensionKind, KindClient, type KindClientOptions } from './kind-client.ts';
+
+export interface KindMirrorOptions extends KindClientOptions {
+  readonly log: Logger;
+  changed(change: ExtensionChange): void;
+  /** `isListed` has changed. */
+  listedChanged(): void;
+}
+
+/** Of one kind. With more, all are forgotten until a later list finds fewer. */
+export const objectsMax = 20_000;
+const overfullPauseMs = 300_000;
+/** Between two requests; it doubles while they fail. */
+const pauseMsMin = 500;
+const pauseMsMax = 8_000;
+
+class Overfull extends Error {}
+
+/** The metadata of all objects of a kind that another server keeps, by list and watch. It may lag without bound: while the server is down it stays as it was. */
+export class KindMirror implements Disposable {
+  readonly client: KindClient;
+  readonly index: ObjectIndex;
+  readonly #options: KindMirrorOptions;
+  readonly #ending = new AbortController();
+  #isListed = false;
+
+  constructor(kind: ExtensionKind, options: KindMirrorOptions) {
+    this.#options = options;
+    this.client = new KindClient(kind, options, this.#ending.signal);
+    this.index = new ObjectIndex(kind.resource);
+    void this.#run();
+  }
+
+  /** Whether it has been complete, so that what it lacks is likely gone. */
+  get isListed(): boolean {
+    return this.#isListed;
+  }
+
+  [Symbol.dispose](): void {
+    this.#ending.abort(new Error('the kind is not followed any more'));
+  }
+
+  /** Tells of each object as gone, for those that have waited for it. */
+  forget(): void {
+    this.#setListed(false);
+    this.#keepOnly(new Set());
+  }
+
+  async #run(): Promise<void> {
+    const { log, world } = this.#options;
+    const { signal } = this.#ending;
+    let pauseMs = pauseMsMin;
+    let from: string | undefined;
+    let told: string | undefined;
+    while (!signal.aborted) {
+      try {
+        from = await this.#watch(from ?? (await this.#list()));
+        pauseMs = pauseMsMin;
+        told = undefined;
+      } catch (error) {
+        if (signal.aborted) return;
+        from = undefined;
+        if (told !== String(error))
+          log.warn({ resource: this.client.kind.resource, err: error }, 'the garbage collector cannot follow a kind');
+        told = String(error);
+        pauseMs = error instanceof Overfull ? overfullPauseMs : Math.min(pauseMs * 2, pauseMsMax);
+        if (error instanceof Overfull) this.forget();
+      }
+      await world.timers.sleep(pauseMs, signal).catch(() => undefined);
+    }
+  }
+
+  /** Page by page, so that the thread is never held for long. Resolves to where a watch goes on. */
+  async #list(): Promise<string> {
+    const present = new Set<string>();
+    let at = '';
+    for await (const { objects, resourceVersion } of this.client.list()) {
+      for (const object of objects) present.add(this.#take(object));
+      at = resourceVersion;
+    }
+    this.#keepOnly(present);
+    this.#setListed(true);
+    return at;
+  }
+
+  async #watch(from: string): Promise<string> {
+    let at = from;
+    for await (const { object, resourceVersion, type } of this.client.watch(from)) {
+      at = resourceVersion;
+      if (object === undefined) continue;
+      if (type === 'DELETED') this.#set(objectKey(object.metadata), undefined);
+      else this.#take(object);
+    }
+    return at;
+  }
+
+  #take(object: StoredObject): string {
+    this.#ending.signal.throwIfAborted();
+    const key = objectKey(object.metadata);
+    const known = this.index.get(key)?.metadata;
+    if (known === undefined && this.index.size >= objectsMax)
+      throw new Overfull(`it has more than ${objectsMax} objects`);
+    if (known?.resourceVersion !== object.metadata.resourceVersion || known.uid !== object.metadata.uid)
+      this.#set(key, object);
+    return key;
+  }
+
+  /** From the end, where the index has nothing to move. */
+  #keepOnly(kept: ReadonlySet<string>): void {
+    for (const key of this.index.keys().toReversed()) if (!kept.has(key)) this.#set(key, undefined);
+  }
+
+  #set(key: string, after: StoredObject | undefined): void {
+    const before = this.index.get(key);
+    if (after === undefined) this.index.delete(key);
+    else this.index.put(key, after);
+    this.#options.changed({ resource: this.client.kind.resource, ...(before && { before }), ...(after && { after }) });
+  }
+
+  #setListed(isListed: boolean): void {
+    if (isListed === this.#isListed) return;
+    this.#isListed = isListed;
+    this.#options.listedChanged();
+  }
+}

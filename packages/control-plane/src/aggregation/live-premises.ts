@@ -1,0 +1,108 @@
+import { ApiError } from '@berth/api';
+import {
+  type AnyObject,
+  holdsOwner,
+  isOwnerOver,
+  type NobodyHolds,
+  type OwnerIsOver,
+  type Plan,
+  type Resource,
+} from '@berth/controllers';
+import type { ObjectCache, Registry } from '@berth/registry';
+import type { Doubt } from '../loops/loop-ports.ts';
+import type { ExtensionApi } from './extension-apis.ts';
+import { type KindClient, outageOf } from './kind-client.ts';
+import { objectsMax } from './kind-mirror.ts';
+
+/** Where the truth is, at the time when a plan was made. */
+export interface LiveSources {
+  /** Those that keep objects. */
+  readonly apis: readonly ExtensionApi[];
+  readonly clients: ReadonlyMap<Resource, KindClient>;
+  readonly registry: Pick<Registry, 'kinds' | 'read'>;
+  readonly cache: Pick<ObjectCache, 'dependentsOf'>;
+  catchUp(): Promise<void>;
+}
+
+/** Checks what a plan has concluded across the border between two servers. Whatever cannot be read is a doubt. */
+export async function doubtOf({ premises = [], writes }: Plan, sources: LiveSources): Promise<Doubt | undefined> {
+  for (const write of writes) {
+    const kind = 'resource' in write ? sources.clients.get(write.resource)?.kind : undefined;
+    const api = sources.apis.find(({ group, version }) => group === kind?.group && version === kind.version);
+    const why = api && outageOf(api);
+    if (why !== undefined) return { why };
+  }
+  for (const premise of premises) {
+    const doubt = await (premise.kind === 'ownerIsOver'
+      ? doubtOwner(premise, sources)
+      : doubtRelease(premise, sources));
+    if (doubt !== undefined) return doubt;
+  }
+  return undefined;
+}
+
+async function doubtOwner(premise: OwnerIsOver, sources: LiveSources): Promise<Doubt | undefined> {
+  const { dependent, place, resource } = premise;
+  const client = sources.clients.get(resource);
+  if (client === undefined && !sources.clients.has(dependent)) return undefined;
+  try {
+    const found = await (client === undefined ? readOwn(premise, sources) : client.read(place));
+    return isOwnerOver(premise, found) ? undefined : { why: `the owner ${resource} ${place.name} lives` };
+  } catch (error) {
+    return { why: wordsOf(error) };
+  }
+}
+
+async function readOwn({ place, resource }: OwnerIsOver, { registry }: LiveSources): Promise<AnyObject | undefined> {
+  try {
+    return (await registry.read(registry.kinds.of(resource), place, { kind: 'linearizable' })).object();
+  } catch (error) {
+    if (error instanceof ApiError && error.reason === 'NotFound') return undefined;
+    throw error;
+  }
+}
+
+/**
+ * A dependent that is overlooked is deleted after its owner. In the foreground that is only late, so a server that does not answer is passed over;
+ * of an orphan it is the loss, so the owner waits.
+ */
+async function doubtRelease(premise: NobodyHolds, sources: LiveSources): Promise<Doubt | undefined> {
+  const { apis, cache, catchUp, clients } = sources;
+  const { object: about, resource } = premise.owner;
+  const unseen = { why: 'a dependent has not been seen yet' };
+  if (apis.some(({ availability }) => availability === undefined)) return { why: 'a server has not been asked yet' };
+  const failures = apis.flatMap((api) => outageOf(api) ?? []);
+  const isSettled = (): boolean => premise.propagation === 'Orphan' && failures.length > 0;
+  for (const client of clients.values()) {
+    if (isSettled()) break;
+    try {
+      if (await hasHolder(premise, client)) return unseen;
+    } catch (error) {
+      failures.push(wordsOf(error));
+    }
+  }
+  if (isSettled()) {
+    const message = `its dependents cannot all be orphaned while ${failures[0]}; bring that server back, or delete its APIService`;
+    return { why: message, event: { about, type: 'Warning', reason: 'DependentsUnknown', message } };
+  }
+  // The cache that showed an owner of our own shows its dependents too.
+  if (!clients.has(resource)) return undefined;
+  await catchUp();
+  return cache.dependentsOf(about.metadata.uid).some(({ object }) => holdsOwner(premise, object)) ? unseen : undefined;
+}
+
+async function hasHolder(premise: NobodyHolds, client: KindClient): Promise<boolean> {
+  const { namespace } = premise.owner.object.metadata;
+  if (namespace !== undefined && !client.kind.namespaced) return false;
+  let count = 0;
+  for await (const { objects } of client.list(namespace)) {
+    if (objects.some((object) => holdsOwner(premise, object))) return true;
+    count += objects.length;
+    if (count > objectsMax) throw new Error(`${client.kind.resource} has more than ${objectsMax} objects`);
+  }
+  return false;
+}
+
+function wordsOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
