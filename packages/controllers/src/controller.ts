@@ -234,6 +234,8 @@ export interface Plan {
   readonly writes: readonly Write[];
   /** Where they reach across servers, whose watches lag each by itself, nothing is written before live reads have confirmed them. */
   readonly premises?: readonly Premise[];
+  /** The owner whose dependents these writes free: it is told when they wait for another server. */
+  readonly orphaning?: AnyObject;
   /** Look at this key again after so long, even if nothing changes. */
   readonly requeueAfterMs?: number;
 }

@@ -5,7 +5,7 @@ import type { World } from '@berth/world';
 import type { Logger } from 'pino';
 import type { Doubt, ExtensionChange, LoopExtensions } from '../loops/loop-ports.ts';
 import { type ExtensionApi, type ExtensionApis, keepsObjects } from './extension-apis.ts';
-import type { ExtensionKind, KindClient } from './kind-client.ts';
+import { type ExtensionKind, type KindClient, outageOf } from './kind-client.ts';
 import { KindMirror } from './kind-mirror.ts';
 import { doubtOf, type LiveSources } from './live-premises.ts';
 
@@ -114,7 +114,11 @@ export class ExtensionObjects implements LoopExtensions, Disposable {
     const { apis, registry } = this.#options;
     const wanted = collectedKinds(apis.all, registry.kinds.all);
     for (const [resource, mirror] of this.#mirrors) {
-      if (deepEqual(wanted.get(resource), mirror.client.kind)) continue;
+      const { kind } = mirror.client;
+      const api = apis.at(kind.group, kind.version);
+      const outage = api && outageOf(api);
+      if (outage !== undefined) mirror.giveUpWatch(outage);
+      if (deepEqual(wanted.get(resource), kind)) continue;
       mirror[Symbol.dispose]();
       mirror.forget();
       this.#mirrors.delete(resource);

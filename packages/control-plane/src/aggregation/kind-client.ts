@@ -96,11 +96,11 @@ export class KindClient {
   }
 
   /** Ends when the server ends it; rejects when it cannot go on from there. */
-  async *watch(from: string): AsyncGenerator<MetadataEvent> {
+  async *watch(from: string, givenUp: AbortSignal): AsyncGenerator<MetadataEvent> {
     const query = `watch=true&allowWatchBookmarks=true&timeoutSeconds=${watchSeconds}&resourceVersion=${encodeURIComponent(from)}`;
     using deadline = this.#deadline(watchSeconds * 1000 + answerMs);
     const asked = { method: 'GET', path: `${this.#collection()}?${query}`, accept: oneObject };
-    const message = await this.#open(asked, deadline.signal);
+    const message = await this.#open(asked, AbortSignal.any([deadline.signal, givenUp]));
     if (message.statusCode !== 200)
       throw this.#refusal(message.statusCode ?? 0, await answerText(message, documentBytesMax));
     for await (const { object, type } of watchEvents(message)) {

@@ -25,6 +25,7 @@ export class KindMirror implements Disposable {
   readonly index: ObjectIndex;
   readonly #options: KindMirrorOptions;
   readonly #ending = new AbortController();
+  #watching = new AbortController();
   #isListed = false;
 
   constructor(kind: ExtensionKind, options: KindMirrorOptions) {
@@ -41,6 +42,11 @@ export class KindMirror implements Disposable {
 
   [Symbol.dispose](): void {
     this.#ending.abort(new Error('the kind is not followed any more'));
+  }
+
+  /** A server on its way out may keep a watch open long after its successor takes the writes. */
+  giveUpWatch(why: string): void {
+    this.#watching.abort(new Error(why));
   }
 
   /** Tells of each object as gone, for those that have waited for it. */
@@ -88,7 +94,8 @@ export class KindMirror implements Disposable {
 
   async #watch(from: string): Promise<string> {
     let at = from;
-    for await (const { object, resourceVersion, type } of this.client.watch(from)) {
+    this.#watching = new AbortController();
+    for await (const { object, resourceVersion, type } of this.client.watch(from, this.#watching.signal)) {
       at = resourceVersion;
       if (object === undefined) continue;
       if (type === 'DELETED') this.#set(objectKey(object.metadata), undefined);

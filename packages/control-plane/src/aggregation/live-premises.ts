@@ -25,12 +25,15 @@ export interface LiveSources {
 }
 
 /** Checks what a plan has concluded across the border between two servers. Whatever cannot be read is a doubt. */
-export async function doubtOf({ premises = [], writes }: Plan, sources: LiveSources): Promise<Doubt | undefined> {
+export async function doubtOf(
+  { orphaning, premises = [], writes }: Plan,
+  sources: LiveSources,
+): Promise<Doubt | undefined> {
   for (const write of writes) {
     const kind = 'resource' in write ? sources.clients.get(write.resource)?.kind : undefined;
     const api = sources.apis.find(({ group, version }) => group === kind?.group && version === kind.version);
     const why = api && outageOf(api);
-    if (why !== undefined) return { why };
+    if (why !== undefined) return orphaning === undefined ? { why } : heldUp(orphaning, why);
   }
   for (const premise of premises) {
     const doubt = await (premise.kind === 'ownerIsOver'
@@ -81,14 +84,16 @@ async function doubtRelease(premise: NobodyHolds, sources: LiveSources): Promise
       failures.push(wordsOf(error));
     }
   }
-  if (isSettled()) {
-    const message = `its dependents cannot all be orphaned while ${failures[0]}; bring that server back, or delete its APIService`;
-    return { why: message, event: { about, type: 'Warning', reason: 'DependentsUnknown', message } };
-  }
+  if (isSettled()) return heldUp(about, failures.join('; '));
   // The cache that showed an owner of our own shows its dependents too.
   if (!clients.has(resource)) return undefined;
   await catchUp();
   return cache.dependentsOf(about.metadata.uid).some(({ object }) => holdsOwner(premise, object)) ? unseen : undefined;
+}
+
+function heldUp(about: AnyObject, why: string): Doubt {
+  const message = `its dependents cannot all be orphaned: ${why}; bring that server back, or delete its APIService`;
+  return { why, event: { about, type: 'Warning', reason: 'OrphaningWaits', message } };
 }
 
 async function hasHolder(premise: NobodyHolds, client: KindClient): Promise<boolean> {

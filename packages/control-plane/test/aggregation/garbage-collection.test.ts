@@ -221,16 +221,20 @@ describe('while a server is down', () => {
     },
   );
 
-  test('that owner says why, and goes when the APIService does', async () => {
-    await family('ConfigMap', 'ConfigMap');
-    server.serve('False');
-    await remove('ConfigMap', 'owner', 'Orphan');
-    const message = expect.stringContaining('example.com/v1 is not available: no endpoints');
-    expect(cluster.cache.of('events').list()[0]).toMatchObject({ reason: 'DependentsUnknown', message });
-    server.leave();
-    await aWhile();
-    await expectOrphaned();
-  });
+  test.each(['ConfigMap', 'Flunder'] as const)(
+    'the owner of a %s says why, and goes when the APIService does',
+    async (below) => {
+      await family('ConfigMap', below);
+      server.serve('False');
+      await remove('ConfigMap', 'owner', 'Orphan');
+      const message = expect.stringContaining('example.com/v1 is not available: no endpoints');
+      expect(cluster.cache.of('events').list()[0]).toMatchObject({ reason: 'OrphaningWaits', message });
+      server.leave();
+      await aWhile();
+      expect(await find('owner')).toBeUndefined();
+      expect(await find('child')).toBeDefined();
+    },
+  );
 
   test.each(['Background', 'Foreground'] as const)('other deletions go on (%s)', async (propagation) => {
     await family('ConfigMap', 'ConfigMap');
@@ -238,6 +242,14 @@ describe('while a server is down', () => {
     await remove('ConfigMap', 'owner', propagation);
     expect([await find('owner'), await find('child')]).toEqual([undefined, undefined]);
   });
+});
+
+test('the successor of a server is followed, though the old one keeps its watch open', async () => {
+  await family('Flunder', 'ConfigMap');
+  server.serve('False');
+  server.serve('True');
+  await remove('Flunder', 'owner');
+  expect(await find('child')).toBeUndefined();
 });
 
 test('an owner that orphans waits while a list fails', async () => {

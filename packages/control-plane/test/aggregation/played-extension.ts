@@ -34,7 +34,8 @@ export class PlayedExtension implements Apis {
     const resources = status === 'True' ? [flunders] : (this.all[0]?.resources ?? []);
     const availability = status && { status, message: 'no endpoints' };
     this.all = [{ group, version: 'v1', availability, resources } as ExtensionApi];
-    if (status !== 'True') this.endWatches();
+    // Its watches stay open and say nothing more.
+    if (status !== 'True') this.#watches.clear();
     for (const listener of this.#listeners) listener();
   }
 

@@ -127,7 +127,7 @@ function orphan(item: Dependent, view: View): Plan {
     .dependents(uid)
     .slice(0, batch)
     .map((dependent) => update(dependent, withoutOwners(dependent.object, new Set([uid]))));
-  if (freed.length > 0) return { writes: freed };
+  if (freed.length > 0) return { writes: freed, orphaning: item.object };
   return {
     writes: [update(item, withoutFinalizer(item.object, orphanFinalizer))],
     premises: [{ kind: 'nobodyHolds', owner: item, propagation: 'Orphan' }],
