@@ -6,7 +6,7 @@ import { ExtensionApis } from '../../src/aggregation/extension-apis.ts';
 import { FrontProxy } from '../../src/aggregation/front-proxy.ts';
 import { createCertificateAuthority } from '../../src/security/certificate-authority.ts';
 import { openServer, type ServerFixture } from '../http/server-fixture.ts';
-import { openWatch } from '../http/watch-client.ts';
+import { type Address, openWatch } from '../http/watch-client.ts';
 import { LocalNode } from '../streams/local-node.ts';
 import { ExtensionServer, group } from './extension-server-fixture.ts';
 
@@ -16,6 +16,7 @@ const flunders = `/apis/${group}/v1/namespaces/default/flunders`;
 let extension: ExtensionServer;
 let extensions: ExtensionApis;
 let server: ServerFixture;
+let address: Address | undefined;
 beforeAll(async () => {
   const authority = await createCertificateAuthority(realWorld);
   extension = await ExtensionServer.open(authority, 'flunder.default.svc');
@@ -118,9 +119,15 @@ test('who may not have it here is not passed on, whatever the path looks like', 
 });
 
 test('a watch goes on as long as the client wants', async () => {
-  const address = await server.listen('127.0.0.1', 0);
+  address ??= await server.listen('127.0.0.1', 0);
   using watch = await openWatch(address, `${flunders}?watch=true`);
   expect(await watch.next()).toMatchObject({ type: 'ADDED', object: { method: 'GET' } });
+});
+
+test('a watch that has nothing to tell yet is answered at once', async () => {
+  address ??= await server.listen('127.0.0.1', 0);
+  using watch = await openWatch(address, `${flunders}?watch=true&resourceVersion=7`);
+  expect(watch.response.statusCode).toBe(200);
 });
 
 test('what Berth serves itself it goes on serving', async () => {

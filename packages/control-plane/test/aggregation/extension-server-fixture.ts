@@ -48,6 +48,7 @@ export class ExtensionServer implements AsyncDisposable {
       const body = Buffer.concat(await asked.toArray()).toString();
       const event = { by: CN, method: asked.method, url, body, told, authorization, wish };
       if (!url.includes('watch=true')) return said(event);
+      if (url.includes('resourceVersion=')) return answer.flushHeaders();
       answer.write(`${JSON.stringify({ type: 'ADDED', object: event })}\n`);
     });
     server.listen(0, '127.0.0.1');

@@ -1,4 +1,4 @@
-import type { OutgoingHttpHeaders } from 'node:http';
+import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import type { Transform } from 'node:stream';
 import type { FastifyReply } from 'fastify';
 import { switchProtocols, type Upgrade } from '../../http/upgrade.ts';
@@ -31,6 +31,8 @@ export async function relayAnswer(
   const { 'content-length': length, ...others } = endToEnd(headers);
   const size = through !== undefined || length === undefined ? {} : { 'content-length': length };
   reply.raw.writeHead(statusCode, { ...others, ...size, ...own });
+  // A watch may say nothing for long, and its client can do nothing, not even stop it, before the headers have come.
+  if (length === undefined) (reply.raw as ServerResponse).flushHeaders();
   answer.message.on('error', () => reply.raw.destroy());
   const sent = new Promise((resolve) => reply.raw.once('close', resolve));
   if (through === undefined) answer.message.pipe(reply.raw);
