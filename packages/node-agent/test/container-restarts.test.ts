@@ -216,6 +216,38 @@ test('a sandbox restarted by hand has lost its containers: all start again in a 
   expect(node.status('web-1').podIP).toBe('10.244.0.3');
 });
 
+test('a container that ends with its sandbox, again and again, waits 10 s each time: that is no crash of its own', async () => {
+  await using node = new FakeNode();
+  const pod = await node.run(aPod());
+  node.engine.end(node.idOf(pod, 'sandbox'), 137);
+  await node.world.advance(10);
+  for (let restartCount = 1; restartCount < 6; restartCount++) {
+    node.engine.end(node.idOf(pod, 'sandbox'), 137);
+    await node.world.advance(9 * second);
+    expect(container(node)).toMatchObject({ restartCount, ready: false });
+    await node.world.advance(1 * second + 10);
+    expect(container(node)).toMatchObject({ restartCount: restartCount + 1, ready: true });
+  }
+  node.engine.end(node.idOf(pod, 'web'), 1);
+  await node.world.advance(10);
+  expect(container(node).state?.waiting?.message).toContain('back-off 10s');
+});
+
+test('a new sandbox gives a container that keeps crashing an early try, and forgives nothing', async () => {
+  await using node = new FakeNode();
+  const pod = await node.run(aPod());
+  for (const waitSeconds of [0, 10, 20]) {
+    node.engine.end(node.idOf(pod, 'web'), 1);
+    await node.world.advance(waitSeconds * second + 10);
+  }
+  node.engine.end(node.idOf(pod, 'sandbox'), 137);
+  await node.world.advance(10 * second + 10);
+  expect(container(node)).toMatchObject({ restartCount: 4, ready: true });
+  node.engine.end(node.idOf(pod, 'web'), 1);
+  await node.world.advance(10);
+  expect(container(node).state?.waiting?.message).toContain('back-off 40s');
+});
+
 test('an agent that comes back finds out that a sandbox or a container was restarted meanwhile', async () => {
   await using node = new FakeNode();
   const pod = await node.run(aPod());

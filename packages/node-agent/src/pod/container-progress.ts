@@ -8,7 +8,7 @@ import {
 } from './observed-container.ts';
 import { freshRun, type RunMemory } from './pod-memory.ts';
 import { currentMember, type PodSituation, type SpecifiedContainer } from './pod-situation.ts';
-import { nextBackoffSeconds, restartDelaySeconds } from './restart-delay.ts';
+import { afterCrash, afterLostSandbox } from './restart-delay.ts';
 
 /** Who restarts a container by hand starts it again at once: so long we keep out of the way. */
 const startedAgainWithinMs = 1000;
@@ -56,15 +56,16 @@ function endedProgress(
 ): ContainerProgress {
   const { exitCode, startError } = member.state;
   const succeeded = exitCode === 0 && startError === '';
-  const isDone = succeeded && !member.isStopped && !isOfFormerSandbox(situation, member);
+  const hasLostSandbox = isOfFormerSandbox(situation, member);
+  const isDone = succeeded && !member.isStopped && !hasLostSandbox;
   if (!runsAgain(pod, container, { isDone, succeeded })) return { kind: 'finished', member, succeeded };
   const { backoffSeconds } = member.identity;
   const endedAtMs = situation.memory.runs.get(member.id)?.endedAtMs ?? situation.nowMs;
   // Somebody took it away, which is no crash: the series stays where it was.
   if (member.removed) return { kind: 'waiting', member, delaySeconds: 0, backoffSeconds, dueMs: endedAtMs };
-  const delaySeconds = restartDelaySeconds({ ...member.state, backoffSeconds });
-  const dueMs = endedAtMs + Math.max(delaySeconds * 1000, member.isStopped ? startedAgainWithinMs : 0);
-  return { kind: 'waiting', member, delaySeconds, backoffSeconds: nextBackoffSeconds(delaySeconds), dueMs };
+  const delay = (hasLostSandbox ? afterLostSandbox : afterCrash)({ ...member.state, backoffSeconds });
+  const dueMs = endedAtMs + Math.max(delay.delaySeconds * 1000, member.isStopped ? startedAgainWithinMs : 0);
+  return { kind: 'waiting', member, ...delay, dueMs };
 }
 
 /**

@@ -11,15 +11,30 @@ export interface EndedRun {
   readonly backoffSeconds: number;
 }
 
-/** Seconds between the end of a run and the next attempt. */
-export function restartDelaySeconds(run: EndedRun): number {
+export interface RestartDelay {
+  /** Between the end of a run and the next attempt. */
+  readonly delaySeconds: number;
+  /** To wait when that attempt ends early as well: kept with it. */
+  readonly backoffSeconds: number;
+}
+
+function dueSecondsOf(run: EndedRun): number {
   const ranMs = run.finishedAtMs - (run.startedAtMs ?? run.finishedAtMs);
   return ranMs >= forgivenAfterMs ? 0 : run.backoffSeconds;
 }
 
-/** The delay after the next one: kept with the attempt that is made after `delaySeconds`. */
-export function nextBackoffSeconds(delaySeconds: number): number {
-  return delaySeconds === 0 ? firstSeconds : Math.min(delaySeconds * 2, longestSeconds);
+export function afterCrash(run: EndedRun): RestartDelay {
+  const delaySeconds = dueSecondsOf(run);
+  return {
+    delaySeconds,
+    backoffSeconds: delaySeconds === 0 ? firstSeconds : Math.min(delaySeconds * 2, longestSeconds),
+  };
+}
+
+/** A run that went with its sandbox, as when the engine restarts, has not crashed: the series stays. The short wait is for a sandbox that keeps ending. */
+export function afterLostSandbox(run: EndedRun): RestartDelay {
+  const dueSeconds = dueSecondsOf(run);
+  return { delaySeconds: Math.min(dueSeconds, firstSeconds), backoffSeconds: Math.max(dueSeconds, firstSeconds) };
 }
 
 /** For failures that leave no container behind (pulls, volumes, sandboxes): same series, without the free first try. */
