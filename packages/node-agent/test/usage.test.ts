@@ -84,10 +84,8 @@ describe('averages between two looks', () => {
     retainOnly: () => undefined,
   };
 
-  test('a pod is told of as soon as all its containers can be measured', async () => {
-    containers = [running('old', 'a', 3_600_000), running('young', 'b', 4_000), running('newborn', 'c', 100)];
-    for (const { id } of containers) readings.set(id, { cpuNanos: 2_000_000_000, memoryBytes: 1_000 });
-    using _meter = new UsageMeter({
+  const startMeter = () =>
+    new UsageMeter({
       series: () => Promise.resolve([]),
       source,
       containers: () => containers,
@@ -95,6 +93,11 @@ describe('averages between two looks', () => {
       log: silentLog,
       onUsage: (usage) => told.push(usage),
     });
+
+  test('a pod is told of as soon as all its containers can be measured', async () => {
+    containers = [running('old', 'a', 3_600_000), running('young', 'b', 4_000), running('newborn', 'c', 100)];
+    for (const { id } of containers) readings.set(id, { cpuNanos: 2_000_000_000, memoryBytes: 1_000 });
+    using _meter = startMeter();
     await world.advance(0);
     // Two seconds of a processor in the four since its start.
     const first = { name: 'young', usage: { cpuNanocores: 500_000_000, memoryBytes: 1_000, windowMs: 4_000 } };
@@ -109,14 +112,7 @@ describe('averages between two looks', () => {
   test('a pod of which only some containers can be measured would look smaller than it is, and is left out', async () => {
     containers = [running('web', 'a', 4_000), running('log', 'a', 100), running('web', 'b', 4_000)];
     for (const { id } of containers) readings.set(id, { cpuNanos: 0, memoryBytes: 1_000 });
-    using _meter = new UsageMeter({
-      series: () => Promise.resolve([]),
-      source,
-      containers: () => containers,
-      world,
-      log: silentLog,
-      onUsage: (usage) => told.push(usage),
-    });
+    using _meter = startMeter();
     await world.advance(0);
     expect(told.at(-1)?.pods).toMatchObject([{ uid: 'b' }]);
     await world.advance(5_000);

@@ -1,5 +1,6 @@
 import { type APIService, ApiError, deepEqual, resources, type Stored } from '@berth/api';
 import type { KindDirectory, ObjectChange, Requester } from '@berth/registry';
+import { messageOf } from '@berth/world';
 import type { ProxiedAnswer, ProxiedRequest } from '../streams/proxy/proxy-exchange.ts';
 import { askExtension, documentOf, type ExtensionReach, extensionTarget } from './extension-server.ts';
 import { toldHeaders } from './front-proxy.ts';
@@ -227,7 +228,7 @@ function resourcesOf(document: unknown): readonly ExtensionResource[] {
 
 function failureOf({ apiService: { spec }, group, version }: ExtensionApi, error: unknown): Availability {
   const { name = '', namespace = '', port = 443 } = spec.service ?? {};
-  const message = error instanceof Error ? error.message : String(error);
+  const message = messageOf(error);
   if (error instanceof ApiError && error.reason === 'NotFound')
     return { status: 'False', reason: 'ServiceNotFound', message: `service/${name} in "${namespace}" is not present` };
   if (error instanceof ApiError && message.startsWith('no endpoints'))

@@ -3,7 +3,7 @@ import { addAbortSignal, Readable } from 'node:stream';
 import { ApiError, type Status } from '@berth/api';
 import type { AnyObject, OwnerKind } from '@berth/controllers';
 import type { DeleteRequest, ObjectName, StoredObject } from '@berth/registry';
-import type { World } from '@berth/world';
+import { messageOf, type World } from '@berth/world';
 import { answerText } from '../http/answer-text.ts';
 import { aggregator, type ExtensionApi, type ExtensionApis } from './extension-apis.ts';
 import { documentBytesMax, sentenceOf } from './extension-server.ts';
@@ -154,7 +154,7 @@ export class KindClient {
       return { code: message.statusCode ?? 0, text: await answerText(message, documentBytesMax) };
     } catch (error) {
       const cause: unknown = deadline.signal.aborted ? deadline.signal.reason : error;
-      const why = cause instanceof Error ? cause.message : String(cause);
+      const why = messageOf(cause);
       throw new ApiError('ServiceUnavailable', `${this.kind.resource}: ${why}`, undefined, { cause });
     }
   }

@@ -9,6 +9,7 @@ import {
   type Resource,
 } from '@berth/controllers';
 import type { ObjectCache, Registry } from '@berth/registry';
+import { messageOf } from '@berth/world';
 import type { Doubt } from '../loops/loop-ports.ts';
 import type { ExtensionApi } from './extension-apis.ts';
 import { type KindClient, outageOf } from './kind-client.ts';
@@ -52,7 +53,7 @@ async function doubtOwner(premise: OwnerIsOver, sources: LiveSources): Promise<D
     const found = await (client === undefined ? readOwn(premise, sources) : client.read(place));
     return isOwnerOver(premise, found) ? undefined : { why: `the owner ${resource} ${place.name} lives` };
   } catch (error) {
-    return { why: wordsOf(error) };
+    return { why: messageOf(error) };
   }
 }
 
@@ -81,7 +82,7 @@ async function doubtRelease(premise: NobodyHolds, sources: LiveSources): Promise
     try {
       if (await hasHolder(premise, client)) return unseen;
     } catch (error) {
-      failures.push(wordsOf(error));
+      failures.push(messageOf(error));
     }
   }
   if (isSettled()) return heldUp(about, failures.join('; '));
@@ -106,8 +107,4 @@ async function hasHolder(premise: NobodyHolds, client: KindClient): Promise<bool
     if (count > objectsMax) throw new Error(`${client.kind.resource} has more than ${objectsMax} objects`);
   }
   return false;
-}
-
-function wordsOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -1,7 +1,7 @@
 import { type Namespace, type ObjectMeta, resources, type Stored } from '@berth/api';
 import type { ExtensionContent, ExtensionRemainder } from '@berth/controllers';
 import type { ObjectCache, Registry } from '@berth/registry';
-import type { World } from '@berth/world';
+import { messageOf, type World } from '@berth/world';
 import {
   aggregator,
   type ExtensionApi,
@@ -122,7 +122,7 @@ export class NamespaceSweeps implements Disposable {
           const finalizers = left.flatMap(({ finalizers: own = [] }) => own);
           if (left.length > 0) remaining.push({ resource, count: left.length, finalizers });
         } catch (error) {
-          failures.push(`${resource}: ${error instanceof Error ? error.message : String(error)}`);
+          failures.push(`${resource}: ${messageOf(error)}`);
         }
       }
     }

@@ -10,7 +10,7 @@ import {
 } from '@berth/api';
 import type { MetricReadings, MetricSubject } from '@berth/controllers';
 import type { KindDirectory, Requester } from '@berth/registry';
-import type { World } from '@berth/world';
+import { messageOf, type World } from '@berth/world';
 import type { ExtensionApi, ExtensionApis } from '../aggregation/extension-apis.ts';
 import { documentOf } from '../aggregation/extension-server.ts';
 
@@ -185,7 +185,7 @@ export class AdapterMetrics implements MetricReadings, Disposable {
     } catch (error) {
       // The last answer holds until it is too old.
       const cause: unknown = ending.signal.aborted ? ending.signal.reason : error;
-      question.failure = cause instanceof Error ? cause.message : String(cause);
+      question.failure = messageOf(cause);
     }
   }
 }
