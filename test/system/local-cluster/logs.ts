@@ -8,9 +8,17 @@ import { until } from '../support/waiting.ts';
 const namespace = 'logs';
 const withinMs = 20_000;
 
-/** Writes a line whenever a file appears, and ends when another one does: the test sets the pace. */
-const scribe =
-  'echo ready; n=0; while [ ! -e /tmp/end ]; do if [ -e /tmp/go ]; then rm /tmp/go; n=$((n+1)); echo line $n; fi; sleep 0.05; done; echo the end';
+/**
+ * Writes a line at one signal and ends at another: the test sets the pace.
+ * Signals, since a command in the container that made it end could be killed with it.
+ */
+const scribe = [
+  "trap 'n=$((n+1)); echo line $n' USR1",
+  "trap 'echo the end; exit 0' USR2",
+  'n=0',
+  'echo ready',
+  'while :; do sleep 0.05; done',
+].join('; ');
 
 export function logs(cluster: Cluster): void {
   const kubectl = storyNamespace(cluster, namespace);
@@ -18,18 +26,16 @@ export function logs(cluster: Cluster): void {
   test('logs --follow shows every line as it is written and ends with the container', async () => {
     await kubectl.apply(singlePod('scribe', { command: [...endingOnRequest(scribe)] }, { restartPolicy: 'Never' }));
     await kubectl.run('wait', 'pod/scribe', '--for=condition=Ready', '--timeout=30s');
-    const inside = await containerOf(cluster, 'scribe');
+    const signal = await signalsTo(cluster, 'scribe');
     await using following = kubectl.start('logs', '--follow', 'scribe');
+    const arrival = (line: string): Promise<string> =>
+      until({ what: `"${line}" arrives`, withinMs, look: () => following.stdout, isSo: (seen) => seen.includes(line) });
+    await arrival('ready');
     for (const line of ['line 1', 'line 2', 'line 3']) {
-      await inside('touch', '/tmp/go');
-      await until({
-        what: `"${line}" arrives`,
-        withinMs,
-        look: () => following.stdout,
-        isSo: (seen) => seen.includes(line),
-      });
+      await signal('USR1');
+      await arrival(line);
     }
-    await inside('touch', '/tmp/end');
+    await signal('USR2');
     expect(await following.ended()).toBe(0);
     expect(following.stdout).toBe('ready\nline 1\nline 2\nline 3\nthe end\n');
   });
@@ -73,10 +79,10 @@ export function logs(cluster: Cluster): void {
   });
 }
 
-/** Runs commands in the only container of a pod, from the side of the engine. */
-async function containerOf(cluster: Cluster, pod: string): Promise<(...command: readonly string[]) => Promise<string>> {
+/** Sends signals to the only container of a pod, from the side of the engine. */
+async function signalsTo(cluster: Cluster, pod: string): Promise<(signal: string) => Promise<string>> {
   const kubectl = cluster.kubectl.in(namespace);
   const id = await kubectl.run('get', 'pod', pod, '-o', 'jsonpath={.status.containerStatuses[0].containerID}');
   const engine = cluster.engineOf(await kubectl.run('get', 'pod', pod, '-o', 'jsonpath={.spec.nodeName}'));
-  return (...command) => engine.run('exec', id.replace('docker://', ''), ...command);
+  return (signal) => engine.run('kill', '--signal', signal, id.replace('docker://', ''));
 }
