@@ -218,11 +218,16 @@ export function podFeatures(cluster: Cluster): void {
   });
 
   test('a failing liveness probe restarts the container', async () => {
-    const livenessProbe = { httpGet: { path: '/healthz', port: 8080 }, periodSeconds: 1, failureThreshold: 1 };
-    const startupProbe = { tcpSocket: { port: 8080 }, periodSeconds: 1 };
-    await kubectl.apply(singlePod('alive', { livenessProbe, startupProbe }, { terminationGracePeriodSeconds: 1 }));
+    // On a busy machine an answer may be late, and a start slow: only the missing file is to fail a probe.
+    const often = { periodSeconds: 1, timeoutSeconds: 10 };
+    const livenessProbe = { httpGet: { path: '/healthz', port: 8080 }, ...often, failureThreshold: 1 };
+    const startupProbe = { tcpSocket: { port: 8080 }, ...often, failureThreshold: 30 };
+    const volumeMounts = [{ name: 'pages', mountPath: '/tmp/www' }];
+    const volumes = [{ name: 'pages', hostPath: { path: hostFolder, type: 'Directory' } }];
+    await kubectl.apply(singlePod('alive', { livenessProbe, startupProbe, volumeMounts }, { volumes }));
     await kubectl.run('wait', 'pod/alive', '--for=condition=Ready', '--timeout=30s');
-    await exec('alive', 'rm', '/tmp/www/healthz');
+    // From outside: a command in the container could be killed by the restart that it causes.
+    rmSync(join(hostFolder, 'healthz'));
     await until({
       what: 'one restart is counted',
       withinMs,
@@ -230,16 +235,13 @@ export function podFeatures(cluster: Cluster): void {
       isSo: ({ status }) => status?.containerStatuses?.[0]?.restartCount === 1,
     });
     await kubectl.run('wait', 'pod/alive', '--for=condition=Ready', '--timeout=30s');
-    expect(
-      await kubectl.run(
-        'get',
-        'events',
-        '--field-selector',
-        'involvedObject.name=alive',
-        '-o',
-        'jsonpath={.items[*].reason}',
-      ),
-    ).toMatch(/Unhealthy/);
+    const unhealthy = 'involvedObject.name=alive,reason=Unhealthy';
+    await until({
+      what: 'an event names the probe',
+      withinMs,
+      look: () => kubectl.run('get', 'events', '--field-selector', unhealthy, '-o', 'jsonpath={.items[*].message}'),
+      isSo: (said) => said.includes('Liveness probe failed'),
+    });
   });
 
   test('a container is asked to stop, may say goodbye, and is killed when its grace is over', async () => {
