@@ -26,8 +26,8 @@ echo "args: $0 $1"
 echo "literal: $LITERAL; composed: $COMPOSED; from a map: $GREETING; all of a map: $COLOUR; secret: $PASSWORD"
 echo "pod: $POD_NAME on $NODE_NAME with $POD_IP; memory limit: $MEMORY_LIMIT"
 echo "init left: $(cat /work/init)"
-echo "files: $(cat /config/greeting) $(cat /secret/password) $(ls /config)"
 echo "from the pod" > /host/file
+echo "files: $(cat /config/greeting) $(cat /secret/password) $(ls /config)"
 trap 'exit 0' TERM
 while :; do cat /config/greeting > /work/seen; sleep 0.1; done
 `;
@@ -108,7 +108,7 @@ export function podFeatures(cluster: Cluster): void {
       what: 'the container has reported',
       withinMs,
       look: () => kubectl.run('logs', 'rich'),
-      isSo: (seen) => seen.includes('files:'),
+      isSo: (seen) => /^files:.*\n.*\n/m.test(seen),
     });
     expect(said.trimEnd().split('\n')).toEqual([
       'args: zero one',
@@ -246,7 +246,8 @@ export function podFeatures(cluster: Cluster): void {
 
   test('a container is asked to stop, may say goodbye, and is killed when its grace is over', async () => {
     await kubectl.apply(
-      singlePod('polite', {}),
+      // It ends when it is asked to, however late a busy machine gets round to that.
+      singlePod('polite', {}, { terminationGracePeriodSeconds: 30 }),
       singlePod(
         'stubborn',
         { command: ['sh', '-c', "trap '' TERM; while :; do sleep 0.2; done"] },
