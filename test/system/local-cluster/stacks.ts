@@ -7,6 +7,7 @@ import type { Cluster } from '../support/cluster.ts';
 import { run } from '../support/command.ts';
 import { ask } from '../support/http-answers.ts';
 import { image, newerImage } from '../support/test-image.ts';
+import { until } from '../support/waiting.ts';
 
 const port = 18_080;
 const url = `http://localhost:${port}/`;
@@ -38,6 +39,16 @@ volumes: {data: }
 secrets: {password: {file: password.txt}}
 `;
 }
+
+/** Without a health check a new copy would get requests as soon as it runs, which may be before it listens. */
+const smallerFile = `
+services:
+  web:
+    image: ${newerImage}
+    ports: ["${port}:8080"]
+    deploy: {replicas: 2, update_config: {order: start-first}}
+    healthcheck: {test: "wget -q -O - http://127.0.0.1:8080/healthz", start_period: 30s, start_interval: 1s}
+`;
 
 /** Compose files become running applications: `berth stack`. */
 export function stacks(cluster: Cluster): void {
@@ -75,16 +86,21 @@ export function stacks(cluster: Cluster): void {
 
   test('an update leaves no gap, and what is no longer in the file goes; its volume stays', async () => {
     await cluster.kubectl.run('exec', '-n', 'shop', 'deployment/my-db', '--', 'touch', '/data/mine');
-    const smaller = `services:\n  web:\n    image: ${newerImage}\n    ports: ["${port}:8080"]\n    deploy: {replicas: 2, update_config: {order: start-first}}\n`;
     let isOver = false;
-    const update = deploy(smaller).finally(() => {
+    const update = deploy(smallerFile).finally(() => {
       isOver = true;
     });
     for (; !isOver; await pause(requestGapMs)) expect((await ask(url, 10_000)).status).toBe(200);
     const { code, stdout } = await update;
     expect(code).toBe(0);
     expect(stdout).toContain('deployment.apps/my-db deleted: it is no longer in the file');
-    expect(await answer()).toMatch(/version 2/);
+    // The last old copy may still be on its way out.
+    await until({
+      what: 'the new version answers',
+      withinMs: 30_000,
+      look: answer,
+      isSo: (page) => /version 2/.test(page),
+    });
     await deploy(composeFile(newerImage));
     expect(await cluster.kubectl.run('exec', '-n', 'shop', 'deployment/my-db', '--', 'ls', '/data')).toBe('mine\n');
   });
