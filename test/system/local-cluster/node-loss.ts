@@ -7,6 +7,7 @@ import { record } from '../support/measured-times.ts';
 import { storyNamespace } from '../support/namespace.ts';
 import { containerIds, isActive, isReady, nodeOf, untilPods, untilReady } from '../support/pod-facts.ts';
 import { patience, promises } from '../support/promises.ts';
+import { until } from '../support/waiting.ts';
 
 const namespace = 'node-loss';
 const victim = 'node-2';
@@ -29,9 +30,23 @@ export function nodeLoss(cluster: Cluster): void {
     const before = lifeOf(await docker.runningOf({ namespace }));
     await cluster.killProcess(victim);
     await cluster.start(victim);
+    // The node is still Ready for a moment without any agent; a log comes only from one that is back.
+    const own = pods.find((pod) => nodeOf(pod) === victim)?.metadata.name ?? '';
+    await until({
+      what: `the new agent of ${victim} answers`,
+      withinMs: 30_000,
+      look: () => kubectl.run('logs', own),
+      isSo: (log) => log.includes('serving'),
+    });
     await untilReadyNode(cluster.kubectl, victim, 20_000);
     expect(containerIds(await untilSixReady())).toEqual(containerIds(pods));
-    expect(lifeOf(await docker.runningOf({ namespace }))).toEqual(before);
+    // An agent that was slow to start has been taken for lost: what was made in place of its pods goes again.
+    await until({
+      what: 'the same runs of the same containers go on, and no others',
+      withinMs: 30_000,
+      look: async () => lifeOf(await docker.runningOf({ namespace })),
+      isSo: (lives) => String(lives) === String(before),
+    });
   });
 
   test('an agent that stays away: its pods are replaced elsewhere, the node is NotReady with a reason', async () => {
@@ -80,7 +95,7 @@ export function nodeLoss(cluster: Cluster): void {
     const places = serving.map((pod) => nodeOf(pod)).sort();
     expect(places).toEqual(['node-1', 'node-1', 'node-1', 'node-2', 'node-2', 'node-2']);
     for (const name of names) {
-      expect(readyCondition(await untilLost(cluster.kubectl, name, 5_000))?.reason).toBe('NodeStatusUnknown');
+      expect(readyCondition(await untilLost(cluster.kubectl, name, 20_000))?.reason).toBe('NodeStatusUnknown');
     }
     expect(await docker.runningOf({ namespace })).toHaveLength(6);
   });

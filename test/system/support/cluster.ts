@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ClusterPlan } from '../../../packages/cli/src/dev/cluster-plan.ts';
 import { devFolder, readState } from '../../../packages/cli/src/dev/cluster-state.ts';
+import { processOf } from '../../../packages/cli/src/dev/launched-process.ts';
 import { footprintOf } from '../../../packages/cli/src/dev/machine-footprint.ts';
 import { attempt, type CommandResult, root, run } from './command.ts';
 import { Docker } from './docker.ts';
@@ -108,11 +109,17 @@ export class Cluster {
     return leader;
   }
 
-  /** SIGKILL for the Berth process of a host; what it runs stays. */
+  /** SIGKILL for the Berth process of a host, which has ended when this returns; what it runs stays. */
   async killProcess(name: string): Promise<void> {
     const { pid } = await this.host(name);
     if (pid === undefined) throw new Error(`${name} is down already`);
     process.kill(pid, 'SIGKILL');
+    await until({
+      what: `${name} has ended`,
+      withinMs: 30_000,
+      look: () => processOf(pid),
+      isSo: (left) => left === undefined,
+    });
   }
 
   start(name: string): Promise<string> {
