@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { webDeployment } from '../support/manifests.ts';
 import { image, newerImage } from '../support/test-image.ts';
+import { until } from '../support/waiting.ts';
 import { type Version, withEach, withEachInTurn } from './kubectl-versions.ts';
 
 const timeout = '--timeout=60s';
@@ -221,7 +222,12 @@ export function writingCommands(versions: readonly Version[]): void {
       expect(
         Number(await kubectl.run('get', 'service', 'web-port', '-o', 'jsonpath={.spec.ports[0].nodePort}')),
       ).toBeGreaterThanOrEqual(30_000);
-      expect(await kubectl.run('describe', 'service', 'single')).toMatch(/Endpoints: +10\.244\.\d+\.\d+:8080/);
+      await until({
+        what: 'the service has the pod as its endpoint',
+        withinMs: 30_000,
+        look: () => kubectl.run('describe', 'service', 'single'),
+        isSo: (said) => /Endpoints: +10\.244\.\d+\.\d+:8080/.test(said),
+      });
     }),
   );
 

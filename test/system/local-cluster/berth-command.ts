@@ -4,6 +4,7 @@ import type { Cluster } from '../support/cluster.ts';
 import { webDeployment } from '../support/manifests.ts';
 import { storyNamespace } from '../support/namespace.ts';
 import { untilReady } from '../support/pod-facts.ts';
+import { until } from '../support/waiting.ts';
 
 const namespace = 'without-kubectl';
 
@@ -25,6 +26,8 @@ export function berthCommand(cluster: Cluster): void {
   });
 
   test("berth get prints the server's tables, as kubectl does", async () => {
+    // The Deployment counts its pods a moment after they are Ready.
+    await kubectl.run('rollout', 'status', 'deployment/web', '--timeout=30s');
     const said = await cluster.berth('get', 'deployments', '-n', namespace);
     expect(said.replaceAll(/ +/g, ' ')).toMatch(/^NAME READY UP-TO-DATE AVAILABLE AGE\nweb 2\/2 2 2 \S+\n$/);
     const nodes = await cluster.berth('get', 'nodes', '-o', 'name');
@@ -57,12 +60,17 @@ export function berthCommand(cluster: Cluster): void {
   });
 
   test('berth status says in one glance that all is well', async () => {
-    const { code, stdout } = await cluster.attemptBerth(['status']);
+    // Pods of the demo may still be recovering from the loss of their nodes.
+    const { stdout } = await until({
+      what: 'berth status finds no problem',
+      withinMs: 30_000,
+      look: () => cluster.attemptBerth(['status']),
+      isSo: ({ code }) => code === 0,
+    });
     const { items, leader } = await cluster.servers();
     for (const { name } of items)
       expect(stdout).toMatch(new RegExp(`^${name} +ready +${name === leader ? 'leader' : 'voter'} `, 'm'));
     expect(stdout).toContain('Nodes: 4 of 4 ready');
-    expect(code).toBe(0);
   });
 
   test('a refusal ends with exit code 1 and a sentence', async () => {

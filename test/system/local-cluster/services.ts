@@ -148,16 +148,13 @@ export function services(cluster: Cluster): void {
     await answersOf(`http://${spec().clusterIP}/`);
     const ip = pods[0]?.status?.podIP;
     expect(await kubectl.run('get', 'endpoints', 'web', '--no-headers')).toContain(`${ip}:8080`);
-    expect(
-      await kubectl.run(
-        'get',
-        'endpointslices',
-        '-l',
-        'kubernetes.io/service-name=web',
-        '-o',
-        'jsonpath={.items[*].endpoints[*].addresses[*]}',
-      ),
-    ).toBe(ip);
+    const addresses = 'jsonpath={.items[*].endpoints[*].addresses[*]}';
+    await until({
+      what: `the slices name ${ip} alone`,
+      withinMs,
+      look: () => kubectl.run('get', 'endpointslices', '-l', 'kubernetes.io/service-name=web', '-o', addresses),
+      isSo: (seen) => seen === ip,
+    });
   });
 
   test('a deleted service answers no more', async () => {

@@ -73,7 +73,13 @@ export function start(cluster: Cluster, printed: () => string): void {
   });
 
   test('three servers in both data centers form one control plane with one leader', async () => {
-    const { items, leader } = await cluster.servers();
+    // A server that has joined is ready before it is promoted.
+    const { items, leader } = await until({
+      what: 'all servers vote',
+      withinMs: 20_000,
+      look: () => cluster.servers(),
+      isSo: (list) => list.items.every(({ role }) => role === 'voter'),
+    });
     expect(items.map(({ name, role }) => [name, role])).toEqual([
       ['server-1', 'voter'],
       ['server-2', 'voter'],

@@ -61,12 +61,20 @@ export function volumes(cluster: Cluster): void {
   let places: readonly string[] = [];
   const after = (starts: number): readonly string[] =>
     places.map((place) => [place, ...Array.from({ length: starts }, () => 'started')].join(' '));
+  /** A copy is Ready as soon as it runs, which is before it has written anything. */
+  const untilStarted = (pods: readonly Pod[], starts: number): Promise<readonly string[]> =>
+    until({
+      what: `the copies say ${after(starts).join('; ')}`,
+      withinMs,
+      look: () => copies(pods),
+      isSo: (said) => String(said) === String(after(starts)),
+    });
 
   test('each copy of a StatefulSet has a volume of its own', async () => {
     await kubectl.apply(database);
     const pods = await ready();
     places = pods.map((pod) => [pod.metadata.name, nodeOf(pod), pod.metadata.name].join(' ')).sort();
-    expect(await copies(pods)).toEqual(after(1));
+    await untilStarted(pods, 1);
     expect(await kubectl.run('get', 'pvc', 'data-db-0', '--no-headers')).toMatch(
       /^data-db-0 +Bound +pvc-\S+ +10Mi +RWO +standard /,
     );
@@ -74,7 +82,7 @@ export function volumes(cluster: Cluster): void {
 
   test('all pods are deleted: the new ones have the same names, nodes and data', async () => {
     await kubectl.run('delete', 'pod', '-l', 'app=db');
-    expect(await copies(await ready())).toEqual(after(2));
+    await untilStarted(await ready(), 2);
   });
 
   test('the agent is killed and the containers are removed: they come back with their data', async () => {
@@ -123,7 +131,13 @@ export function volumes(cluster: Cluster): void {
       isSo: (pods) => pods.length === 3 && pods.every((pod) => isActive(pod) && isReady(pod)),
     });
     expect(fresh).toBeDefined();
-    expect(await kubectl.run('exec', 'db-2', '--', 'cat', '/data/starts')).toBe('started\n');
+    const starts = await until({
+      what: 'db-2 has noted its start',
+      withinMs,
+      look: () => kubectl.run('exec', 'db-2', '--', 'cat', '/data/starts'),
+      isSo: (seen) => seen !== '',
+    });
+    expect(starts).toBe('started\n');
     const { items } = await kubectl.json<{ items: PersistentVolume[] }>('get', 'pv');
     expect(items.map(({ metadata }) => metadata.name)).not.toContain(volume);
   });

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import type { Cluster } from '../support/cluster.ts';
 import { webDeployment } from '../support/manifests.ts';
 import { storyNamespace } from '../support/namespace.ts';
+import { untilReady } from '../support/pod-facts.ts';
 import { image } from '../support/test-image.ts';
 import { until } from '../support/waiting.ts';
 
@@ -60,6 +61,8 @@ export function workloads(cluster: Cluster): void {
       isSo: (answer) => answer.includes(address),
     });
     await kubectl.run('delete', 'pod', 'db-1');
+    // The status of the set may still be that of before the deletion.
+    await untilReady(kubectl, namespace, { app: 'db', count: 2, withinMs });
     await kubectl.run('rollout', 'status', 'statefulset/db', '--timeout=60s');
     expect((await podsOf('db')).map(({ metadata }) => metadata.name)).toEqual(['db-0', 'db-1']);
   });
