@@ -39,7 +39,7 @@ export function start(cluster: Cluster, printed: () => string): void {
     const tookSeconds = Number(/from start to answering demo in ([\d.]+) s/.exec(printed())?.[1]);
     record(promises.demoAnswers, tookSeconds * 1000);
     expect(tookSeconds * 1000).toBeLessThan(patience(promises.demoAnswers));
-    const answer = await ask(demoUrl(printed()));
+    const answer = await ask(demoUrl(printed()), 20_000);
     expect(answer.status).toBe(200);
     expect(answer.body).toMatch(/<html/i);
   });

@@ -66,7 +66,7 @@ export function streams(cluster: Cluster): void {
       isSo: (seen) => seen.includes('Forwarding from 127.0.0.1:'),
     });
     const port = /127\.0\.0\.1:(\d+)/.exec(said)?.[1];
-    expect((await ask(`http://127.0.0.1:${port}/`)).body).toContain(pod);
+    expect((await ask(`http://127.0.0.1:${port}/`, withinMs)).body).toContain(pod);
   });
 
   test('debug adds a container that sees the processes of another one', async () => {
