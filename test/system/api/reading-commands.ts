@@ -118,7 +118,12 @@ export function readingCommands(versions: readonly Version[]): void {
       await kubectl.apply(
         singlePod('brief', { command: ['sh', '-c', 'echo first; sleep 1; echo last'] }, { restartPolicy: 'Never' }),
       );
-      await kubectl.run('wait', 'pod/brief', '--for=jsonpath={.status.phase}=Running', '--timeout=30s').catch(() => {});
+      await until({
+        what: 'brief has started',
+        withinMs: 30_000,
+        look: () => kubectl.run('get', 'pod', 'brief', '-o', 'jsonpath={.status.phase}'),
+        isSo: (phase) => phase === 'Running' || phase === 'Succeeded',
+      });
       expect(await kubectl.run('logs', '--follow', 'brief')).toBe('first\nlast\n');
     }),
   );
