@@ -4,14 +4,12 @@ import { startAgent } from '../../src/agent.ts';
 import { EngineNode, engine, untilTerminated } from '../support/engine-node.ts';
 import { bareSpec } from '../support/fake-node.ts';
 
-const timeout = 60_000;
-
 async function get(port: number | undefined, path: string): Promise<{ readonly code: number; readonly text: string }> {
   const answer = await fetch(`http://127.0.0.1:${port}${path}`);
   return { code: answer.status, text: await answer.text() };
 }
 
-test('an agent tells about itself on a loopback port, and to its server', { timeout }, async () => {
+test('an agent tells about itself on a loopback port, and to its server', async () => {
   await using node = await EngineNode.open({
     metricsListen: '127.0.0.1:0',
     labels: { 'topology.kubernetes.io/zone': 'z1' },
@@ -51,7 +49,7 @@ test('an agent tells about itself on a loopback port, and to its server', { time
   expect(await get(port, '/readyz')).toEqual({ code: 503, text: 'no server can be reached\n' });
 });
 
-test('started while no server can be reached, an agent goes on with what they said last', { timeout }, async () => {
+test('started while no server can be reached, an agent goes on with what they said last', async () => {
   await using node = await EngineNode.open();
   node.server.synced();
   const pod = await node.run(node.pod('offline', { command: untilTerminated() }));
@@ -83,9 +81,7 @@ test('a node that has not joined says how to', async () => {
   );
 });
 
-test('an image is removed with all its names, and keeps them all while anybody has a container of it', {
-  timeout,
-}, async () => {
+test('an image is removed with all its names, and keeps them all while anybody has a container of it', async () => {
   const name = `berth.test/unused-${process.pid}`;
   await engine.importImage(new Uint8Array(1024), `${name}:1`, { entrypoint: ['/none'], purpose: 'test' });
   const { id = '' } = (await engine.inspectImage(`${name}:1`)) ?? {};

@@ -7,14 +7,13 @@ import { EngineNode, untilTerminated } from '../support/engine-node.ts';
 import { json } from '../support/scripted-server.ts';
 import { StorageDriver } from '../support/storage-driver.ts';
 
-const timeout = 60_000;
 let node: EngineNode;
 
 beforeAll(async () => {
   node = await EngineNode.open();
   node.server.synced();
-}, timeout);
-afterAll(() => node[Symbol.asyncDispose](), timeout);
+});
+afterAll(() => node[Symbol.asyncDispose]());
 
 /** What the servers send before a pod with the claim `data`. */
 function sendClaim(spec: PersistentVolume['spec'], annotations: Readonly<Record<string, string>> = {}): void {
@@ -47,7 +46,7 @@ function run(name: string, volume: object): Promise<Pod> {
   );
 }
 
-test('the folder of a claim outlives its pods, and goes when the servers say so', { timeout }, async () => {
+test('the folder of a claim outlives its pods, and goes when the servers say so', async () => {
   const csi = { driver: 'folder.berth.dev', volumeHandle: 'pvc-1', volumeAttributes: { node: node.name } };
   const folder = join(node.dataDir, 'volumes/pvc-1');
   const persistentVolumeClaim = { claimName: 'data' };
@@ -66,7 +65,7 @@ test('the folder of a claim outlives its pods, and goes when the servers say so'
   await expect.poll(() => existsSync(folder)).toBe(false);
 });
 
-test('a storage driver mounts a volume for the pod that asks for it, and takes it back', { timeout }, async () => {
+test('a storage driver mounts a volume for the pod that asks for it, and takes it back', async () => {
   const kubeletDir = join(node.folder, 'kubelet');
   const driver = new StorageDriver();
   driver.onPublish = (target) => {
@@ -88,9 +87,7 @@ test('a storage driver mounts a volume for the pod that asks for it, and takes i
   }
 });
 
-test('a local block volume is a device in the container, and is given back when the pod has ended', {
-  timeout,
-}, async () => {
+test('a local block volume is a device in the container, and is given back when the pod has ended', async () => {
   const path = join(node.folder, 'disk');
   // A number that is kept for experiments: the device is looked at, never opened.
   execFileSync('mknod', [path, 'b', '60', '9']);

@@ -5,7 +5,6 @@ import { expect, test } from 'vitest';
 import { EngineNode, untilTerminated } from '../support/engine-node.ts';
 import { json, ScriptedServer } from '../support/scripted-server.ts';
 
-const timeout = 90_000;
 const main = fileURLToPath(new URL('../../src/main.ts', import.meta.url));
 
 /** The agent of a node as a process of its own, which can be killed like one. */
@@ -22,9 +21,7 @@ async function kill(agent: ChildProcess): Promise<void> {
   await ended;
 }
 
-test('killed and started again, an agent finds its containers untouched, and a server that joined after the node did', {
-  timeout,
-}, async () => {
+test('killed and started again, an agent finds its containers untouched, and a server that joined after the node did', async () => {
   await using node = await EngineNode.open();
   // From here on it is a process; all that its node knows of servers is the one it joined at.
   await node.stop();

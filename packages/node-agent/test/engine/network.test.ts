@@ -8,7 +8,6 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { EngineNode, machine, untilTerminated } from '../support/engine-node.ts';
 import { ask, runInNetwork, whoPath, whoServer } from '../support/pod-program.ts';
 
-const timeout = 60_000;
 let node: EngineNode;
 let server: Pod;
 let second: Pod;
@@ -24,8 +23,8 @@ beforeAll(async () => {
     node.run(node.pod('second', { command: whoServer, ...probe })),
     node.run(node.pod('client', { command: untilTerminated() })),
   ]);
-}, timeout);
-afterAll(() => node[Symbol.asyncDispose](), timeout);
+});
+afterAll(() => node[Symbol.asyncDispose]());
 
 function ipOf(pod: Pod): string {
   return node.server.statusOf(pod.metadata.name ?? '')?.podIP ?? '';
@@ -80,13 +79,13 @@ async function routeBeside(others: agentV1.NodeRoute[], ...services: agentV1.Ser
 
 const uid = (pod: Pod) => pod.metadata.uid;
 
-test('pods reach each other and see each other’s own address; the machine reaches them too', { timeout }, async () => {
+test('pods reach each other and see each other’s own address; the machine reaches them too', async () => {
   const url = `http://${ipOf(server)}:8080${whoPath}`;
   expect(await runInNetwork(uid(client), ask(url))).toBe(`server ${ipOf(client)}`);
   expect(await runInNetwork(undefined, ask(url))).toMatch(/^server 10\.251\.\d+\.1$/);
 });
 
-test('a service spreads over its endpoints and keeps the client’s address', { timeout }, async () => {
+test('a service spreads over its endpoints and keeps the client’s address', async () => {
   await route(service({}, { endpoints: [endpoint(server), endpoint(second)] }));
   const answers = (await runInNetwork(uid(client), ask(`http://${node.block.serviceIp(10)}${whoPath}`, 40))).split(
     '\n',
@@ -94,9 +93,7 @@ test('a service spreads over its endpoints and keeps the client’s address', { 
   expect(new Set(answers)).toEqual(new Set([`server ${ipOf(client)}`, `second ${ipOf(client)}`]));
 });
 
-test('a service that prefers near pods is answered by those of the zone, as long as there are any', {
-  timeout,
-}, async () => {
+test('a service that prefers near pods is answered by those of the zone, as long as there are any', async () => {
   const answersOf = async (...places: agentV1.Endpoint[]): Promise<ReadonlySet<string>> => {
     await route(service({}, { endpoints: places }));
     const answers = await runInNetwork(uid(client), ask(`http://${node.block.serviceIp(10)}${whoPath}`, 20));
@@ -107,19 +104,19 @@ test('a service that prefers near pods is answered by those of the zone, as long
   expect(await answersOf(far)).toEqual(new Set(['second']));
 });
 
-test('a program of the machine reaches a service as well', { timeout }, async () => {
+test('a program of the machine reaches a service as well', async () => {
   await route(service({}, { endpoints: [endpoint(server)] }));
   expect(await runInNetwork(undefined, ask(`http://${node.block.serviceIp(10)}${whoPath}`))).toMatch(/^server /);
 });
 
-test('a pod reaches itself through its service', { timeout }, async () => {
+test('a pod reaches itself through its service', async () => {
   await route(service({}, { endpoints: [endpoint(server)] }));
   expect(await runInNetwork(uid(server), ask(`http://${node.block.serviceIp(10)}${whoPath}`))).toMatch(
     /^server 10\.251\.\d+\.1$/,
   );
 });
 
-test('a node port answers on every address of the machine, loopback included, and for pods', { timeout }, async () => {
+test('a node port answers on every address of the machine, loopback included, and for pods', async () => {
   await route(service({}, { nodePort: node.block.port(0), endpoints: [endpoint(server)] }));
   const bridge = ipOf(server).replace(/\d+$/, '1');
   const outer = Object.values(networkInterfaces())
@@ -135,7 +132,7 @@ test('a node port answers on every address of the machine, loopback included, an
   );
 });
 
-test('even a hostile pod cannot reach what listens on the machine’s loopback address', { timeout }, async () => {
+test('even a hostile pod cannot reach what listens on the machine’s loopback address', async () => {
   const hostile = await node.run(node.pod('hostile', { command: untilTerminated() }));
   const listener = createServer((socket) => socket.end('secret'));
   await new Promise<void>((resolve) => listener.listen(0, '127.0.0.1', resolve));
@@ -153,18 +150,14 @@ test('even a hostile pod cannot reach what listens on the machine’s loopback a
   await node.delete(hostile);
 });
 
-test('without endpoints a service refuses at once, for pods and for the machine; so does a port it does not have', {
-  timeout,
-}, async () => {
+test('without endpoints a service refuses at once, for pods and for the machine; so does a port it does not have', async () => {
   await route(service({}));
   expect(await runInNetwork(uid(client), ask(`http://${node.block.serviceIp(10)}${whoPath}`))).toBe('ECONNREFUSED');
   expect(await runInNetwork(undefined, ask(`http://${node.block.serviceIp(10)}${whoPath}`))).toBe('ECONNREFUSED');
   expect(await runInNetwork(uid(client), ask(`http://${node.block.serviceIp(10)}:81${whoPath}`))).toBe('ECONNREFUSED');
 });
 
-test('an endpoint that ends is left out as long as another one is ready, and serves when none is', {
-  timeout,
-}, async () => {
+test('an endpoint that ends is left out as long as another one is ready, and serves when none is', async () => {
   const ending = { ready: false, serving: true, terminating: true };
   await route(service({}, { endpoints: [endpoint(server, 8080, ending), endpoint(second)] }));
   const answers = await runInNetwork(uid(client), ask(`http://${node.block.serviceIp(10)}${whoPath}`, 10));
@@ -175,7 +168,7 @@ test('an endpoint that ends is left out as long as another one is ready, and ser
   );
 });
 
-test('with ClientIP affinity a client stays where it is, also when the service changes', { timeout }, async () => {
+test('with ClientIP affinity a client stays where it is, also when the service changes', async () => {
   await route(service({ affinitySeconds: 600 }, { endpoints: [endpoint(server), endpoint(second)] }));
   const first = new Set(
     (await runInNetwork(uid(client), ask(`http://${node.block.serviceIp(10)}${whoPath}`, 10))).split('\n'),
@@ -190,7 +183,7 @@ test('with ClientIP affinity a client stays where it is, also when the service c
   expect(after).toEqual(first);
 });
 
-test('an external address and a local-only policy are honoured', { timeout }, async () => {
+test('an external address and a local-only policy are honoured', async () => {
   await route(
     service(
       { externalIps: [node.block.externalIp(0)], internalTrafficPolicy: 'Local', externalTrafficPolicy: 'Local' },
@@ -203,9 +196,7 @@ test('an external address and a local-only policy are honoured', { timeout }, as
   expect(await runInNetwork(undefined, ask(`http://127.0.0.1:${node.block.port(1)}${whoPath}`))).toMatch(/^server /);
 });
 
-test('a load balancer answers at the node’s address, but not where a program of the machine listens', {
-  timeout,
-}, async () => {
+test('a load balancer answers at the node’s address, but not where a program of the machine listens', async () => {
   const listener = createServer((socket) => socket.end('HTTP/1.0 200 OK\r\n\r\nthe machine itself'));
   await new Promise<void>((resolve) => listener.listen(0, resolve));
   const { port: taken } = listener.address() as AddressInfo;
@@ -246,7 +237,7 @@ async function withOtherMachine(program: string, use: (ip: string) => Promise<vo
   }
 }
 
-test('a node port at 127.0.0.1 is served by a pod of another machine, too', { timeout }, async () => {
+test('a node port at 127.0.0.1 is served by a pod of another machine, too', async () => {
   const program = `require('node:http').createServer((_, answer) => answer.end('far')).listen(8080, () => console.log('up'))`;
   await withOtherMachine(program, async (ip) => {
     const far = { ...endpoint(server), ip, nodeName: 'far', hostname: 'far' };
@@ -256,9 +247,7 @@ test('a node port at 127.0.0.1 is served by a pod of another machine, too', { ti
   });
 });
 
-test('UDP reaches an endpoint and follows it when it moves, although the client goes on talking', {
-  timeout,
-}, async () => {
+test('UDP reaches an endpoint and follows it when it moves, although the client goes on talking', async () => {
   const echo = (name: string) => `
     import { createSocket } from 'node:dgram';
     const socket = createSocket('udp4');
@@ -301,9 +290,7 @@ test('UDP reaches an endpoint and follows it when it moves, although the client 
   await Promise.all(echoes);
 });
 
-test('a UDP client that was there before the first endpoint reaches it at the node port, too', {
-  timeout,
-}, async () => {
+test('a UDP client that was there before the first endpoint reaches it at the node port, too', async () => {
   const ports = { protocol: 'UDP', port: 53, nodePort: node.block.port(5) };
   const udp = { name: 'late', clusterIp: node.block.serviceIp(13) };
   await route(service(udp, ports));
@@ -339,9 +326,7 @@ async function untilSeen(...filter: readonly string[]): Promise<void> {
   }
 }
 
-test('names: services, ports, pods behind headless services, aliases, and what does not exist', {
-  timeout,
-}, async () => {
+test('names: services, ports, pods behind headless services, aliases, and what does not exist', async () => {
   await route(
     service({}, { endpoints: [endpoint(server)] }),
     service({ name: 'bare', clusterIp: '' }, { endpoints: [endpoint(server), endpoint(second)] }),
@@ -374,7 +359,7 @@ test('names: services, ports, pods behind headless services, aliases, and what d
   expect(await node.exec('client', ['nslookup', 'web.default.svc.cluster.local'])).toContain(node.block.serviceIp(10));
 });
 
-test('a host port leads to its pod and is closed with it', { timeout }, async () => {
+test('a host port leads to its pod and is closed with it', async () => {
   const ports = [{ containerPort: 8080, hostPort: node.block.port(2) }];
   const pod = await node.run(
     node.pod('hostport', {
@@ -391,7 +376,7 @@ test('a host port leads to its pod and is closed with it', { timeout }, async ()
   expect(await runInNetwork(undefined, ask(`http://127.0.0.1:${node.block.port(2)}${whoPath}`))).toBe('ECONNREFUSED');
 });
 
-test('a program of another user in the machine’s network finds no socket of the agent', { timeout }, async () => {
+test('a program of another user in the machine’s network finds no socket of the agent', async () => {
   const knock = `
     const { readFileSync } = require('node:fs');
     const own = /@?\\S*berth(?!-test)\\S*$/;
@@ -401,7 +386,7 @@ test('a program of another user in the machine’s network finds no socket of th
   expect(execFileSync(process.execPath, ['-e', knock], { encoding: 'utf8', uid: 65_534 })).toBe('');
 });
 
-test('agents that share a machine keep one table: another takes over when its owner goes', { timeout }, async () => {
+test('agents that share a machine keep one table: another takes over when its owner goes', async () => {
   await using other = await EngineNode.open({}, { node });
   const table = (at: number, services: agentV1.ServiceEntry[]): agentV1.NetworkTable => ({
     version: at,

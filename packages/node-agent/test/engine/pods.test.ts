@@ -4,14 +4,13 @@ import { cleanup } from '../../src/cleanup.ts';
 import { bridgeName } from '../../src/network/interface-names.ts';
 import { EngineNode, engine, machine, testImage, untilTerminated } from '../support/engine-node.ts';
 
-const timeout = 60_000;
 let node: EngineNode;
 
 beforeAll(async () => {
   node = await EngineNode.open();
   node.server.synced();
-}, timeout);
-afterAll(() => node[Symbol.asyncDispose](), timeout);
+});
+afterAll(() => node[Symbol.asyncDispose]());
 
 function restarts(name: string): number | undefined {
   return node.server.statusOf(name)?.containerStatuses?.[0]?.restartCount;
@@ -21,7 +20,7 @@ function isReady(name: string): boolean {
   return node.server.statusOf(name)?.containerStatuses?.[0]?.ready === true;
 }
 
-test('containers of a pod share network, IPC and hostname, and nothing else', { timeout }, async () => {
+test('containers of a pod share network, IPC and hostname, and nothing else', async () => {
   const containers = ['web', 'side'].map((name) => ({ name, image: testImage, command: untilTerminated() }));
   const pod = await node.run(
     node.pod(
@@ -45,7 +44,7 @@ test('containers of a pod share network, IPC and hostname, and nothing else', { 
   expect(await engine.list({ 'berth.dev/uid': pod.metadata.uid ?? '' })).toEqual([]);
 });
 
-test('a pod with the machine’s network and process space sees the machine', { timeout }, async () => {
+test('a pod with the machine’s network and process space sees the machine', async () => {
   const pod = await node.run(node.pod('host', { command: untilTerminated() }, { hostNetwork: true, hostPID: true }));
   expect(node.server.statusOf('host')?.podIP).toBe('127.0.0.1');
   const links = await node.exec('host', ['ip', '-o', 'link']);
@@ -56,7 +55,7 @@ test('a pod with the machine’s network and process space sees the machine', { 
   await node.delete(pod);
 });
 
-test('environment, arguments and working directory are as specified', { timeout }, async () => {
+test('environment, arguments and working directory are as specified', async () => {
   node.server.config('ConfigMap', {
     apiVersion: 'v1',
     kind: 'ConfigMap',
@@ -100,7 +99,7 @@ test('environment, arguments and working directory are as specified', { timeout 
   await node.delete(pod);
 });
 
-test('a killed container is running again in a moment; removed ones come back too', { timeout }, async () => {
+test('a killed container is running again in a moment; removed ones come back too', async () => {
   const pod = await node.run(node.pod('killed', { command: untilTerminated() }));
   const first = node.containerId('killed');
   await engine.signal(first, 'SIGKILL');
@@ -120,7 +119,7 @@ test('a killed container is running again in a moment; removed ones come back to
   await node.delete(pod);
 });
 
-test('a killed sandbox is replaced with all that was in it', { timeout }, async () => {
+test('a killed sandbox is replaced with all that was in it', async () => {
   const pod = await node.run(node.pod('boxed', { command: untilTerminated() }));
   const before = node.server.statusOf('boxed')?.podIP;
   const [sandbox] = await engine.list({ 'berth.dev/uid': pod.metadata.uid ?? '', 'berth.dev/role': 'sandbox' });
@@ -130,7 +129,7 @@ test('a killed sandbox is replaced with all that was in it', { timeout }, async 
   await node.delete(pod);
 });
 
-test('an agent that is gone for a while leaves its containers alone and finds them again', { timeout }, async () => {
+test('an agent that is gone for a while leaves its containers alone and finds them again', async () => {
   const pod = await node.run(node.pod('adopted', { command: untilTerminated() }));
   const id = node.containerId('adopted');
   const status = node.server.statusOf('adopted');
@@ -145,7 +144,7 @@ test('an agent that is gone for a while leaves its containers alone and finds th
   await node.delete(pod);
 });
 
-test('an end is told with its exit code and the message the program left', { timeout }, async () => {
+test('an end is told with its exit code and the message the program left', async () => {
   const command = ['/bin/sh', '-c', 'echo "out of ideas" > /dev/termination-log; exit 3'];
   const pod = node.pod('ended', { command }, { restartPolicy: 'Never' });
   node.server.assign(pod);
@@ -158,7 +157,7 @@ test('an end is told with its exit code and the message the program left', { tim
   await node.delete(pod);
 });
 
-test('without a message the last lines of the log stand in, when asked for', { timeout }, async () => {
+test('without a message the last lines of the log stand in, when asked for', async () => {
   const container = {
     command: ['/bin/sh', '-c', 'echo last words; exit 1'],
     terminationMessagePolicy: 'FallbackToLogsOnError',
@@ -170,7 +169,7 @@ test('without a message the last lines of the log stand in, when asked for', { t
   await node.delete(pod);
 });
 
-test('memory and CPU limits are the kernel’s; too much memory is fatal and named so', { timeout }, async () => {
+test('memory and CPU limits are the kernel’s; too much memory is fatal and named so', async () => {
   const resources = { limits: { memory: '32Mi', cpu: '250m' }, requests: { memory: '32Mi', cpu: '100m' } };
   const modest = await node.run(node.pod('modest', { command: untilTerminated(), resources }));
   const told = '{{.HostConfig.Memory}} {{.HostConfig.CpuQuota}}/{{.HostConfig.CpuPeriod}} {{.HostConfig.CpuShares}}';
@@ -186,7 +185,7 @@ test('memory and CPU limits are the kernel’s; too much memory is fatal and nam
   await node.delete(pod);
 });
 
-test('the security context decides about user, groups, rights and the root file system', { timeout }, async () => {
+test('the security context decides about user, groups, rights and the root file system', async () => {
   const securityContext = {
     runAsUser: 1234,
     runAsGroup: 2345,
@@ -209,7 +208,7 @@ test('the security context decides about user, groups, rights and the root file 
   await node.delete(pod);
 });
 
-test('an image that is nowhere is reported in the words of the engine', { timeout }, async () => {
+test('an image that is nowhere is reported in the words of the engine', async () => {
   const pod = node.pod('nowhere', { image: 'berth.test/missing:1', imagePullPolicy: 'Never' });
   node.server.assign(pod);
   const waiting = await node.server.until(
@@ -220,9 +219,7 @@ test('an image that is nowhere is reported in the words of the engine', { timeou
   await node.delete(pod);
 });
 
-test('logs: all, the end of it, since when, with times, cut off, followed, and of the run before', {
-  timeout,
-}, async () => {
+test('logs: all, the end of it, since when, with times, cut off, followed, and of the run before', async () => {
   const command = [
     '/bin/sh',
     '-c',
@@ -268,7 +265,7 @@ test('logs: all, the end of it, since when, with times, cut off, followed, and o
   await node.delete(pod);
 });
 
-test('clean-up removes every trace of a node and may be called twice', { timeout }, async () => {
+test('clean-up removes every trace of a node and may be called twice', async () => {
   const other = await EngineNode.open();
   other.server.synced();
   await other.run(other.pod('left', { command: untilTerminated() }));

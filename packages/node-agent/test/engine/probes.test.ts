@@ -3,22 +3,19 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { EngineNode, testImage, untilTerminated } from '../support/engine-node.ts';
 import { whoServer } from '../support/pod-program.ts';
 
-const timeout = 60_000;
 let node: EngineNode;
 
 beforeAll(async () => {
   node = await EngineNode.open();
   node.server.synced();
-}, timeout);
-afterAll(() => node[Symbol.asyncDispose](), timeout);
+});
+afterAll(() => node[Symbol.asyncDispose]());
 
 function web(name: string) {
   return node.server.statusOf(name)?.containerStatuses?.[0];
 }
 
-test.concurrent('readiness comes and goes with its probe, over HTTP, TCP and commands, without a restart', {
-  timeout,
-}, async () => {
+test.concurrent('readiness comes and goes with its probe, over HTTP, TCP and commands, without a restart', async () => {
   const container = (name: string, readinessProbe: object) => ({
     name,
     image: testImage,
@@ -50,9 +47,7 @@ test.concurrent('readiness comes and goes with its probe, over HTTP, TCP and com
   await node.delete(pod);
 });
 
-test.concurrent('a container whose liveness probe fails is restarted, but not before its startup probe has succeeded', {
-  timeout,
-}, async () => {
+test.concurrent('a container whose liveness probe fails is restarted, but not before its startup probe has succeeded', async () => {
   const livenessProbe = { exec: { command: ['test', '-e', '/tmp/alive'] }, periodSeconds: 1, failureThreshold: 1 };
   const startupProbe = { exec: { command: ['test', '-e', '/tmp/started'] }, periodSeconds: 1, failureThreshold: 60 };
   const pod = node.pod('alive', { command: untilTerminated(), livenessProbe, startupProbe });
@@ -72,7 +67,7 @@ test.concurrent('a container whose liveness probe fails is restarted, but not be
   await node.delete(pod);
 });
 
-test.concurrent('a command that hangs is a failure, and is not left behind', { timeout }, async () => {
+test.concurrent('a command that hangs is a failure, and is not left behind', async () => {
   const readinessProbe = {
     exec: { command: ['sleep', '4711'] },
     periodSeconds: 1,
@@ -99,7 +94,7 @@ test.concurrent('a command that hangs is a failure, and is not left behind', { t
   await node.delete(pod);
 });
 
-test.concurrent('hooks run at start and before the end, then the program is asked to end', { timeout }, async () => {
+test.concurrent('hooks run at start and before the end, then the program is asked to end', async () => {
   const lifecycle = {
     postStart: { exec: { command: ['sh', '-c', 'echo started >> /shared/story'] } },
     preStop: { exec: { command: ['sh', '-c', 'echo stopping >> /shared/story'] } },

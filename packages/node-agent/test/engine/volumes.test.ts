@@ -4,14 +4,13 @@ import type { ApiObject, ConfigMap, Pod } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { EngineNode, engine, testImage, untilTerminated } from '../support/engine-node.ts';
 
-const timeout = 60_000;
 let node: EngineNode;
 
 beforeAll(async () => {
   node = await EngineNode.open();
   node.server.synced();
-}, timeout);
-afterAll(() => node[Symbol.asyncDispose](), timeout);
+});
+afterAll(() => node[Symbol.asyncDispose]());
 
 function settings(data: Record<string, string>): ConfigMap {
   return { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'settings', namespace: 'default' }, data };
@@ -25,7 +24,7 @@ async function eventually(what: string, look: () => Promise<boolean>): Promise<v
   }
 }
 
-test('an emptyDir is shared by the containers, outlives them, and goes with the pod', { timeout }, async () => {
+test('an emptyDir is shared by the containers, outlives them, and goes with the pod', async () => {
   const volumeMounts = [
     { name: 'disk', mountPath: '/disk' },
     { name: 'memory', mountPath: '/memory' },
@@ -61,7 +60,7 @@ test('an emptyDir is shared by the containers, outlives them, and goes with the 
   expect(readFileSync('/proc/self/mountinfo', 'utf8')).not.toContain(pod.metadata.uid);
 });
 
-test('pods that write more to the disk than they may are evicted', { timeout }, async () => {
+test('pods that write more to the disk than they may are evicted', async () => {
   const writing = (file: string) => ['sh', '-c', `dd if=/dev/zero of=${file} bs=1M count=3 && exec sleep 1000`];
   const volume = { volumes: [{ name: 'cache', emptyDir: { sizeLimit: '2Mi' } }] };
   const pods = [
@@ -85,9 +84,7 @@ test('pods that write more to the disk than they may are evicted', { timeout }, 
   ]);
 });
 
-test('files of a ConfigMap change all at once when the object does; a single mounted file does not', {
-  timeout,
-}, async () => {
+test('files of a ConfigMap change all at once when the object does; a single mounted file does not', async () => {
   node.server.config('ConfigMap', settings({ a: '1', b: '1' }));
   const volumeMounts = [
     { name: 'settings', mountPath: '/etc/settings' },
@@ -110,7 +107,7 @@ test('files of a ConfigMap change all at once when the object does; a single mou
   await node.delete(pod);
 });
 
-test('secrets stay in memory, with the modes and the group that were asked for', { timeout }, async () => {
+test('secrets stay in memory, with the modes and the group that were asked for', async () => {
   const data = { token: 'aHVudGVyMg==' };
   node.server.config('Secret', {
     apiVersion: 'v1',
@@ -132,7 +129,7 @@ test('secrets stay in memory, with the modes and the group that were asked for',
   await node.delete(pod);
 });
 
-test('a pod waits for an object that is missing, says so, and starts when it comes', { timeout }, async () => {
+test('a pod waits for an object that is missing, says so, and starts when it comes', async () => {
   const volumes = [{ name: 'late', configMap: { name: 'late' } }];
   const pod = node.pod(
     'late',
@@ -151,9 +148,7 @@ test('a pod waits for an object that is missing, says so, and starts when it com
   await node.delete(pod);
 });
 
-test('labels in a downward volume follow the object; a projected volume joins several sources', {
-  timeout,
-}, async () => {
+test('labels in a downward volume follow the object; a projected volume joins several sources', async () => {
   node.server.config('ConfigMap', settings({ a: 'from the map' }));
   const downward = { items: [{ path: 'labels', fieldRef: { fieldPath: 'metadata.labels' } }] };
   const limit = {
@@ -191,9 +186,7 @@ test('labels in a downward volume follow the object; a projected volume joins se
   await node.delete(relabelled);
 });
 
-test('certificates of signers and trust bundles come as files, and follow what is said later', {
-  timeout,
-}, async () => {
+test('certificates of signers and trust bundles come as files, and follow what is said later', async () => {
   const signerName = 'example.com/mesh';
   const pem = (body: string): string => `-----BEGIN CERTIFICATE-----\n${body}\n-----END CERTIFICATE-----\n`;
   const trust = (name: string, body: string): void =>
@@ -230,7 +223,7 @@ test('certificates of signers and trust bundles come as files, and follow what i
   await node.delete(pod);
 });
 
-test('paths of the machine are made or checked as their type says', { timeout }, async () => {
+test('paths of the machine are made or checked as their type says', async () => {
   const folder = join(node.folder, 'machine');
   mkdirSync(folder);
   writeFileSync(join(folder, 'file'), 'hello');
@@ -260,7 +253,7 @@ test('paths of the machine are made or checked as their type says', { timeout },
   await node.delete(wrong);
 });
 
-test('nobody writes into volumes that are made of objects, whatever the pod says', { timeout }, async () => {
+test('nobody writes into volumes that are made of objects, whatever the pod says', async () => {
   node.server.config('ConfigMap', settings({ a: '1' }));
   const source = { configMap: { name: 'settings' } };
   const items = [{ path: 'name', fieldRef: { fieldPath: 'metadata.name' } }];
@@ -279,9 +272,7 @@ test('nobody writes into volumes that are made of objects, whatever the pod says
   await node.delete(pod);
 });
 
-test('a subPath is made when it is missing, may use variables, and cannot lead out of its volume', {
-  timeout,
-}, async () => {
+test('a subPath is made when it is missing, may use variables, and cannot lead out of its volume', async () => {
   const volumes = [{ name: 'v', emptyDir: {} }];
   const env = [{ name: 'NAME', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } }];
   const inner = { name: 'v', mountPath: '/inner', subPathExpr: 'logs/$(NAME)' };
