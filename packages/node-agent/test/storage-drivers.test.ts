@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } f
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { CSIDriverSpec, PersistentVolume, PersistentVolumeClaim } from '@berth/api';
+import type { CSIDriverSpec } from '@berth/api';
 import { type agentV1, csiV1 } from '@berth/wire';
 import { realWorld } from '@berth/world';
 import { status } from '@grpc/grpc-js';
@@ -11,16 +11,15 @@ import { pino } from 'pino';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { ConfigStore } from '../src/container/config-store.ts';
 import { answerOf, clientAt } from '../src/csi/driver-call.ts';
-import { DriverMounter, type VolumeUse } from '../src/csi/driver-mounter.ts';
+import { DriverMounter } from '../src/csi/driver-mounter.ts';
 import { DriverRegistry, type StorageDriver as RegisteredDriver } from '../src/csi/driver-registry.ts';
 import { type DriverMount, DriverVolumes } from '../src/csi/driver-volumes.ts';
 import { claimsBehind } from '../src/volume/claims-behind.ts';
 import { PodFolders } from '../src/volume/pod-folders.ts';
 import { TokenBook } from '../src/volume/token-book.ts';
 import { FakeWorld } from './support/fake-world.ts';
-import { StorageDriver } from './support/storage-driver.ts';
-
-const name = 'disk.example.com';
+import { driverName as name, StorageDriver } from './support/storage-driver.ts';
+import { claimed, inline } from './support/volume-uses.ts';
 
 let folder: string;
 let driver: StorageDriver;
@@ -200,46 +199,6 @@ async function nodeWith(spec: CSIDriverSpec = {}) {
     onDue: (uid) => due.push(uid),
   });
   return { config, due, mounter, reports, world };
-}
-
-function inline(uid = 'a'): VolumeUse {
-  const pod = {
-    apiVersion: 'v1',
-    kind: 'Pod',
-    metadata: { uid },
-    spec: { containers: [], nodeName: 'n1', securityContext: { fsGroup: 7 } },
-  };
-  return { pod, volume: { name: 'data', csi: { driver: name } }, claimed: undefined };
-}
-
-/** A claim of 1Gi on a volume of 2Gi. */
-function claimed(
-  more: PersistentVolumeClaim['status'] = {},
-  spec: PersistentVolume['spec'] = {},
-  uid = 'a',
-): VolumeUse {
-  const { accessModes = ['ReadWriteOnce'] } = spec;
-  const csi = {
-    driver: name,
-    volumeHandle: 'vol-1',
-    fsType: 'ext4',
-    nodeExpandSecretRef: { name: 'key', namespace: 'ops' },
-  };
-  const metadata = { name: 'data', namespace: 'default', uid: 'c' };
-  const claim = {
-    apiVersion: 'v1',
-    kind: 'PersistentVolumeClaim',
-    metadata,
-    spec: { accessModes },
-    status: { capacity: { storage: '1Gi' }, ...more },
-  };
-  const volume = {
-    apiVersion: 'v1',
-    kind: 'PersistentVolume',
-    metadata: { name: 'v' },
-    spec: { accessModes, csi, capacity: { storage: '2Gi' }, ...spec },
-  };
-  return { ...inline(uid), volume: { name: 'data' }, claimed: { claim, volume } };
 }
 
 const verbs = (): string => driver.asked.map((line) => line.split(' ')[0]).join(' ');

@@ -1,11 +1,11 @@
-import { execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { execFileSync } from 'node:child_process';
 import { type AddressInfo, createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import type { Pod } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { EngineNode, machine, untilTerminated } from '../support/engine-node.ts';
+import { withOtherMachine } from '../support/other-machine.ts';
 import { ask, runInNetwork, whoPath, whoServer } from '../support/pod-program.ts';
 
 let node: EngineNode;
@@ -214,32 +214,9 @@ test('a load balancer answers at the node’s address, but not where a program o
   }
 });
 
-/** A network namespace that is wired to the machine, and a program in it. */
-async function withOtherMachine(program: string, use: (ip: string) => Promise<void>): Promise<void> {
-  const name = `berth-test-${process.pid}`;
-  const [own, other] = [node.block.externalIp(1), node.block.externalIp(2)];
-  machine('ip', 'netns', 'add', name);
-  try {
-    machine('ip', 'link', 'add', 'bt-own', 'type', 'veth', 'peer', 'name', 'eth0', 'netns', name);
-    machine('ip', 'address', 'add', `${own}/30`, 'dev', 'bt-own');
-    machine('ip', 'link', 'set', 'bt-own', 'up');
-    machine('ip', '-n', name, 'address', 'add', `${other}/30`, 'dev', 'eth0');
-    machine('ip', '-n', name, 'link', 'set', 'eth0', 'up');
-    const child = spawn('ip', ['netns', 'exec', name, process.execPath, '-e', program], { stdio: 'pipe' });
-    try {
-      await once(child.stdout, 'data');
-      await use(other);
-    } finally {
-      child.kill();
-    }
-  } finally {
-    machine('ip', 'netns', 'delete', name);
-  }
-}
-
 test('a node port at 127.0.0.1 is served by a pod of another machine, too', async () => {
   const program = `require('node:http').createServer((_, answer) => answer.end('far')).listen(8080, () => console.log('up'))`;
-  await withOtherMachine(program, async (ip) => {
+  await withOtherMachine(node.block, program, async (ip) => {
     const far = { ...endpoint(server), ip, nodeName: 'far', hostname: 'far' };
     const others = [{ nodeName: 'far', nodeIp: ip, podCidr: node.block.nodeCidr(3), zone: '' }];
     await routeBeside(others, service({}, { nodePort: node.block.port(4), endpoints: [far] }));

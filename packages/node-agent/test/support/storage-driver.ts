@@ -3,9 +3,11 @@ import { join } from 'node:path';
 import { csiV1, registrationV1 } from '@berth/wire';
 import { Server, ServerCredentials, status } from '@grpc/grpc-js';
 
+export const driverName = 'disk.example.com';
+
 /** A driver: one socket to register, one to work; it writes down what it is asked. */
 export class StorageDriver {
-  readonly name = 'disk.example.com';
+  readonly name: string = driverName;
   readonly asked: string[] = [];
   /** The latest question of each kind, whole. */
   readonly last: Record<string, object> = {};
