@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { EngineNode, testImage, untilTerminated } from '../support/engine-node.ts';
 import { whoServer } from '../support/pod-program.ts';
@@ -48,18 +48,31 @@ test.concurrent('readiness comes and goes with its probe, over HTTP, TCP and com
 });
 
 test.concurrent('a container whose liveness probe fails is restarted, but not before its startup probe has succeeded', async () => {
-  const livenessProbe = { exec: { command: ['test', '-e', '/tmp/alive'] }, periodSeconds: 1, failureThreshold: 1 };
-  const startupProbe = { exec: { command: ['test', '-e', '/tmp/started'] }, periodSeconds: 1, failureThreshold: 60 };
-  const pod = node.pod('alive', { command: untilTerminated(), livenessProbe, startupProbe });
+  // Changed from outside: a command in the container could be ended by the restart that it causes.
+  const signs = `${node.folder}/signs`;
+  mkdirSync(signs);
+  const probe = (file: string, failureThreshold: number) => ({
+    exec: { command: ['test', '-e', `/signs/${file}`] },
+    periodSeconds: 1,
+    timeoutSeconds: 60,
+    failureThreshold,
+  });
+  const container = {
+    command: untilTerminated(),
+    livenessProbe: probe('alive', 1),
+    startupProbe: probe('started', 60),
+    volumeMounts: [{ name: 'signs', mountPath: '/signs' }],
+  };
+  const pod = node.pod('alive', container, { volumes: [{ name: 'signs', hostPath: { path: signs } }] });
   node.server.assign(pod);
   await node.server.until(
     'the startup probe has failed twice',
     () => node.server.events.filter(({ message }) => message.startsWith('Startup probe failed')).length >= 2,
   );
   expect(web('alive')).toMatchObject({ started: false, ready: false, restartCount: 0 });
-  await node.exec('alive', ['touch', '/tmp/alive', '/tmp/started']);
+  for (const file of ['alive', 'started']) writeFileSync(`${signs}/${file}`, '');
   await node.server.until('it has started', () => web('alive')?.started);
-  await node.exec('alive', ['rm', '/tmp/alive']);
+  for (const file of ['started', 'alive']) rmSync(`${signs}/${file}`);
   await node.server.until('it was restarted', () => web('alive')?.restartCount === 1);
   expect(node.server.events.find(({ reason, podName }) => reason === 'Killing' && podName === 'alive')?.message).toBe(
     'Container web failed liveness probe, will be restarted',
@@ -76,13 +89,9 @@ test.concurrent('a command that hangs is a failure, and is not left behind', asy
   };
   const pod = node.pod('hangs', { command: untilTerminated(), readinessProbe });
   node.server.assign(pod);
-  await node.server.until('it has failed', () =>
-    node.server.events.some(({ message }) => message.includes('timed out after 1s')),
-  );
-  await node.server.until(
-    'and again',
-    () => node.server.events.filter(({ message }) => message.includes('timed out after 1s')).length > 1,
-  );
+  const failures = () =>
+    node.server.events.filter(({ message, podName }) => podName === 'hangs' && message.includes('timed out after 1s'));
+  await node.server.until('it has failed, and again', () => failures().length > 1);
   const sleepers = async () => {
     const processes = await node
       .exec('hangs', ['sh', '-c', 'cat /proc/[0-9]*/cmdline | tr "\\0" " "'])
