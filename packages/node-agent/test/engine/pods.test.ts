@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { cleanup } from '../../src/cleanup.ts';
 import { bridgeName } from '../../src/network/interface-names.ts';
@@ -32,7 +32,7 @@ test('containers of a pod share network, IPC and hostname, and nothing else', as
   const look = [
     'sh',
     '-c',
-    'hostname; ip -o -4 addr show eth0; cat /proc/1/cmdline; cat /etc/hosts; ls -l /proc/self/ns/net /proc/self/ns/ipc',
+    'hostname; ip -o -4 addr show eth0; cat /proc/1/cmdline; cat /etc/hosts; readlink /proc/self/ns/net && readlink /proc/self/ns/ipc',
   ];
   const [web, side] = [await node.exec('shared', look, 'web'), await node.exec('shared', look, 'side')];
   expect(web).toBe(side);
@@ -89,6 +89,7 @@ test('environment, arguments and working directory are as specified', async () =
       workingDir: '/tmp',
     }),
   );
+  await expect.poll(() => node.exec('env', ['cat', '/tmp/said'])).toContain('\n');
   const seen = await node.exec('env', ['sh', '-c', 'pwd; cat said; echo $COLOR $S_token $ADDRESS']);
   expect(seen.split('\n')).toEqual([
     '/tmp',
@@ -177,9 +178,18 @@ test('memory and CPU limits are the kernel’s; too much memory is fatal and nam
     '33554432 25000/100000 102\n',
   );
   await node.delete(modest);
-  const hog = ['/bin/sh', '-c', 'dd if=/dev/zero of=/dev/null bs=64M count=1'];
-  const pod = node.pod('hungry', { command: hog, resources }, { restartPolicy: 'Never' });
-  node.server.assign(pod);
+  // The engine listens for the kernel's word on memory only once it has started the program: who is killed before just has an error.
+  const hog = 'until test -e /signs/eat; do sleep 0.1; done; exec dd if=/dev/zero of=/dev/null bs=64M count=1';
+  const signs = `${node.folder}/signs`;
+  mkdirSync(signs);
+  const pod = await node.run(
+    node.pod(
+      'hungry',
+      { command: ['/bin/sh', '-c', hog], resources, volumeMounts: [{ name: 'signs', mountPath: '/signs' }] },
+      { restartPolicy: 'Never', volumes: [{ name: 'signs', hostPath: { path: signs } }] },
+    ),
+  );
+  writeFileSync(`${signs}/eat`, '');
   await node.server.until('it was killed', () => node.server.statusOf('hungry')?.phase === 'Failed');
   expect(node.server.statusOf('hungry')?.containerStatuses?.[0]?.state?.terminated?.reason).toBe('OOMKilled');
   await node.delete(pod);
@@ -260,7 +270,7 @@ test('logs: all, the end of it, since when, with times, cut off, followed, and o
   const followed = node.server.logs({ ...source, follow: true });
   await engine.signal(node.containerId('talkative'), 'SIGKILL');
   expect(await followed).toContain('three\n');
-  await node.server.until('it was restarted', () => restarts('talkative') === 1);
+  await node.server.until('it was restarted', () => restarts('talkative') === 1 && isReady('talkative'));
   expect(await node.server.logs({ ...source, previous: true })).toContain('three\n');
   await node.delete(pod);
 });

@@ -71,7 +71,8 @@ test('pods that write more to the disk than they may are evicted', async () => {
     ),
     node.pod('full-container', { command: writing('/big'), resources: { limits: { 'ephemeral-storage': '2Mi' } } }),
   ];
-  await Promise.all(pods.map((pod) => node.run(pod)));
+  // They may be evicted before they were ever said to be ready.
+  for (const pod of pods) node.server.assign(pod);
   const statuses = ['full-volume', 'full-container'].map((name) =>
     node.server.until(`${name} is evicted`, () => {
       const status = node.server.statusOf(name);
