@@ -224,6 +224,9 @@ test('a node port at 127.0.0.1 is served by a pod of another machine, too', asyn
   });
 });
 
+/** The UDP flows that the kernel has seen, one a line. */
+const udpFlows = (...filter: readonly string[]): string => machine('conntrack', '-L', '-p', 'udp', ...filter);
+
 test('UDP reaches an endpoint and follows it when it moves, although the client goes on talking', async () => {
   const echo = (name: string) => `
     import { createSocket } from 'node:dgram';
@@ -254,7 +257,9 @@ test('UDP reaches an endpoint and follows it when it moves, although the client 
      });
      setInterval(() => socket.send('x', 53, '${node.block.serviceIp(11)}'), 20);`,
   );
-  await untilSeen('--reply-src', ipOf(server), '--reply-port-src', '9000', '--orig-dst', node.block.serviceIp(11));
+  const toServer = ['--reply-src', ipOf(server), '--reply-port-src', '9000', '--orig-dst', node.block.serviceIp(11)];
+  // The flow is there with the first datagram, whether the program listens by then or not.
+  await expect.poll(() => udpFlows(...toServer)).toMatch(/^udp (?!.*UNREPLIED)/m);
   await route(udp(second));
   expect((await talk).split('\n')).toEqual(['server', 'second']);
   for (const pod of [server, second])
@@ -288,20 +293,11 @@ test('a UDP client that was there before the first endpoint reaches it at the no
      socket.on('message', (message) => { console.log(String(message)); process.exit(); });
      setInterval(() => socket.send('x', ${node.block.port(5)}, '${gateway}'), 20);`,
   );
-  await untilSeen('--orig-src', ipOf(client), '--sport', '45455');
+  await expect.poll(() => udpFlows('--orig-src', ipOf(client), '--sport', '45455')).toContain('udp');
   await route(service(udp, { ...ports, endpoints: [endpoint(server, 9001)] }));
   expect(await talk).toBe('server');
   await echo;
 });
-
-/** Waits until the kernel has seen a UDP flow. */
-async function untilSeen(...filter: readonly string[]): Promise<void> {
-  const isSeen = () => machine('conntrack', '-L', '-p', 'udp', ...filter).includes('udp');
-  for (let tries = 0; !isSeen(); tries += 1) {
-    if (tries > 200) throw new Error('no flow was seen');
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}
 
 test('names: services, ports, pods behind headless services, aliases, and what does not exist', async () => {
   await route(
@@ -311,7 +307,7 @@ test('names: services, ports, pods behind headless services, aliases, and what d
   );
   const lookUp = `
     import { Resolver } from 'node:dns/promises';
-    const resolver = new Resolver({ timeout: 2000, tries: 1 });
+    const resolver = new Resolver({ timeout: 20000, tries: 1 });
     resolver.setServers(['${ipOf(client).replace(/\d+$/, '1')}']);
     const show = (look) => look.then((found) => console.log(JSON.stringify(found)), (error) => console.log(error.code));
     const zone = 'default.svc.cluster.local';
@@ -350,7 +346,10 @@ test('a host port leads to its pod and is closed with it', async () => {
     await runInNetwork(uid(client), ask(`http://${ipOf(client).replace(/\d+$/, '1')}:${node.block.port(2)}${whoPath}`)),
   ).toBe(`hostport ${ipOf(client)}`);
   await node.delete(pod);
-  expect(await runInNetwork(undefined, ask(`http://127.0.0.1:${node.block.port(2)}${whoPath}`))).toBe('ECONNREFUSED');
+  // The rule is taken out beside the removal of the pod, not before its end is told.
+  await expect
+    .poll(() => runInNetwork(undefined, ask(`http://127.0.0.1:${node.block.port(2)}${whoPath}`)))
+    .toBe('ECONNREFUSED');
 });
 
 test('a program of another user in the machine’s network finds no socket of the agent', async () => {

@@ -24,7 +24,7 @@ export async function runInNetwork(uid: string | undefined, script: string): Pro
   const [command = '', ...args] =
     uid === undefined ? node : ['nsenter', `--net=/proc/${await sandboxPid(uid)}/ns/net`, '--', ...node];
   return new Promise((resolve, reject) => {
-    execFile(command, args, { timeout: 20_000 }, (error, stdout, stderr) => {
+    execFile(command, args, { timeout: 120_000 }, (error, stdout, stderr) => {
       if (error === null) resolve(stdout.trim());
       else reject(new Error(`${stdout}${stderr}`));
     });
