@@ -64,10 +64,7 @@ test('started while no server can be reached, an agent goes on with what they sa
       const found = await engine.list({ 'berth.dev/uid': uid, 'berth.dev/container': 'web' });
       return found.filter(({ state }) => state.kind === 'running').map(({ labels }) => labels['berth.dev/attempt']);
     };
-    for (let tries = 0; (await attempts()).join() !== '1'; tries += 1) {
-      if (tries > 300) throw new Error('the container was not started again');
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
+    await expect.poll(attempts).toEqual(['1']);
   }
 });
 

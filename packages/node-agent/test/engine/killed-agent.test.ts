@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
+import { IdentityFiles } from '../../src/identity/node-identity.ts';
 import { EngineNode, untilTerminated } from '../support/engine-node.ts';
 import { json, ScriptedServer } from '../support/scripted-server.ts';
 
@@ -35,9 +36,11 @@ test('killed and started again, an agent finds its containers untouched, and a s
     const pod = await node.run(node.pod('kept', { command: untilTerminated() }));
     const id = node.containerId('kept');
     const status = first.statusOf('kept');
+    // As a server does: an agent that is slow to find the next one goes on with what it was told last.
+    first.send({ $case: 'pod', value: { pod: json({ ...pod, status }) } });
     first.tellServers([first, second]);
-    const { heartbeats } = first;
-    await first.until('it has had time to write', () => first.heartbeats > heartbeats + 2);
+    const files = new IdentityFiles(node.dataDir);
+    await expect.poll(async () => (await files.loadServers())?.current).toHaveLength(2);
 
     await kill(agent);
     await first[Symbol.asyncDispose]();

@@ -77,9 +77,7 @@ test(`whatever people do to its containers, each pod ends up as desired, and not
       .statusOf(metadata.name ?? '')
       ?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') === true;
   // A container that met many restarts waits for its back-off.
-  for (let now = await running(); now.join() !== wanted.join() || !pods.every(isReady); now = await running()) {
-    const heard = node.server.heartbeats;
-    await node.server.until('some time has passed', () => node.server.heartbeats > heard + 5);
-  }
-  expect(await running()).toEqual(wanted);
+  await expect
+    .poll(async () => ({ running: await running(), areReady: pods.every(isReady) }), { interval: 500, timeout })
+    .toEqual({ running: wanted, areReady: true });
 });
