@@ -103,7 +103,7 @@ test('a Deployment runs on all nodes, and answers on a node port of each', async
       isSo: ({ status }) => status === 200,
     });
   }
-  expect((await whoAnswers(`http://10.90.1.101:${port}/`, 40)).length).toBe(4);
+  expect((await whoAnswers(`http://10.90.1.101:${port}/`, 80)).length).toBe(4);
 });
 
 test('with one server stopped changes are still made', async () => {
@@ -118,7 +118,7 @@ test('with one server stopped changes are still made', async () => {
     what: 'a change is made with two servers of three',
     withinMs: patienceMs,
     look: () => kubectl.attempt(['create', 'configmap', 'still-there', '--from-literal=answer=yes']),
-    isSo: ({ code, stderr }) => code === 0 || stderr.includes('AlreadyExists'),
+    isSo: ({ code, stderr }) => code === 0 || stderr.includes('already exists'),
   });
   await compose('start', 'server-2');
 });

@@ -72,8 +72,9 @@ export function hostLoss(cluster: Cluster): void {
     await until({
       what: 'a write is acknowledged by the others',
       withinMs,
-      look: () => kubectl.run('create', 'configmap', 'without-leader', '--request-timeout=5s'),
-      isSo: () => true,
+      look: () => kubectl.attempt(['create', 'configmap', 'without-leader', '--request-timeout=5s']),
+      // A try whose answer was lost may have made it.
+      isSo: ({ code, stderr }) => code === 0 || stderr.includes('already exists'),
     });
     record({ what: "leader's host hangs -> write acknowledged by the others" }, performance.now() - begin);
     await cluster.dev('thaw', leader);

@@ -58,8 +58,9 @@ export function siteLoss(cluster: Cluster): void {
     await until({
       what: 'the majority acknowledges a write',
       withinMs,
-      look: () => kubectl.run('create', 'configmap', 'while-cut'),
-      isSo: () => true,
+      look: () => kubectl.attempt(['create', 'configmap', 'while-cut']),
+      // A try whose answer was lost may have made it.
+      isSo: ({ code, stderr }) => code === 0 || stderr.includes('already exists'),
     });
     record({ what: 'data center cut off -> write acknowledged by the others' }, performance.now() - begin);
     await untilLost(cluster.kubectl, node, withinMs);
