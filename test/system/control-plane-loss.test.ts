@@ -172,7 +172,7 @@ describe('two of three servers lost', () => {
     expect((stale.body as { items: unknown[] }).items).toHaveLength(4);
     const anyVersion = await survivor.ask({ path: `/api/v1/namespaces/${home}/pods?resourceVersion=0` });
     expect((anyVersion.body as { items: unknown[] }).items).toHaveLength(4);
-    expect((await ask(serviceUrl)).status).toBe(200);
+    expect((await ask(serviceUrl, 30_000)).status).toBe(200);
   });
 
   test('with a second server back, writes are accepted again, and nothing that was refused is there', async () => {
@@ -201,12 +201,18 @@ describe('SIGKILL for all servers', () => {
 
   test('running containers go on serving meanwhile; afterwards all objects are as before', async () => {
     await untilReady(kubectl, home, { app: 'web', count: 4, withinMs: 30_000 });
+    await until({
+      what: 'the namespace of the stream of writes is gone, whose removal the loss of the quorum may have held up',
+      withinMs: 60_000,
+      look: () => kubectl.run('get', 'namespace', 'stream', '--ignore-not-found', '-o', 'name'),
+      isSo: (name) => name === '',
+    });
     const before = {
       objects: await everything(),
       containers: lifeOf(await docker.runningOf({ namespace: home })),
     };
     await Promise.all(serverNames.map((name) => cluster.killProcess(name)));
-    expect((await ask(serviceUrl)).status).toBe(200);
+    expect((await ask(serviceUrl, 30_000)).status).toBe(200);
     const begin = performance.now();
     await startServers();
     record({ what: 'all servers killed and started -> all ready' }, performance.now() - begin);

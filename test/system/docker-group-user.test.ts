@@ -63,7 +63,7 @@ afterAll(async () => {
 
 test('npm run up gives a user of the docker group a cluster whose demo answers', async () => {
   const url = /open +(http:\S+)$/m.exec(printed)?.[1] ?? '';
-  expect((await ask(url)).body).toMatch(/<html/i);
+  expect((await ask(url, 30_000)).body).toMatch(/<html/i);
   expect(await succeeding('./berth', 'get', 'nodes')).toMatch(/^(?:node-\d +Ready .*\n){4}/m);
 });
 

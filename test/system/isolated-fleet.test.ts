@@ -1,10 +1,12 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { meddle } from '../meddling/meddling.ts';
+import { untilEnginesAgree } from './support/agreement.ts';
 import { suiteWithCluster } from './support/cluster-suite.ts';
 import { attempt, run } from './support/command.ts';
 import { lifeOf } from './support/docker.ts';
 import { webDeployment } from './support/manifests.ts';
+import { untilReady } from './support/pod-facts.ts';
 import { copyTestImages } from './support/test-image.ts';
 import { until } from './support/waiting.ts';
 
@@ -102,6 +104,9 @@ describe('hosts', () => {
   });
 
   test('a frozen host hangs, with the same processes when it goes on', async () => {
+    // A copy that stood in for the one of node-2 may run here, and is about to go.
+    await untilReady(cluster.kubectl, 'default', { app: 'web', count: 4, withinMs: 60_000 });
+    await untilEnginesAgree(cluster, 'default', withinMs);
     const engine = cluster.engineOf('node-3');
     const before = await engine.runningOf({ namespace: 'default' });
     const { pid } = await cluster.host('node-3');
