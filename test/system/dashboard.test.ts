@@ -103,6 +103,8 @@ test('the timeline tells who did what, and the whole page shows the moment one c
     .filter({ hasText: /deleted Deployment brief/ })
     .waitFor();
   await made.getByRole('link', { name: /show the cluster as it was then$/ }).click();
+  // Only then do the links to other views name the moment.
+  await page.getByRole('button', { name: 'Back to now' }).waitFor();
   await open(page, 'Applications');
   await page.getByRole('link', { name: /^brief / }).waitFor();
   await page.getByRole('button', { name: 'Back to now' }).click();
