@@ -58,7 +58,7 @@ describe('members that are processes of their own, under clients whose history i
       leader.thaw();
       await clients.progress(5);
     }
-    expect(await term(cluster)).toBeGreaterThan(before as number);
+    expect(await term(cluster)).toBeGreaterThan(before);
     await clients.check();
   });
 
@@ -66,7 +66,7 @@ describe('members that are processes of their own, under clients whose history i
     const cluster = shared;
     const clients = new Clients(cluster.members);
     await clients.progress(5);
-    const before = (await term(cluster)) as number;
+    const before = await term(cluster);
     const slow = await cluster.leader();
     while ((await slow.ask({ kind: 'leads' })) === 'leader') {
       slow.freeze();
@@ -76,8 +76,6 @@ describe('members that are processes of their own, under clients whose history i
     }
     expect(await slow.ask({ kind: 'lag-abdications' })).toBe(1);
     await clients.progress(5);
-    // Told once a second.
-    while ((await term(cluster)) === before) await pause(20);
     expect(await term(cluster)).toBe(before + 1);
     await clients.check();
   });
@@ -123,8 +121,9 @@ function others(cluster: ProcessCluster, member: MemberProcess): MemberProcess[]
   return cluster.members.filter((other) => other !== member);
 }
 
-async function term(cluster: ProcessCluster): Promise<unknown> {
-  return await (await cluster.leader()).ask({ kind: 'term' });
+async function term(cluster: ProcessCluster): Promise<number> {
+  const told = await (await cluster.leader()).ask({ kind: 'term' });
+  return (told as number | undefined) ?? (await term(cluster));
 }
 
 /** What a power cut may leave behind: of what was not synced only the beginning, and of the write under way some of its bytes. */

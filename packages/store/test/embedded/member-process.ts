@@ -21,7 +21,7 @@ export type MemberRequest =
   | { readonly kind: 'fill'; readonly file: string; readonly leftBytes: number | undefined }
   | { readonly kind: 'leads' }
   | { readonly kind: 'voters' }
-  /** Answered with the term. */
+  /** Answered with the term in which it leads; undefined when it does not. */
   | { readonly kind: 'term' }
   /** How often it has handed over because it lagged. */
   | { readonly kind: 'lag-abdications' };
@@ -81,8 +81,11 @@ async function carryOut(store: EmbeddedStore, request: MemberRequest): Promise<u
       return await fill(request.file, request.leftBytes);
     case 'leads':
       return store.status().leadership.kind;
-    case 'term':
-      return store.metrics().core?.status.term;
+    case 'term': {
+      // Not from the metrics, which are up to a second old.
+      const { leadership } = store.status();
+      return leadership.kind === 'leader' ? Number(leadership.fence.token) : undefined;
+    }
     case 'lag-abdications':
       return store.metrics().core?.lagAbdications;
     case 'voters':
