@@ -1,5 +1,5 @@
 import type { Browser } from 'playwright-core';
-import { afterAll, beforeAll, expect, inject, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, inject, test } from 'vitest';
 import { openBrowser, visit, watched } from './support/dashboard-page.ts';
 import { type HollowFleet, openHollowFleet } from './support/hollow-fleet.ts';
 import { record, reportTimes } from './support/measured-times.ts';
@@ -11,7 +11,12 @@ beforeAll(async () => {
   await fleet.deploy('web', { image: 'example/web:1', replicas: 600, cpu: '2', memory: '4Gi' });
   browser = await openBrowser();
   // The first visit of a checkout builds the page.
-  await visit(browser, fleet);
+  const { page } = await visit(browser, fleet);
+  await page.close();
+});
+// A page that is left open goes on watching and drawing.
+afterEach(async () => {
+  for (const context of browser.contexts()) await context.close();
 });
 afterAll(async () => {
   await browser?.close();

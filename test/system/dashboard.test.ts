@@ -1,5 +1,5 @@
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { accessFaults, openBrowser, visit, watched } from './support/dashboard-page.ts';
 import { type HollowFleet, openHollowFleet } from './support/hollow-fleet.ts';
 
@@ -14,6 +14,10 @@ beforeAll(async () => {
   await fleet.deploy('web', { image: 'example/web:1', replicas: 3, cpu: '500m', memory: '1Gi' });
   await fleet.deploy('mailer', { image: 'example/broken:1', replicas: 1, cpu: '500m', memory: '1Gi' });
   await fleet.deploy('huge', { image: 'example/huge:1', replicas: 1, cpu: '20', memory: '1Gi' });
+});
+// A page that is left open goes on watching and drawing.
+afterEach(async () => {
+  for (const context of browser.contexts()) await context.close();
 });
 afterAll(async () => {
   await browser?.close();
