@@ -31,7 +31,14 @@ async function roundTripMs(from: string, to: string): Promise<number | undefined
       socket.on('connect', () => { resolve(performance.now() - begin); socket.destroy(); });
       socket.on('error', () => resolve(Infinity)).on('close', () => resolve(Infinity));
     });
-    (async () => { let best = Infinity; for (let i = 0; i < 5; i++) best = Math.min(best, await once()); console.log(best); })();`;
+    (async () => {
+      const tries = [];
+      for (let i = 0; i < 5; i++) {
+        tries.push(once());
+        await Promise.race([tries[i], new Promise((resolve) => setTimeout(resolve, 300).unref())]);
+      }
+      console.log(Math.min(...(await Promise.all(tries))));
+    })();`;
   const best = Number(await onHost(from, process.execPath, '-e', probe, address));
   return Number.isFinite(best) ? best : undefined;
 }
