@@ -55,6 +55,15 @@ test('the message of a rule is told, or the one that it makes', () => {
   expect(check(spec(made), object).faults[0]?.body).toBe('Invalid value: 7 is more than 4');
 });
 
+test('what holds a null that its schema forbids is not equal to itself, as in Kubernetes', () => {
+  const list = { type: 'array', items: { 'x-kubernetes-preserve-unknown-fields': true } };
+  const faultsOf = (rule: string, items: readonly unknown[]) =>
+    check(spec({ rule }, { list }), { spec: { list: items } }).faults;
+  expect(faultsOf('self == self', [1, [null]])).toEqual([]);
+  expect(faultsOf('self == self', [null])).toHaveLength(1);
+  expect(faultsOf('self != self', [null])).toEqual([]);
+});
+
 test('what was wrong before may stay as it is, with a warning', () => {
   const schema = spec({ rule: 'self.size < 5' });
   const object = { spec: { size: 7 } };

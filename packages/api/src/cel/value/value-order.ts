@@ -20,12 +20,13 @@ export function equalValues(left: CelValue, right: CelValue): boolean {
 /** `left == right`. Values of different types are different, but numbers are compared by what they say: `dyn(1) == 1.0`. */
 export function equality(left: CelValue, right: CelValue): boolean | Failure {
   if (left instanceof Failure) return left;
+  // Not even to itself is a list or map equal that holds NaN or what its schema forbids.
+  if (left instanceof ListValue) return right instanceof ListValue && equalLists(left, right);
+  if (left instanceof MapValue) return right instanceof MapValue && (left.equality(right) ?? equalMaps(left, right));
   if (left === right) return true;
   const [one, other] = [numberIn(left), numberIn(right)];
   if (one !== undefined || other !== undefined)
     return one !== undefined && other !== undefined && one >= other && one <= other;
-  if (left instanceof ListValue) return right instanceof ListValue && equalLists(left, right);
-  if (left instanceof MapValue) return right instanceof MapValue && (left.equality(right) ?? equalMaps(left, right));
   if (left instanceof OpaqueValue)
     return right instanceof OpaqueValue && left.type === right.type && left.identity === right.identity;
   if (left instanceof Optional && right instanceof Optional)
