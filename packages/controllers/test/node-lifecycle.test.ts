@@ -101,6 +101,19 @@ test('when the node comes back, a pod keeps its mark until the agent has reporte
   expect(returned.status).not.toHaveProperty('reason');
 });
 
+test('a pod is not left Ready when its agent reports on it and is lost again before the mark is taken back', () => {
+  const cluster = clusterWithPod();
+  lose(cluster);
+  const { status } = cluster.at('pods', 'default/web-1');
+  const foreign = (status?.conditions ?? []).filter(({ type }) => type !== 'Ready');
+  cluster.editStatus('pods', 'default/web-1', { conditions: [{ type: 'Ready', status: 'True' }, ...foreign] });
+  runTwice(cluster, controller, 'n1');
+  expect(condition(cluster.at('pods', 'default/web-1'), 'Ready')).toMatchObject({
+    status: 'False',
+    reason: 'NodeLost',
+  });
+});
+
 test('a node that is connected but still written down as lost is put right a second later', () => {
   const cluster = clusterWithPod();
   lose(cluster);

@@ -7,7 +7,7 @@ import { isFinished, readyCondition } from '../pod-state.ts';
 /** Writes on every unfinished pod of a lost node that nobody knows how it is. */
 export function markDisconnected(node: Stored<Node>, pods: readonly Stored<Pod>[], now: Now): readonly Write[] {
   return pods
-    .filter((pod) => !isFinished(pod) && disconnection(pod) === undefined)
+    .filter((pod) => !isFinished(pod) && (disconnection(pod) === undefined || isReported(pod)))
     .flatMap((pod): readonly Write[] => [
       statusWrite(pod, disconnectedStatus(node, pod, now)),
       {
@@ -26,8 +26,13 @@ export function markDisconnected(node: Stored<Node>, pods: readonly Stored<Pod>[
  */
 export function unmarkReported(pods: readonly Stored<Pod>[]): readonly Write[] {
   return pods
-    .filter((pod) => disconnection(pod) !== undefined && readyCondition(pod)?.reason !== nodeLostReason)
+    .filter((pod) => disconnection(pod) !== undefined && isReported(pod))
     .map((pod) => statusWrite(pod, reconnectedStatus(pod)));
+}
+
+/** Whether its agent has spoken since it was marked. */
+function isReported(pod: Stored<Pod>): boolean {
+  return readyCondition(pod)?.reason !== nodeLostReason;
 }
 
 function disconnectedStatus(node: Stored<Node>, pod: Stored<Pod>, now: Now): PodStatus {
