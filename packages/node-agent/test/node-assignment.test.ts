@@ -163,6 +163,22 @@ test('what was said is kept for an agent that starts alone, for its eyes only, a
   expect(heard.tables).toEqual([table]);
 });
 
+test('a server that answers while what was kept is being read has the last word', async () => {
+  await using node = new FakeNode();
+  await node.boot();
+  const kept = new Checkpoint(folder);
+  kept.put('pods', 'u1', json(first));
+  await kept.idle();
+  const { assignment } = assignmentFor(node);
+  const restoring = assignment.restore();
+  assignment.begin();
+  assignment.take(say.pod(second));
+  await restoring;
+  assignment.take(say.synced);
+  await node.world.advance(10);
+  expect([node.status('first').phase, node.status('second').phase]).toEqual([undefined, 'Running']);
+});
+
 test('when the node belongs to no cluster any more, its pods end', async () => {
   await using node = new FakeNode();
   await node.boot();

@@ -66,11 +66,18 @@ export class NodeAssignment {
   async restore(): Promise<void> {
     const { checkpoint, log } = this.#options;
     log.warn({}, 'no server can be reached: going on with what they said last');
-    for (const { bytes } of await checkpoint.load('node')) this.#node(bytes);
-    for (const { bytes } of await checkpoint.load('network'))
-      this.#options.onNetwork(agentV1.NetworkTable.decode(bytes));
-    for (const { key, bytes } of await checkpoint.load('config')) this.#config(key.split('/')[0] ?? '', bytes);
-    for (const { bytes } of await checkpoint.load('pods')) this.#pod(bytes);
+    const [nodes, networks, configs, pods] = await Promise.all([
+      checkpoint.load('node'),
+      checkpoint.load('network'),
+      checkpoint.load('config'),
+      checkpoint.load('pods'),
+    ]);
+    // One has answered meanwhile, and knows better.
+    if (this.#heard) return;
+    for (const { bytes } of nodes) this.#node(bytes);
+    for (const { bytes } of networks) this.#options.onNetwork(agentV1.NetworkTable.decode(bytes));
+    for (const { key, bytes } of configs) this.#config(key.split('/')[0] ?? '', bytes);
+    for (const { bytes } of pods) this.#pod(bytes);
   }
 
   #take(word: ServerWord): void {
