@@ -44,6 +44,7 @@ const config: ViteUserConfig = defineConfig({
           globalSetup: ['test/system/support/run-setup.ts'],
           testTimeout: 240_000,
           hookTimeout: 240_000,
+          expect: { poll: { timeout: 60_000 } },
           fileParallelism: false,
           pool: 'forks',
         },

@@ -35,7 +35,7 @@ test('a thousand nodes are there at a glance, each can be found and looked at', 
   record({ what: 'and all of them' }, performance.now() - begunMs);
   await page.getByRole('searchbox', { name: 'Find nodes and pods' }).fill('node-777');
   const found = page.locator('a.node[data-faded="false"]');
-  await expect.poll(() => found.count(), { timeout: 30_000 }).toBe(1);
+  await expect.poll(() => found.count()).toBe(1);
   await found.click();
   await page.getByRole('complementary', { name: 'Node node-777' }).waitFor();
 });

@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Container, Pod } from '@berth/api';
@@ -197,11 +197,17 @@ export function podFeatures(cluster: Cluster): void {
   });
 
   test('a container that takes more memory than its limit is killed for it', async () => {
+    // The engine listens for the kernel's word on memory only once it has started the program.
+    const script = 'until test -e /host/eat; do sleep 0.1; done; exec dd if=/dev/zero of=/dev/null bs=96M count=1';
     const greedy = {
-      command: ['dd', 'if=/dev/zero', 'of=/dev/null', 'bs=96M', 'count=1'],
+      command: ['sh', '-c', script],
       resources: { limits: { memory: '24Mi' } },
+      volumeMounts: [{ name: 'host', mountPath: '/host' }],
     };
-    await kubectl.apply(singlePod('greedy', greedy, { restartPolicy: 'Never' }));
+    const volumes = [{ name: 'host', hostPath: { path: hostFolder, type: 'Directory' } }];
+    await kubectl.apply(singlePod('greedy', greedy, { restartPolicy: 'Never', volumes }));
+    await untilPhase('greedy', 'Running');
+    writeFileSync(join(hostFolder, 'eat'), '');
     const { status } = await untilPhase('greedy', 'Failed');
     expect(status?.containerStatuses?.[0]?.state?.terminated).toMatchObject({ reason: 'OOMKilled', exitCode: 137 });
   });

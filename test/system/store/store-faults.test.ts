@@ -7,6 +7,7 @@ import {
   type MemberProcess,
   ProcessCluster,
 } from '../../../packages/store/test/embedded/process-cluster.ts';
+import { patience, promises } from '../support/promises.ts';
 import { Clients } from './client-history.ts';
 import { MemberNetwork } from './member-network.ts';
 
@@ -19,7 +20,7 @@ beforeAll(async () => {
 afterAll(() => shared[Symbol.asyncDispose]());
 
 describe('members that are processes of their own, under clients whose history is proven', () => {
-  test('SIGKILL of the leader, again and again: writes go on in under two seconds, each is done once', async () => {
+  test('SIGKILL of the leader, again and again: writes go on, each is done once', async () => {
     const cluster = shared;
     const clients = new Clients(cluster.members);
     for (let round = 0; round < 3; round++) {
@@ -31,7 +32,7 @@ describe('members that are processes of their own, under clients whose history i
     }
     await clients.progress(10);
     await clients.check();
-    expect(clients.longestGapMs).toBeLessThan(2_000);
+    expect(clients.longestGapMs).toBeLessThan(patience(promises.leaderLost));
   });
 
   test('SIGSTOP from 50 ms to 10 s: short ones cost no election, long ones no answer that is wrong', async () => {

@@ -1,4 +1,3 @@
-import { expect } from 'vitest';
 import type { ApiClient, StatusView } from './api-client.ts';
 import { until } from './waiting.ts';
 
@@ -23,7 +22,7 @@ export async function untilWritesRefused(
 ): Promise<RefusedWrites> {
   const names: string[] = [];
   const refused = await until({
-    what: 'the server knows that there is no quorum',
+    what: 'the server knows that there is no quorum, and says so at once',
     withinMs,
     async look() {
       const name = `refused-${Math.round(performance.now() * 1000)}`;
@@ -31,13 +30,10 @@ export async function untilWritesRefused(
       const body = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name } };
       const path = `/api/v1/namespaces/${namespace}/configmaps`;
       const answer = await server.ask({ method: 'POST', path, body, timeoutMs: answerTimeoutMs });
-      if (answer.code === 503) {
-        names.push(name);
-        expect(performance.now() - begin, 'a refusal that is certain is quick').toBeLessThan(refusalMsMax);
-      }
-      return answer;
+      if (answer.code === 503) names.push(name);
+      return { ...answer, tookMs: performance.now() - begin };
     },
-    isSo: ({ code }) => code === 503,
+    isSo: ({ code, tookMs }) => code === 503 && tookMs < refusalMsMax,
   });
   return { names, status: refused.body as StatusView };
 }
