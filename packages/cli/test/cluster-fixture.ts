@@ -1,11 +1,11 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Writable } from 'node:stream';
 import { parseServerOptions, type Server, startServer } from '@berth/control-plane';
 import { type MemoryStore, memoryStore } from '@berth/store';
 import { realWorld } from '@berth/world';
+import { freePorts } from '../../store/test/free-port.ts';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { streamTerminal, type Terminal } from '../src/terminal/terminal.ts';
@@ -116,15 +116,6 @@ async function untilDefaultNamespace(client: ApiClient): Promise<void> {
   ) {
     await realWorld.timers.sleep(10);
   }
-}
-
-/** Free loopback ports, all different: held open together before they are given away. */
-export async function freePorts(count: number): Promise<readonly number[]> {
-  const listeners = Array.from({ length: count }, () => createServer());
-  await Promise.all(listeners.map((listener) => new Promise<void>((open) => listener.listen(0, '127.0.0.1', open))));
-  const ports = listeners.map((listener) => (listener.address() as AddressInfo).port);
-  await Promise.all(listeners.map((listener) => new Promise((closed) => listener.close(closed))));
-  return ports;
 }
 
 /** TLS for a server on 127.0.0.1, as a real one has it. PEM. */

@@ -2,9 +2,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseServerOptions, type Server, startServer } from '@berth/control-plane';
+import { freePorts } from '../../store/test/free-port.ts';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
-import { freePorts } from './cluster-fixture.ts';
 
 /** Real servers with disks, on free loopback ports, in one folder that goes with them. */
 export class EmbeddedServers implements AsyncDisposable {

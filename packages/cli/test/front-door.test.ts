@@ -3,8 +3,9 @@ import { type AddressInfo, connect, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { realWorld } from '@berth/world';
 import { afterEach, expect, test } from 'vitest';
+import { freePorts } from '../../store/test/free-port.ts';
 import { openFrontDoor } from '../src/dev/front-door.ts';
-import { freePorts, serverTls } from './cluster-fixture.ts';
+import { serverTls } from './cluster-fixture.ts';
 
 const tls = await serverTls();
 

@@ -5,13 +5,14 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
+import { freePorts } from '../../store/test/free-port.ts';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { type InstallFlags, install } from '../src/service/install.ts';
 import { checkFirewall } from '../src/service/network-checks.ts';
 import type { ServiceRole } from '../src/service/service-files.ts';
 import { uninstall } from '../src/service/uninstall.ts';
-import { freePorts, paper } from './cluster-fixture.ts';
+import { paper } from './cluster-fixture.ts';
 import { TestMachine } from './service-machine.ts';
 
 /** Flags of a server on ports of its own. */

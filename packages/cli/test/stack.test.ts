@@ -1,7 +1,8 @@
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { connect, createServer, type Socket } from 'node:net';
 import type { Pod } from '@berth/api';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { freePort } from '../../store/test/free-port.ts';
 import { deploy } from '../src/stack/deploy.ts';
 import { serviceState } from '../src/stack/service-state.ts';
 import { showChanges } from '../src/stack/stack-changes.ts';
@@ -110,8 +111,8 @@ async function openDoor({ hostname, port: serverPort }: URL) {
     for (const client of clients) client.destroy();
     await closed;
   };
-  await listen(0);
-  const { port } = server.address() as AddressInfo;
+  const port = await freePort();
+  await listen(port);
   return { port, open: () => listen(port), shut, [Symbol.asyncDispose]: shut };
 }
 

@@ -2,7 +2,6 @@ import { readFileSync } from 'node:fs';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import { type Agent, request } from 'node:https';
-import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Writable } from 'node:stream';
@@ -15,14 +14,7 @@ import { type Server, startServer } from '../../src/server.ts';
 import { parseServerOptions } from '../../src/server-options.ts';
 import type { AgentIdentity } from '../gateway/scripted-agent.ts';
 
-/** Free loopback ports, all different: held open together before they are given away. */
-export async function freePorts(count: number): Promise<readonly number[]> {
-  const listeners = Array.from({ length: count }, () => createServer());
-  await Promise.all(listeners.map((listener) => new Promise<void>((open) => listener.listen(0, '127.0.0.1', open))));
-  const ports = listeners.map((listener) => (listener.address() as AddressInfo).port);
-  await Promise.all(listeners.map((listener) => new Promise((closed) => listener.close(closed))));
-  return ports;
-}
+export { freePorts } from '../../../store/test/free-port.ts';
 
 export interface ServerArguments {
   readonly name: string;

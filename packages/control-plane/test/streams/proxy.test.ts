@@ -115,8 +115,9 @@ describe('a request through the API', () => {
 
   test('to a service reaches what is no pod, but nothing of the server itself', async () => {
     site.close();
-    site.listen(port, '0.0.0.0');
+    site.listen(0, '0.0.0.0');
     await once(site, 'listening');
+    port = (site.address() as AddressInfo).port;
     const { call } = host.server.server;
     for (const [name, address] of Object.entries({ database: outside, itself: '127.0.0.1' })) {
       await call('POST', `${objects}/services`, { metadata: { name }, spec: { ports: [{ port: 80 }] } });
