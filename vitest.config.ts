@@ -26,6 +26,7 @@ const config: ViteUserConfig = defineConfig({
           name: 'unit',
           env: { ...env, NODE_COMPILE_CACHE: compileCache },
           include: ['packages/*/test/**/*.test.ts', 'test/{house,packaging}/**/*.test.ts'],
+          setupFiles: ['test/property-seed.ts'],
           // Vitest would leave one core idle, which is half of a small machine.
           maxWorkers: '100%',
           // To load the modules anew for each file would take half of the time; hardly one of them keeps anything between tests.

@@ -13,7 +13,6 @@ import {
 } from '../src/index.ts';
 import { PersistQueue } from '../src/log/persist-queue.ts';
 import { RaftLog } from '../src/log/raft-log.ts';
-import './harness/property-seed.ts';
 import { testChecksum } from './harness/scenario-member.ts';
 
 function entry(at: number, inTerm: number): Entry {

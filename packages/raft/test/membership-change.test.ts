@@ -12,7 +12,6 @@ import {
 } from '../src/index.ts';
 import { changeConfiguration, leaveJoint } from '../src/membership/membership-change.ts';
 import { isQuorum } from '../src/membership/quorum.ts';
-import './harness/property-seed.ts';
 
 function member(id: number, preferred = false): Member {
   return { id: memberId(id), directory: `dir-${id}`, address: `host-${id}`, preferred };

@@ -19,7 +19,6 @@ import {
   parseEntryFrame,
   term,
 } from '../src/index.ts';
-import './harness/property-seed.ts';
 import { testChecksum } from './harness/scenario-member.ts';
 
 const whole = fc.oneof(fc.nat({ max: 300 }), fc.maxSafeNat());

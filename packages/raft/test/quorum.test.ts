@@ -2,7 +2,6 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Configuration, MemberId } from '../src/index.ts';
 import { isQuorum, majority, quorumValue, tally } from '../src/membership/quorum.ts';
-import './harness/property-seed.ts';
 
 const ids = fc.uniqueArray(fc.integer({ min: 1, max: 9 }), { maxLength: 7 });
 const values = fc.array(fc.integer({ min: 0, max: 12 }), { minLength: 10, maxLength: 10 });

@@ -1,5 +1,6 @@
 import { realWorld, type World } from '@berth/world';
 import { expect, test } from 'vitest';
+import { propertySeed as seed } from '../../../../test/property-seed.ts';
 import { openServer, type Reply, type ServerFixture } from './server-fixture.ts';
 
 /** Time stands still until the test moves it. */
@@ -40,7 +41,6 @@ async function changeSomething(server: ServerFixture, roll: (below: number) => n
 test('100 random moments look exactly as they did when they were the present', async () => {
   const clock = new HandClock();
   await using server = await openServer({ world: clock.world });
-  const seed = Date.now() % 100_000;
   const roll = dice(seed);
   const questions = [
     [configMaps, {}],
