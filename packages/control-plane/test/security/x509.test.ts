@@ -43,8 +43,10 @@ test('a node certificate is for a client, without names, valid 90 days from five
   expect(certificate.subjectAltName).toBeUndefined();
   expect(certificate.ca).toBe(false);
   // Certificates count whole seconds.
-  expect(Math.abs(certificate.validFromDate.getTime() - (before - 300_000))).toBeLessThan(5_000);
-  expect(Math.abs(certificate.validToDate.getTime() - (before + leafLifetimeMs))).toBeLessThan(5_000);
+  const issuedMs = certificate.validFromDate.getTime() + 300_000;
+  expect(issuedMs).toBeGreaterThan(before - 1000);
+  expect(issuedMs).toBeLessThanOrEqual(Date.now());
+  expect(certificate.validToDate.getTime()).toBe(issuedMs + leafLifetimeMs);
 });
 
 test('serial numbers are positive, random and of 128 bits', async () => {

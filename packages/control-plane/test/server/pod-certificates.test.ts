@@ -38,16 +38,17 @@ function podWith(name: string, source: object, more: object = { nodeName: 'n1' }
   });
 }
 
-const validity = (hours: number) => ({
-  notBefore: new Date(Math.floor(Date.now() / 1000) * 1000),
-  notAfter: new Date(Math.floor(Date.now() / 1000) * 1000 + hours * 3_600_000),
-});
+/** Two hours from now, in whole seconds as certificates count them. */
+function validity(): { readonly notBefore: Date; readonly notAfter: Date } {
+  const nowMs = Math.floor(Date.now() / 1000) * 1000;
+  return { notBefore: new Date(nowMs), notAfter: new Date(nowMs + 2 * 3_600_000) };
+}
 
-async function certificate(name: string, isAuthority: boolean, hours = 2): Promise<string> {
+async function certificate(name: string, isAuthority: boolean, life = validity()): Promise<string> {
   const made = await X509CertificateGenerator.create({
     subject: `CN=${name}`,
     issuer: 'CN=mesh',
-    ...validity(hours),
+    ...life,
     signingAlgorithm: algorithm,
     publicKey: keys.publicKey,
     signingKey: keys.privateKey,
@@ -119,8 +120,8 @@ describe('certificates of pods', () => {
       maxExpirationSeconds: 86_400,
       unverifiedUserAnnotations: { 'example.com/role': 'web' },
     });
-    const { notAfter, notBefore } = validity(2);
-    const chain = await certificate('mesh', false);
+    const { notAfter, notBefore } = validity();
+    const chain = await certificate('mesh', false, { notAfter, notBefore });
     const status = {
       conditions: [{ type: 'Issued', status: 'True', reason: 'Known' }],
       certificateChain: chain,
