@@ -267,17 +267,19 @@ describe('silence', () => {
     await using strict = await openGatewayBench({ limits: { silenceMs: 200 } });
     const agent = await strict.agent('n1');
     agent.hello();
-    await agent.next('synced');
+    await agent.next('welcome');
     const end = await agent.end();
     expect(end).toMatchObject({ code: status.DEADLINE_EXCEEDED, details: 'nothing was heard from the agent' });
   });
 });
 
 test('an agent that does not read what it is sent is cut off; it costs no more than its marks until then', async () => {
-  await using strict = await openGatewayBench({ limits: { blockedMs: 400, silenceMs: 60_000 } });
+  await using strict = await openGatewayBench({ limits: { blockedMs: 400 } });
   const agent = await strict.agent('n1');
   agent.hello();
   await agent.next('synced');
+  const { promise, resolve } = Promise.withResolvers<boolean>();
+  strict.gateway.onSession(({ connected }) => resolve(connected));
   agent.pause();
   const data = { large: 'x'.repeat(512 * 1024) };
   for (let at = 0; at < 30; at++) {
@@ -288,8 +290,6 @@ test('an agent that does not read what it is sent is cut off; it costs no more t
     );
     await strict.registry.put({ ...web, name }, pod('n1', { imagePullSecrets: [{ name }] }));
   }
-  const { promise, resolve } = Promise.withResolvers<boolean>();
-  strict.gateway.onSession(({ connected }) => resolve(connected));
   expect(await promise).toBe(false);
   agent.resume();
   expect((await agent.end())?.details).toBe('the agent does not read what it is sent');

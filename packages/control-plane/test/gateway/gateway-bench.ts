@@ -88,7 +88,8 @@ export async function openGatewayBench(options: GatewayBenchOptions = {}): Promi
     serverName: name,
     clusterDomain: 'cluster.local',
     servers: options.servers ?? (() => [serverAddress('s1', '10.0.0.1')]),
-    ...(options.limits === undefined ? {} : { limits: options.limits }),
+    // Scripted agents send no heartbeats unless they are told to.
+    limits: { silenceMs: 3_600_000, ...options.limits },
     ...(options.removal === undefined ? {} : { removal: options.removal }),
   });
   const tls = options.tls ?? (await serverTls(authority, name));

@@ -191,6 +191,7 @@ describe('struck out', () => {
     const identity = await join('s2', { token: agentToken, name: 'n1' });
     using agent = new ScriptedAgent(cluster.gatewayOf('s3'), 'n1', identity);
     agent.hello();
+    agent.keepAlive();
     await agent.next('synced');
     expect(await others('refused', 'a node', ['sessions of agents', 'renewal'])).toEqual([]);
   });
