@@ -1,5 +1,7 @@
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
+import { propertySeed } from '../../../test/property-seed.ts';
+import { dice } from '../../node-agent/test/support/dice.ts';
 import type { ApiClient } from '../src/client/api-client.ts';
 import { get } from '../src/commands/get.ts';
 import { paper } from './cluster-fixture.ts';
@@ -10,6 +12,11 @@ import { EmbeddedServers } from './embedded-servers.ts';
 const path = '/api/v1/namespaces/default/configmaps';
 const textLength = 80_000;
 const momentCount = 100;
+const roll = dice(propertySeed);
+
+interface Versioned {
+  readonly metadata: { readonly resourceVersion: string };
+}
 
 interface Copy {
   /** Told as a user would: by its time, or by its revision. */
@@ -26,16 +33,23 @@ async function printed(client: ApiClient, at?: string): Promise<readonly string[
 
 /** Creates, replaces or deletes one of a few objects. */
 async function changeSomething(client: ApiClient): Promise<void> {
-  const name = `thing-${Math.floor(Math.random() * 4)}`;
-  const text = String(Math.random()).repeat(textLength).slice(0, textLength);
+  const name = `thing-${roll(4)}`;
+  const text = String(roll(1_000_000)).repeat(textLength).slice(0, textLength);
   const body = { metadata: { name }, data: { text } };
   const isThere = await client.json({ path: `${path}/${name}` }).then(
     () => true,
     () => false,
   );
   if (!isThere) await client.json({ method: 'POST', path, body });
-  else if (Math.random() < 0.2) await client.json({ method: 'DELETE', path: `${path}/${name}` });
+  else if (roll(5) === 0) await client.json({ method: 'DELETE', path: `${path}/${name}` });
   else await client.json({ method: 'PUT', path: `${path}/${name}`, body });
+}
+
+/** Of a write that changes no ConfigMap. */
+async function nextRevision(client: ApiClient): Promise<number> {
+  const body = { metadata: { generateName: 'mark-' } };
+  const made = await client.json<Versioned>({ method: 'POST', path: '/api/v1/namespaces/default/secrets', body });
+  return Number(made.metadata.resourceVersion);
 }
 
 async function nextMillisecond(): Promise<void> {
@@ -49,15 +63,18 @@ test('100 random moments of a real server equal copies taken then, byte for byte
   const copies: Copy[] = [];
   {
     using client = servers.client('server-1');
+    // The leader makes the namespace and this ConfigMap soon after it starts.
+    await expect.poll(() => client.json({ path: `${path}/kube-root-ca.crt` })).toBeDefined();
     while (copies.length < momentCount) {
-      for (let changes = Math.floor(Math.random() * 4); changes >= 0; changes--) await changeSomething(client);
+      for (let changes = roll(4); changes >= 0; changes--) await changeSomething(client);
       const list = await client.text({ path });
-      const { resourceVersion } = (JSON.parse(list) as { metadata: { resourceVersion: string } }).metadata;
+      const { resourceVersion } = (JSON.parse(list) as Versioned).metadata;
       copies.push({ at: resourceVersion, list, printed: await printed(client) });
       const at = new Date().toISOString();
-      if (copies.length % 2 === 0 && (await client.text({ path })) === list)
-        copies.push({ at, list, printed: await printed(client) });
       await nextMillisecond();
+      // A read would not show a write of the server that has its time already and is still on its way to the disk.
+      if (copies.length % 2 === 0 && (await nextRevision(client)) === Number(resourceVersion) + 1)
+        copies.push({ at, list, printed: await printed(client) });
     }
     for (const copy of copies) {
       expect((await client.asOf(copy.at).text({ path })) === copy.list, copy.at).toBe(true);

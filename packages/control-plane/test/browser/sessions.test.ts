@@ -101,7 +101,9 @@ test('who leaves is out at every server, and what was open ends', async () => {
   expect(browser.cookie).toBe('');
   await watch.ended;
   browser.cookie = cookie;
-  for (const server of ['s1', 's2', 's3']) expect((await browser.ask(urlOf(server), namespaces)).code).toBe(401);
+  // Each server learns of it in its own time.
+  for (const server of ['s1', 's2', 's3'])
+    await expect.poll(() => browser.ask(urlOf(server), namespaces)).toMatchObject({ code: 401 });
 });
 
 test('who is shut out is so in every browser', async () => {
@@ -110,8 +112,9 @@ test('who is shut out is so in every browser', async () => {
   await watch.opened;
   expect((await admin.send('/berth/v1/admins/bob', { method: 'DELETE' })).status).toBe(200);
   await watch.ended;
-  const { body, code } = await browser.ask(urlOf('s2'), namespaces);
-  expect([code, body.message]).toEqual([401, expect.stringContaining('the kubeconfig of bob was revoked')]);
+  await expect
+    .poll(() => browser.ask(urlOf('s2'), namespaces))
+    .toMatchObject({ code: 401, body: { message: expect.stringContaining('the kubeconfig of bob was revoked') } });
 });
 
 test('a token that nobody knows is refused with a sentence', async () => {

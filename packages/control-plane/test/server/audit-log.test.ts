@@ -47,7 +47,8 @@ interface Line {
 
 async function linesAbout(path: string, name = 'audit.log'): Promise<readonly Line[]> {
   const text = await readFile(join(folder.path, name), 'utf8').catch(() => '');
-  const lines = text.split('\n').filter((line) => line !== '');
+  // Behind the last line end may stand one that is just being written.
+  const lines = text.split('\n').slice(0, -1);
   return lines.map((line) => JSON.parse(line) as Line).filter(({ requestURI }) => requestURI.startsWith(path));
 }
 

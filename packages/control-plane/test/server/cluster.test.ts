@@ -1,3 +1,4 @@
+import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { joinCluster } from '../../src/security/join-client.ts';
 import { ScriptedAgent } from '../gateway/scripted-agent.ts';
@@ -98,7 +99,8 @@ describe.each(['embedded', 'etcd'])('three servers over the %s store', (engine) 
       pods: [{ uid, containers: [{ name: 'c', usage }] }],
       series: [],
     };
-    agent.send({ $case: 'usage', value: used });
+    // Again and again, as agents do: servers give up on a report that is late.
+    using _reports = realWorld.timers.every(500, () => agent.send({ $case: 'usage', value: used }));
     for (const name of ['s1', 's2', 's3']) {
       const { body } = await (await cluster.admin(name)).until(
         '/apis/metrics.k8s.io/v1beta1/namespaces/default/pods/web',
