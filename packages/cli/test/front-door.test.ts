@@ -139,12 +139,19 @@ test('clients of a server that is lost are sent away once another is ready; they
 
 test('a server that is not ready for a moment, as while a leader is elected, keeps its clients', async () => {
   const [one, two] = [await openBackend('one'), await openBackend('two')];
-  const port = await openDoor([one.address, two.address]);
+  // A moment is ten questions, however long the steps of this test take.
+  let questionsMax = 0;
+  const every: typeof realWorld.timers.every = (intervalMs, probe) =>
+    realWorld.timers.every(intervalMs, () => {
+      if (one.ready || one.questions < questionsMax) probe();
+    });
+  const port = await openDoor([one.address, two.address], { ...realWorld, timers: { ...realWorld.timers, every } });
   await until(port, 'one');
   const { client, closed } = await enter(port);
   one.ready = false;
+  questionsMax = one.questions + 10;
+  expect(await Promise.race([closed, asked(one, 10).then(() => 'open')])).toBe('open');
   await until(port, 'two');
-  expect(await Promise.race([closed, asked(one, 5).then(() => 'open')])).toBe('open');
   one.ready = true;
   await until(port, 'one');
   expect(client.destroyed).toBe(false);

@@ -31,10 +31,11 @@ async function read(stack: string, content: string) {
 
 const usual = { dryRun: false, push: false, timeoutSeconds: 60, wait: true };
 
-async function deployed(stack: string, content: string, options: Partial<typeof usual> = {}) {
+async function deployed(stack: string, content: string, options: Partial<typeof usual> = {}, world = realWorld) {
   terminal.take();
   const project = await read(stack, content);
-  const code = project === undefined ? 'refused' : await deploy(placeOf(stack), project, { ...usual, ...options });
+  const place = { ...placeOf(stack), world };
+  const code = project === undefined ? 'refused' : await deploy(place, project, { ...usual, ...options });
   return { code, ...terminal.take() };
 }
 
@@ -234,7 +235,17 @@ test('who is late tells what its health check said', async () => {
     return 'unwell';
   };
   using _nodes = nodes('unwell', complain);
-  const { code, err } = await deployed('unwell', `services: {web: {image: a, ${check}}}`, { timeoutSeconds: 3 });
+  // The time is over when the pod runs and has complained, not before.
+  let nowMs = 0;
+  const listed = (plural: string) => cluster.client.text({ path: `/api/v1/namespaces/unwell/${plural}` });
+  const sleep = async (delayMs: number): Promise<void> => {
+    if ((await listed('pods')).includes('"Running"') && (await listed('events')).includes('no database'))
+      nowMs += 2 * usual.timeoutSeconds * 1000;
+    await realWorld.timers.sleep(delayMs);
+  };
+  const clock = { ...realWorld.clock, monotonicMs: () => nowMs };
+  const world = { ...realWorld, clock, timers: { ...realWorld.timers, sleep } };
+  const { code, err } = await deployed('unwell', `services: {web: {image: a, ${check}}}`, {}, world);
   expect(code).toBe(4);
   expect(err).toContain('web | Startup probe failed: no database');
 });

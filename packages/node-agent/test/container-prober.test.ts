@@ -237,6 +237,9 @@ test('a port may be named, and is that of the container itself', () => {
 
 const checker = new MachineHealthChecker(new FakeEngine({ world: new FakeWorld() }), realWorld);
 
+/** For checks that are answered, on however busy a machine. */
+const patienceMs = 60_000;
+
 test('HTTP: 200 to 399 is good, anything else is not, but to a hook; redirects are followed on the same host', async () => {
   const seen: (string | undefined)[] = [];
   const server = createHttpServer((request, response) => {
@@ -247,7 +250,7 @@ test('HTTP: 200 to 399 is good, anything else is not, but to a hook; redirects a
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as AddressInfo;
   const check = (path: string) =>
-    checker.check({ httpGet: { path, port, httpHeaders: [{ name: 'X-Probe', value: 'me' }] } }, target, 2000);
+    checker.check({ httpGet: { path, port, httpHeaders: [{ name: 'X-Probe', value: 'me' }] } }, target, patienceMs);
   expect(await check('/200')).toEqual({ ok: true });
   expect(await check('/302/200')).toEqual({ ok: true });
   expect(await check('/399')).toEqual({ ok: true });
@@ -263,7 +266,7 @@ test('HTTP: 200 to 399 is good, anything else is not, but to a hook; redirects a
   expect(seen.at(-1)).toBe('/200?x=y me');
   const hooks = new LifecycleHooks({ checker, world: realWorld, hostIps: () => [] });
   const place = { containerId: 'id', pod: target.pod, container: 'web', podIp: '127.0.0.1' };
-  const hook = (scheme: string) => hooks.run({ httpGet: { path: '/503', port, scheme } }, place, 2000);
+  const hook = (scheme: string) => hooks.run({ httpGet: { path: '/503', port, scheme } }, place, patienceMs);
   await Promise.all([hook('HTTP'), hook('HTTPS')]);
   server.closeAllConnections();
   server.close();
@@ -279,9 +282,9 @@ test('HTTP and TCP give up after their time', async () => {
     ok: false,
     message: expect.stringContaining('context deadline exceeded'),
   });
-  expect(await checker.check({ tcpSocket: { port } }, target, 1000)).toEqual({ ok: true });
+  expect(await checker.check({ tcpSocket: { port } }, target, patienceMs)).toEqual({ ok: true });
   server.close();
-  expect(await checker.check({ tcpSocket: { port } }, target, 1000)).toMatchObject({ ok: false });
+  expect(await checker.check({ tcpSocket: { port } }, target, patienceMs)).toMatchObject({ ok: false });
 });
 
 /** Of a message whose only field is a string, the first. */
@@ -318,9 +321,9 @@ test('gRPC asks the health service, however long its name', async () => {
       error === null ? resolve(bound) : reject(error),
     );
   });
-  expect(await checker.check({ grpc: { port } }, target, 2000)).toEqual({ ok: true });
+  expect(await checker.check({ grpc: { port } }, target, patienceMs)).toEqual({ ok: true });
   for (const service of sick) {
-    expect(await checker.check({ grpc: { port, service } }, target, 2000)).toEqual({
+    expect(await checker.check({ grpc: { port, service } }, target, patienceMs)).toEqual({
       ok: false,
       message: 'service unhealthy (responded with status 2)',
     });

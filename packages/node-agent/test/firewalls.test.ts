@@ -58,8 +58,9 @@ async function listen(namespace: string, port: number): Promise<Disposable> {
 }
 
 function reaches(namespace: string, host: string, port: number): Promise<boolean> {
+  // A program that was kept waiting finds the end of its time and the connection at once: then the connection counts.
   const program = `require('node:net').connect({ host: '${host}', port: ${port}, timeout: 1000 })
-    .on('connect', () => process.exit(0)).on('timeout', () => process.exit(1)).on('error', () => process.exit(1))`;
+    .on('connect', () => process.exit(0)).on('timeout', () => setImmediate(process.exit, 1)).on('error', () => process.exit(1))`;
   return new Promise((resolve) => {
     execFile('ip', ['netns', 'exec', namespace, process.execPath, '-e', program], (error) => resolve(error === null));
   });

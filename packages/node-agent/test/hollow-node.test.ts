@@ -24,9 +24,10 @@ test('a hollow node that loses its session comes back by itself, and tells again
   server.assign(pod);
   await server.until('it runs', () => server.seen.get('a')?.status.podIP === '10.128.7.3');
   server.seen.clear();
+  const hellos = server.hellos.length;
   // As a server does that has heard nothing for too long.
   server.sessions.at(-1)?.end();
-  await server.until('it is told again', () => server.hellos.length === 2 && server.seen.get('a') !== undefined);
+  await server.until('it is told again', () => server.hellos.length > hellos && server.seen.get('a') !== undefined);
   expect(server.seen.get('a')?.status.podIP).toBe('10.128.7.3');
   server.assign({ ...pod, metadata: { ...metadata, deletionTimestamp: '2026-01-01T00:00:00Z' } });
   await server.until('it is gone', () => server.seen.get('a')?.gone);

@@ -13,7 +13,7 @@ import { TestAuthority } from './support/test-authority.ts';
 // Processes and sockets take their time on a busy machine.
 
 /** A keeper with what it heard and told. */
-async function keeperFor(authority: TestAuthority, joinedAt: readonly ScriptedServer[], world: World = realWorld) {
+async function keeperFor(authority: TestAuthority, joinedAt: readonly ScriptedServer[], world = patient(realWorld)) {
   const heard: ServerWord[] = [];
   const welcomes: string[] = [];
   const reports = new ReportQueue(() => keeper.flush());
@@ -40,10 +40,13 @@ async function keeperFor(authority: TestAuthority, joinedAt: readonly ScriptedSe
   return { keeper, heard, welcomes, removals, reports, servers, unreachable: () => unreachable };
 }
 
-/** Where a welcome is waited for for ever. */
-function patient(world: World): World {
+const connectMs = 1000;
+const welcomeMs = 3000;
+
+/** Where these times are never up. */
+function patient(world: World, limitsMs = [connectMs, welcomeMs]): World {
   const after: World['timers']['after'] = (delayMs, run) =>
-    delayMs === 3000 ? { [Symbol.dispose]: () => undefined } : world.timers.after(delayMs, run);
+    limitsMs.includes(delayMs) ? { [Symbol.dispose]: () => undefined } : world.timers.after(delayMs, run);
   return { ...world, timers: { ...world.timers, after } };
 }
 
@@ -75,7 +78,7 @@ test('when its server dies the agent goes to another one without a pause, and te
     return realWorld.timers.sleep(delayMs, signal);
   };
   const world: World = { ...realWorld, timers: { ...realWorld.timers, sleep } };
-  const { keeper, reports } = await keeperFor(authority, [first, second], world);
+  const { keeper, reports } = await keeperFor(authority, [first, second], patient(world));
   await using _keeper = keeper;
   reports.podStatus(status('a', 'Running'));
   const both = [first, second];
@@ -93,7 +96,16 @@ test('a server that falls silent is given up', async () => {
   await using first = await ScriptedServer.open(authority, 's1');
   await using second = await ScriptedServer.open(authority, 's2');
   for (const server of [first, second]) server.cluster = [first, second];
-  const { keeper, welcomes } = await keeperFor(authority, [first, second]);
+  // An agent that stood still counts the silence anew: by this clock it never does.
+  let nowMs = 0;
+  const every: World['timers']['every'] = (intervalMs, beat) =>
+    realWorld.timers.every(intervalMs, () => {
+      nowMs += intervalMs;
+      beat();
+    });
+  const clock = { ...realWorld.clock, monotonicMs: () => nowMs };
+  const world = patient({ ...realWorld, clock, timers: { ...realWorld.timers, every } });
+  const { keeper, welcomes } = await keeperFor(authority, [first, second], world);
   await using _keeper = keeper;
   const both = [first, second];
   const server = await Promise.race(
@@ -115,7 +127,7 @@ test('a machine that takes connections and says nothing is passed over before th
   const { port } = silent.address() as AddressInfo;
   const silentServer = { name: 's0', address: `127.0.0.1:${port}` } as ScriptedServer;
   const inOrder: World = { ...realWorld, random: { ...realWorld.random, integer: () => 0 } };
-  const { keeper } = await keeperFor(authority, [silentServer, server], patient(inOrder));
+  const { keeper } = await keeperFor(authority, [silentServer, server], patient(inOrder, [welcomeMs]));
   await using _keeper = keeper;
   await server.until('it has a session', () => server.sessions.length > 0);
   expect(open.size).toBeGreaterThan(0);

@@ -98,7 +98,16 @@ describe('a validating webhook', () => {
   });
 
   test('that gives no answer refuses, or is passed over', async () => {
-    await using server = await WebhookServer.open(() => Promise.withResolvers<object>().promise);
+    const heard = Promise.withResolvers<void>();
+    await using server = await WebhookServer.open(() => {
+      heard.resolve();
+      return Promise.withResolvers<object>().promise;
+    });
+    // No time is up before the question has arrived, however long that takes.
+    const { after } = realWorld.timers;
+    using _timers = vi
+      .spyOn(realWorld.timers, 'after')
+      .mockImplementation((delayMs, run) => after(delayMs, () => void heard.promise.then(run)));
     const hanging = webhook(server, { timeoutSeconds: 1 });
     await cluster.put(validating, gate('one', hanging));
     expect(await refusal(create('a'))).toEqual({
