@@ -91,16 +91,18 @@ test('when its server dies the agent goes to another one without a pause, and te
   expect(pauses).toEqual([]);
 });
 
-test('a server that falls silent is given up', async () => {
+test.each([
+  { agent: 'is on time', intervalsPerBeat: 1 },
+  { agent: 'stands still again and again', intervalsPerBeat: 3 },
+])('a server that falls silent is given up by an agent that $agent', async ({ intervalsPerBeat }) => {
   const authority = new TestAuthority();
   await using first = await ScriptedServer.open(authority, 's1');
   await using second = await ScriptedServer.open(authority, 's2');
   for (const server of [first, second]) server.cluster = [first, second];
-  // An agent that stood still counts the silence anew: by this clock it never does.
   let nowMs = 0;
   const every: World['timers']['every'] = (intervalMs, beat) =>
     realWorld.timers.every(intervalMs, () => {
-      nowMs += intervalMs;
+      nowMs += intervalsPerBeat * intervalMs;
       beat();
     });
   const clock = { ...realWorld.clock, monotonicMs: () => nowMs };

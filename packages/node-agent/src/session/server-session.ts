@@ -130,8 +130,9 @@ export class ServerSession {
     let lastMs = clock.monotonicMs();
     const beat = () => {
       const nowMs = clock.monotonicMs();
-      // We stood still ourselves: what the server said meanwhile is yet to be read.
-      if (nowMs - lastMs > 2 * intervalMs) this.#heardMs = nowMs;
+      // The time that we stood still ourselves is no silence: what the server said meanwhile is yet to be read.
+      const lateMs = nowMs - lastMs - intervalMs;
+      if (lateMs > intervalMs) this.#heardMs = Math.min(nowMs, this.#heardMs + lateMs);
       lastMs = nowMs;
       if (nowMs - this.#heardMs > Math.max(silenceMs, 4 * intervalMs)) {
         this.#giveUp('the server has fallen silent');
