@@ -2,6 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseServerOptions, type Server, startServer } from '@berth/control-plane';
+import { electionTimeout } from '../../control-plane/test/server/test-cluster.ts';
 import { freePorts } from '../../store/test/free-port.ts';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
@@ -35,7 +36,7 @@ export class EmbeddedServers implements AsyncDisposable {
       '--gateway-listen': `127.0.0.1:${gateway}`,
       '--peer-listen': `127.0.0.1:${peer}`,
       '--log-level': 'silent',
-      '--election-timeout': '400ms',
+      '--election-timeout': electionTimeout,
     };
     const argv = [...Object.entries(own).flat(), ...flags];
     const server = await startServer(parseServerOptions(argv, { readFile: () => '' }));

@@ -13,7 +13,7 @@ let cluster: TestCluster;
 let admin: ApiClient;
 beforeAll(async () => {
   folder = await temporaryFolder();
-  cluster = await TestCluster.start(folder.path, ['--election-timeout', '400ms']);
+  cluster = await TestCluster.start(folder.path);
   admin = await cluster.admin('s1');
 });
 afterAll(async () => {

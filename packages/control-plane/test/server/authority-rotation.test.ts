@@ -10,7 +10,7 @@ let folder: Awaited<ReturnType<typeof temporaryFolder>>;
 let cluster: TestCluster;
 beforeAll(async () => {
   folder = await temporaryFolder();
-  cluster = await TestCluster.start(folder.path, ['--election-timeout', '400ms']);
+  cluster = await TestCluster.start(folder.path);
 });
 afterAll(async () => {
   await cluster[Symbol.asyncDispose]();

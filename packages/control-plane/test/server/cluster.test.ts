@@ -16,7 +16,7 @@ describe.each(['embedded', 'etcd'])('three servers over the %s store', (engine) 
     folder = await temporaryFolder();
     etcd = engine === 'etcd' ? await startEtcd() : undefined;
     const flags = etcd === undefined ? [] : ['--store', `etcd://${etcd.endpoint}`];
-    cluster = await TestCluster.start(folder.path, [...flags, '--election-timeout', '400ms']);
+    cluster = await TestCluster.start(folder.path, flags);
   });
   afterAll(async () => {
     await cluster[Symbol.asyncDispose]();

@@ -13,7 +13,7 @@ let folder: Awaited<ReturnType<typeof temporaryFolder>>;
 let cluster: TestCluster;
 beforeAll(async () => {
   folder = await temporaryFolder();
-  cluster = await TestCluster.start(folder.path, ['--election-timeout', '400ms', '--zone', 'east']);
+  cluster = await TestCluster.start(folder.path, ['--zone', 'east']);
 });
 afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
@@ -65,8 +65,8 @@ test('members are listed with their role, place and directory, and the log of th
 test('the leadership goes where it is told to', async () => {
   const admin = await cluster.admin('s2');
   for (const heir of ['s3', 's1']) {
-    const { status } = await admin.send(`/berth/v1/members/${heir}/transfer`, { method: 'POST' });
-    expect(status).toBe(200);
+    const { body, status } = await admin.send(`/berth/v1/members/${heir}/transfer`, { method: 'POST' });
+    expect(status, body.message).toBe(200);
     await members(admin, leads(heir));
   }
 });

@@ -40,7 +40,7 @@ let agentToken: string;
 let visitors: Readonly<Record<Kind, Visitor>>;
 beforeAll(async () => {
   folder = await temporaryFolder();
-  cluster = await TestCluster.start(folder.path, ['--election-timeout', '400ms']);
+  cluster = await TestCluster.start(folder.path);
   const admin = await cluster.admin('s1');
   agentToken = (await admin.send('/berth/v1/tokens', { method: 'POST', body: { role: 'agent' } })).body.token;
   const authority = await authorityOf('s1');

@@ -7,6 +7,9 @@ interface Member {
   readonly ports: readonly number[];
 }
 
+/** A hand-over of the leadership has to fit into it, with its writes to a busy disk: these alone can take 400 ms. */
+export const electionTimeout = '2s';
+
 /** Three servers in this process, the second and third joined by token. */
 export class TestCluster implements AsyncDisposable {
   readonly members: readonly Member[];
@@ -18,14 +21,14 @@ export class TestCluster implements AsyncDisposable {
     this.flags = flags;
   }
 
-  static async start(dataDir: string, flags: readonly string[]): Promise<TestCluster> {
+  static async start(dataDir: string, flags: readonly string[] = []): Promise<TestCluster> {
     const ports = await freePorts(9);
     const members = ['s1', 's2', 's3'].map((name, at) => ({
       name,
       dataDir: `${dataDir}/${name}`,
       ports: ports.slice(at * 3, at * 3 + 3),
     }));
-    const cluster = new TestCluster(members, flags);
+    const cluster = new TestCluster(members, ['--election-timeout', electionTimeout, ...flags]);
     const first = await cluster.run('s1');
     const admin = await ApiClient.admin(first);
     const { body } = await admin.send('/berth/v1/tokens', { method: 'POST', body: { role: 'server' } });
