@@ -14,8 +14,8 @@ import './compile-cache.ts';
 import { freePort } from './free-port.ts';
 import { testFolder } from './test-folder.ts';
 
-/** Quick enough for tests, slow enough for two busy cores. */
-export const testTimings: CoreTimings = { tickMs: 20, heartbeatMs: 60, electionMs: 400 };
+/** Finer ticks than in production, but its election timeout: with a shorter one a busy disk causes elections that no test has asked for. */
+export const testTimings: CoreTimings = { tickMs: 20, heartbeatMs: 60, electionMs: 1000 };
 
 interface Seat {
   readonly options: EmbeddedStoreOptions;
