@@ -8,36 +8,27 @@ import { openServer } from './server-fixture.ts';
 
 const seeds = Array.from({ length: 16 }, (_, index) => index + 1);
 
-/** Milliseconds of processor time that this thread, not the machine, has spent. */
-function spentMs(): number {
-  const { system, user } = process.threadCpuUsage();
-  return (user + system) / 1_000;
-}
-
 test('a large text is read in another thread, with the same outcome as here', async () => {
   await using bodies = new LargeBodies(realWorld.timers);
-  const spent = { here: 0, there: 0 };
   for (const seed of seeds) {
     const { bytes, contentType, shape } = madeBody(seed);
     if (contentType === 'application/vnd.kubernetes.protobuf') continue;
     const format: TextFormat = contentType === 'application/json' ? 'json' : 'yaml';
-    const begun = spentMs();
-    const outcome = await bodies.read(format, new Uint8Array(bytes)).then(
+    const given = new Uint8Array(bytes);
+    const reading = bodies.read(format, given);
+    expect(given.byteLength, 'the bytes have left this thread').toBe(0);
+    const outcome = await reading.then(
       ({ text }) => text,
       (error: Error) => error.message,
     );
-    const between = spentMs();
     let wanted: unknown;
     try {
       wanted = readBodyText(format, bytes);
     } catch (error) {
       wanted = (error as Error).message;
     }
-    spent.there += between - begun;
-    spent.here += spentMs() - between;
     expect(outcome, `seed ${seed}, ${shape}`).toEqual(wanted);
   }
-  expect(spent.there).toBeLessThan(spent.here / 3);
 });
 
 test.each<TextFormat>(['json', 'yaml'])('a %s map may have 30,000 keys, a list more elements', (format) => {
