@@ -15,6 +15,20 @@ test('a deleted pod is asked to end, then nothing of it is left, and only then i
   expect(container(node).state?.terminated?.exitCode).toBe(143);
 });
 
+test('an agent that is about to end leaves every pod as it is, whatever it still hears of the engine or a server', async () => {
+  await using node = new FakeNode();
+  const containers = ['web', 'side'].map((name) => ({ name, image: 'web' }));
+  const pod = await node.run(aPod({ containers }));
+  node.keeper.retainOnly(new Set(['u1']), []);
+  const calls = [...node.engine.calls];
+  node.keeper[Symbol.dispose]();
+  node.engine.end(node.idOf(pod, 'side'), 1);
+  node.keeper.assign(aPod({}, { name: 'web-2', uid: 'u2' }));
+  await node.world.advance(60 * second);
+  expect(node.engine.calls).toEqual(calls);
+  expect(node.gone).toEqual([]);
+});
+
 test('a container that does not listen is killed when the grace period is over', async () => {
   await using node = new FakeNode({ images: { sandbox: {}, web: { ignoresSignals: true } } });
   const pod = await node.run(aPod());

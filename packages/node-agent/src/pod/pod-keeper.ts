@@ -23,14 +23,16 @@ export class PodKeeper implements Disposable {
   readonly #workers = new Map<string, PodWorker>();
   /** A server has named every pod of this node: whoever has no worker has no business here. */
   #knowsAll = false;
+  #closed = false;
 
   constructor(options: PodKeeperOptions) {
     this.#options = options;
   }
 
+  /** Pods stay as they are, for the next agent. Engine and servers may be heard for a while yet: no step is begun for what they say. */
   [Symbol.dispose](): void {
+    this.#closed = true;
     for (const worker of this.#workers.values()) worker[Symbol.dispose]();
-    this.#workers.clear();
   }
 
   get size(): number {
@@ -148,6 +150,7 @@ export class PodKeeper implements Disposable {
       onPass,
       onReleased: () => this.#released(uid, worker),
     });
+    if (this.#closed) worker[Symbol.dispose]();
     this.#workers.set(uid, worker);
     return worker;
   }
