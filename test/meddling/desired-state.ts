@@ -82,7 +82,12 @@ function containerDifferences(pods: readonly Pod[], containers: readonly Contain
   const ofSandboxes = running.filter(isSandbox).map(podOf).sort();
   const alive = pods.filter(isActive);
   const ids = running.filter((view) => !isSandbox(view)).map(({ Id }) => Id);
-  const kept = containers.filter(({ State }) => !State.Running).map(nameOf);
+  const kept = [
+    ...Map.groupBy(
+      containers.filter(({ State }) => !State.Running),
+      nameOf,
+    ),
+  ];
   const known = new Set(pods.map(({ metadata }) => metadata.uid));
   return [
     ...compared('running sandboxes', ofSandboxes, alive.map(({ metadata }) => metadata.uid ?? '').sort()),
@@ -94,7 +99,9 @@ function containerDifferences(pods: readonly Pod[], containers: readonly Contain
       ),
     ),
     ...containers.filter((view) => !known.has(podOf(view))).map((view) => `left of a pod that is gone: ${view.Name}`),
-    ...kept.filter((name, index) => kept.indexOf(name) !== index).map((name) => `more than one ended run of ${name}`),
+    ...kept
+      .filter(([, runs]) => runs.length > 1)
+      .map(([name, runs]) => `more than one ended run of ${name}: ${runs.map(describeRun).join(', ')}`),
   ];
 }
 
@@ -106,6 +113,8 @@ function uninitialized({ metadata, status }: Pod, sandbox: ContainerView | undef
     .map(({ name }) => `${name} of ${metadata.name} has not run since its sandbox was started`);
 }
 
+const describeRun = ({ Config, State }: ContainerView): string =>
+  `attempt ${Config.Labels['berth.dev/attempt']} is ${State.Status}`;
 const podOf = ({ Config }: ContainerView): string => Config.Labels['berth.dev/uid'] ?? '';
 const nameOf = (view: ContainerView): string =>
   `${view.Config.Labels['berth.dev/pod']}/${view.Config.Labels['berth.dev/container'] ?? 'sandbox'} of ${podOf(view)}`;

@@ -10,11 +10,13 @@ import { FakeWorld } from './support/fake-world.ts';
 /** An engine whose next listing is answered when the test says so, with what was true when it was asked. */
 class SlowListing extends FakeEngine {
   held: PromiseWithResolvers<void> | undefined;
+  /** As with another storage driver. */
+  isForgetful = false;
 
   override async list(labels: Readonly<Record<string, string>>): Promise<readonly ContainerRecord[]> {
     const answer = await super.list(labels);
     await this.held?.promise;
-    return answer;
+    return this.isForgetful ? [] : answer;
   }
 }
 
@@ -32,19 +34,20 @@ async function openTable() {
   const world = new FakeWorld();
   const engine = new SlowListing({ world, images: { web: {} } });
   const health: boolean[] = [];
+  const changed: string[] = [];
   const table = await ContainerTable.open({
     engine,
     world,
     scope,
     log: silentLog,
-    onChange: () => undefined,
+    onChange: (uid) => changed.push(uid),
     onHealth: (healthy) => health.push(healthy),
   });
   const spec = (await import('./support/fake-node.ts')).bareSpec('web', 'web', labels);
   const id = await engine.create(spec);
   await engine.start(id);
   await world.advance(0);
-  return { world, engine, table, id, health };
+  return { world, engine, table, id, health, changed };
 }
 
 test('events bring in what changes, a listing what no event told', async () => {
@@ -79,6 +82,41 @@ test('what we removed ourselves does not come back with a late listing', async (
   engine.held.resolve();
   await world.advance(0);
   expect(table.ofPod('u')).toEqual([]);
+});
+
+test('what somebody else removed does not come back with a late listing', async () => {
+  const { table, id, engine, world } = await openTable();
+  await using _table = table;
+  engine.held = Promise.withResolvers();
+  await world.advance(60_000);
+  engine.vanish(id);
+  await world.advance(0);
+  engine.held.resolve();
+  await world.advance(0);
+  expect(table.existing()).toEqual([]);
+});
+
+test('a job that has ended well has succeeded, also when somebody removes its container before we have looked', async () => {
+  await using node = new FakeNode();
+  const id = node.idOf(await node.run(aPod({ restartPolicy: 'Never' })), 'web');
+  node.engine.end(id, 0);
+  node.engine.vanish(id);
+  await node.world.advance(0);
+  expect(node.status('web-1').phase).toBe('Succeeded');
+});
+
+test('a container that the engine had forgotten and shows again is told of', async () => {
+  const { table, id, engine, world, changed } = await openTable();
+  await using _table = table;
+  engine.end(id, 0);
+  engine.isForgetful = true;
+  await world.advance(60_000);
+  expect(table.existing()).toEqual([]);
+  changed.length = 0;
+  engine.isForgetful = false;
+  await world.advance(60_000);
+  expect(table.existing()).toMatchObject([{ id }]);
+  expect(changed).toEqual(['u']);
 });
 
 test('a container that somebody removed is remembered until a newer attempt takes its place', async () => {

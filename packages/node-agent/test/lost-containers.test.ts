@@ -1,34 +1,64 @@
-import { expect, test } from 'vitest';
-import { silentLog } from '../src/logging/log.ts';
-import { ContainerTable } from '../src/pod/container-table.ts';
-import { aPod, FakeNode, scope } from './support/fake-node.ts';
+import { describe, expect, test } from 'vitest';
+import { EngineError } from '../src/engine/engine-error.ts';
+import { aPod, FakeNode } from './support/fake-node.ts';
 
-test('containers that an engine has no more when it is back are told of, also those that were just removed', async () => {
+const second = 1000;
+
+test('what runs of a container is killed when the engine comes back without it, or with it as ended', async () => {
   await using node = new FakeNode();
-  const pod = await node.run(aPod({ containers: ['kept', 'lost', 'removed'].map((name) => ({ name, image: 'web' })) }));
-  const { engine, world } = node;
-  await world.advance(1000);
-  const [lost, removed] = [node.idOf(pod, 'lost'), node.idOf(pod, 'removed')];
+  const names = ['kept', 'lost', 'removed', 'ended'];
+  const pod = await node.run(aPod({ containers: names.map((name) => ({ name, image: 'web' })) }));
+  const [kept = '', lost = '', removed = '', ended = ''] = names.map((name) => node.idOf(pod, name));
+  await node.engine.remove(removed);
+  node.table.forget(removed);
+  node.engine.restartDuring('inspect', 5 * second);
+  await node.engine.inspect(kept).catch(() => undefined);
+  await node.world.advance(0);
+  node.engine.vanish(lost);
+  node.engine.end(ended, 255);
+  await node.world.advance(10 * second);
+  expect(new Set(node.lost)).toEqual(new Set([lost, removed, ended]));
+});
+
+test('and when it has ended while no agent looked', async () => {
+  await using node = new FakeNode();
+  const id = node.idOf(await node.run(aPod()), 'web');
   await node.kill();
-  const outage = new AbortController();
-  const watch = engine.watch.bind(engine);
-  engine.watch = (labels, watcher, signal) =>
-    watch(labels, watcher, outage.signal.aborted ? signal : AbortSignal.any([signal, outage.signal]));
-  const told: string[] = [];
-  await using table = await ContainerTable.open({
-    engine,
-    world,
-    scope,
-    log: silentLog,
-    onChange: () => undefined,
-    onHealth: () => undefined,
-    onLost: (containerIds) => told.push(...containerIds),
+  node.engine.end(id, 255);
+  await node.boot();
+  expect(node.lost).toEqual([id]);
+});
+
+test('nothing is killed of a pod that starts, crashes and goes as pods do', async () => {
+  await using node = new FakeNode();
+  const pod = await node.run(aPod());
+  node.engine.end(node.idOf(pod, 'web'), 1);
+  await node.world.advance(120 * second);
+  node.keeper.unassign('u1');
+  await node.world.advance(120 * second);
+  expect(node.gone).toEqual(['u1']);
+  expect(node.lost).toEqual([]);
+});
+
+describe('of a container that the engine was starting when it ended, and shows as never started, what runs is killed', () => {
+  const ends: Readonly<Record<string, (node: FakeNode, id: string) => void>> = {
+    'when the next start fails': (node) => node.engine.addImage('web', { startError: 'task already exists' }),
+    'when its sandbox is gone': (node) => node.engine.vanish(node.idOf(aPod(), 'sandbox')),
+    'when its pod is gone': (node) => node.keeper.unassign('u1'),
+    'when somebody removes it': (node, id) => node.engine.vanish(id),
+  };
+
+  test.each(Object.entries(ends))('%s, and not before', async (_, end) => {
+    await using node = new FakeNode();
+    const pod = await node.run(aPod());
+    node.engine.failNext('start', new EngineError('unreachable', 'socket hang up'));
+    node.engine.end(node.idOf(pod, 'web'), 1);
+    await node.world.advance(0);
+    const id = node.idOf(pod, 'web');
+    await node.table.relist();
+    expect(node.lost).toEqual([]);
+    end(node, id);
+    await node.world.advance(2 * second);
+    expect(node.lost).toEqual([id]);
   });
-  await engine.remove(removed);
-  table.forget(removed);
-  outage.abort();
-  await world.advance(10);
-  engine.vanish(lost);
-  await world.advance(1000);
-  expect(told.sort()).toEqual([lost, removed].sort());
 });

@@ -1,27 +1,12 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { EngineError } from '../src/engine/engine-error.ts';
 import { aPod, FakeNode } from './support/fake-node.ts';
+import { interruptibleCalls } from './support/restartable-engine.ts';
 
 const second = 1000;
 
-type Trouble =
-  | 'kill web'
-  | 'kill side'
-  | 'kill sandbox'
-  | 'remove web'
-  | 'remove sandbox'
-  | 'restart web by hand'
-  | 'restart sandbox by hand'
-  | 'start what had ended'
-  | 'prune images'
-  | 'restart engine'
-  | 'restart agent'
-  | 'engine fails'
-  | 'wait'
-  | 'new image'
-  | 'unhealthy';
-
-const troubles: readonly Trouble[] = [
+const troubles = [
   'kill web',
   'kill side',
   'kill sandbox',
@@ -37,9 +22,11 @@ const troubles: readonly Trouble[] = [
   'wait',
   'new image',
   'unhealthy',
-];
+  ...interruptibleCalls,
+] as const;
+type Trouble = (typeof troubles)[number];
 
-async function makeTrouble(node: FakeNode, trouble: Trouble, image: { tag: number }): Promise<void> {
+async function makeTrouble(node: FakeNode, trouble: Trouble, image: { tag: number }, awayMs: number): Promise<void> {
   const find = (name: string) =>
     node.table
       .ofPod('u1')
@@ -48,7 +35,6 @@ async function makeTrouble(node: FakeNode, trouble: Trouble, image: { tag: numbe
           (entry.identity.role === 'sandbox' ? 'sandbox' : entry.identity.container) === name && !entry.removed,
       )
       .sort((a, b) => b.identity.attempt - a.identity.attempt)[0]?.id ?? '';
-  const { EngineError } = await import('../src/engine/engine-error.ts');
   switch (trouble) {
     case 'kill web':
     case 'kill side':
@@ -95,6 +81,9 @@ async function makeTrouble(node: FakeNode, trouble: Trouble, image: { tag: numbe
       return;
     case 'wait':
       await node.world.advance(30 * second);
+      return;
+    default:
+      node.engine.restartDuring(trouble, awayMs);
   }
 }
 
@@ -122,8 +111,9 @@ test('whatever happens to it, a pod ends up running: one sandbox, each container
         let byHand = false;
         for (const [trouble, pauseMs] of story) {
           await node.world.advance(pauseMs);
-          const made = makeTrouble(node, trouble, image);
-          await node.world.advance(50);
+          const made = makeTrouble(node, trouble, image, 2 * pauseMs);
+          // An agent that starts waits for the engine.
+          await node.world.advance(trouble === 'restart agent' && !node.engine.answers ? 6 * second : 50);
           await made;
           // Somebody else may start a second one; that the agent never does, and ends it, is seen in the end.
           if (trouble.includes('by hand') || trouble === 'start what had ended') byHand = true;
@@ -133,11 +123,15 @@ test('whatever happens to it, a pod ends up running: one sandbox, each container
           expect(new Set(names).size, `running at once: ${names}`).toBe(names.length);
         }
         await node.world.advance(1500 * second);
+        const contents = (await node.engine.contents()).map((line) => line.replace(/\/\d+/, ''));
+        // Of each container the last ended run is kept, for its log.
+        expect(contents.filter((line) => !['side exited', 'web exited'].includes(line))).toEqual([
+          'sandbox running',
+          'side running',
+          'web running',
+        ]);
+        expect(contents).toEqual([...new Set(contents)]);
         const left = node.table.ofPod('u1').filter(({ removed }) => !removed);
-        const shown = left
-          .filter(({ state }) => state.kind === 'running')
-          .map(({ identity }) => (identity.role === 'sandbox' ? 'sandbox' : identity.container));
-        expect(shown.sort()).toEqual(['sandbox', 'side', 'web']);
         expect(node.status('web-1')).toMatchObject({ phase: 'Running' });
         expect(node.status('web-1').conditions?.find(({ type }) => type === 'Ready')?.status).toBe('True');
         const web = left.find(
@@ -147,6 +141,24 @@ test('whatever happens to it, a pod ends up running: one sandbox, each container
         expect(web?.image).toBe(`web:${image.tag}`);
       },
     ),
-    { numRuns: 40 },
+    {
+      numRuns: 60,
+      examples: [
+        [
+          [
+            ['kill web', 35],
+            ['kill web', 0],
+            ['inspect', 776],
+          ],
+        ],
+        [
+          [
+            ['restart web by hand', 35],
+            ['inspect', 176],
+            ['inspect', 31],
+          ],
+        ],
+      ],
+    },
   );
 });

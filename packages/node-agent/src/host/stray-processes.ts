@@ -4,8 +4,8 @@ import type { Log } from '../logging/log.ts';
 import { belongsToContainer } from './process-owner.ts';
 
 /**
- * Kills what still runs of containers that the engine has lost. With `live-restore` an engine that ends while it starts and removes a container
- * leaves the program running, with the pod's address and volumes, and nobody to stop it. Never rejects.
+ * Kills what still runs of containers that the engine has lost. An engine that ends while it starts or removes a container can leave its
+ * processes behind, with the pod's address and volumes, and nobody to stop them. Never rejects.
  */
 export async function endStrays(containerIds: readonly string[], log: Log): Promise<void> {
   // Any shorter text could stand in the control group of a stranger.

@@ -22,7 +22,7 @@ export interface ContainerTableOptions {
   readonly onChange: (uid: string) => void;
   /** The engine answers, or does so no longer. */
   readonly onHealth: (healthy: boolean) => void;
-  /** The engine is back, and knows nothing of these containers any more. Their programs may run on all the same. */
+  /** The engine has lost sight of these containers, or may have: it runs none of them, as it says, and their programs may run all the same. */
   readonly onLost?: (containerIds: readonly string[]) => void;
 }
 
@@ -36,6 +36,8 @@ export class ContainerTable implements AsyncDisposable {
   readonly #byUid = new Map<string, Set<string>>();
   /** Per container, when the newest of its records was asked for: an answer that was overtaken is dropped. */
   readonly #askedAt = new Map<string, number>();
+  /** Of ends that an event has told and no look has confirmed yet: the container may be removed before one does. */
+  readonly #exitCodes = new Map<string, number>();
   #questions = 0;
   readonly #stop = new AbortController();
   readonly #listed = Promise.withResolvers<void>();
@@ -79,15 +81,43 @@ export class ContainerTable implements AsyncDisposable {
   }
 
   /** Looks at one container now, after we have changed it. Throws when the engine does not answer. */
-  async refresh(containerId: string, exitCode?: number): Promise<void> {
+  async refresh(containerId: string): Promise<void> {
     const question = ++this.#questions;
     try {
       const observed = observe(await this.#options.engine.inspect(containerId));
       if (observed !== undefined) this.#put(observed, question);
     } catch (error) {
       if (!isNotFound(error)) throw error;
-      this.#vanish(containerId, exitCode);
+      this.#vanish(containerId);
     }
+  }
+
+  /** Looks at everything now: no event tells of a container that was made. Throws when the engine does not answer. */
+  async relist(): Promise<void> {
+    const { engine, scope } = this.#options;
+    const question = ++this.#questions;
+    // Also those that were removed since the last listing.
+    const missing = new Set([...this.#byId.keys(), ...this.#askedAt.keys()]);
+    const records = await engine.list(scopeLabels(scope)).catch((error: unknown) => {
+      // It may keep the stream of events open and yet answer nobody.
+      if (isUnreachable(error)) this.#answers(false);
+      throw error;
+    });
+    // An agent that begins does not know what has happened to the engine before.
+    const wasAway = this.#healthy !== true;
+    this.#answers(true);
+    for (const record of records) {
+      const observed = observe(record);
+      if (observed !== undefined) this.#put(observed, question);
+      missing.delete(record.id);
+    }
+    const ended = records.flatMap(({ id, state }) => (state.kind === 'exited' ? [id] : []));
+    if (wasAway && missing.size + ended.length > 0) this.#options.onLost?.([...missing, ...ended]);
+    for (const id of missing) if (this.#byId.has(id)) this.#vanish(id);
+    for (const [id, askedAt] of this.#askedAt) {
+      if (askedAt < question && !this.#byId.has(id)) this.#askedAt.delete(id);
+    }
+    this.#listed.resolve();
   }
 
   /** We removed it ourselves: nothing is left to tell of it. */
@@ -95,6 +125,7 @@ export class ContainerTable implements AsyncDisposable {
     const known = this.#byId.get(containerId);
     this.#askedAt.set(containerId, ++this.#questions);
     if (known === undefined) return;
+    this.#noteUnstarted(known, undefined);
     this.#byId.delete(containerId);
     const siblings = this.#byUid.get(known.identity.uid);
     siblings?.delete(containerId);
@@ -107,12 +138,23 @@ export class ContainerTable implements AsyncDisposable {
     this.#askedAt.set(container.id, question);
     const { uid } = container.identity;
     const known = this.#byId.get(container.id);
+    if (known !== undefined) this.#noteUnstarted(known, container.state);
     const isStopped = known?.isStopped === true && container.state.kind === 'exited';
     this.#byId.set(container.id, { ...container, isStopped });
     const siblings = this.#byUid.get(uid) ?? new Set();
     this.#byUid.set(uid, siblings.add(container.id));
     if (known === undefined) this.#forgetReplaced(container);
-    if (known === undefined || runOf(known.state) !== runOf(container.state)) this.#options.onChange(uid);
+    if (known === undefined || known.removed || runOf(known.state) !== runOf(container.state))
+      this.#options.onChange(uid);
+  }
+
+  /**
+   * An engine that ends while it starts a container comes back with it as never started, while its first process exists, and holds the pod's
+   * network and volumes. That cannot be told from a start under way, until the container has failed to start or is gone (`next` is undefined).
+   */
+  #noteUnstarted({ id, state, removed }: ObservedContainer, next: ContainerRunState | undefined): void {
+    const isOver = next === undefined || (next.kind === 'exited' && next.startedAtMs === undefined);
+    if (state.kind === 'created' && !removed && isOver) this.#options.onLost?.([id]);
   }
 
   #forgetReplaced(container: ObservedContainer): void {
@@ -121,9 +163,14 @@ export class ContainerTable implements AsyncDisposable {
     }
   }
 
-  #vanish(containerId: string, exitCode?: number): void {
+  #vanish(containerId: string): void {
     const known = this.#byId.get(containerId);
-    if (known === undefined || known.removed) return;
+    if (known?.removed === true) return;
+    // Answers that are still on their way must not bring it back.
+    this.#askedAt.set(containerId, ++this.#questions);
+    if (known === undefined) return;
+    this.#noteUnstarted(known, undefined);
+    const exitCode = this.#exitCodes.get(containerId);
     this.#byId.set(containerId, vanished(known, this.#options.world.clock.wallMs(), exitCode));
     this.#options.onChange(known.identity.uid);
   }
@@ -137,12 +184,12 @@ export class ContainerTable implements AsyncDisposable {
         const watcher = {
           opened: () => {
             pauseMs = reconnectMsMin;
-            this.#follow(this.#relist());
+            this.#follow(this.relist());
           },
           event: (event: EngineEvent) => this.#follow(this.#onEvent(event)),
         };
         const watching = engine.watch(scopeLabels(scope), watcher, signal);
-        using _relist = world.timers.every(relistMs, () => this.#follow(this.#relist()));
+        using _relist = world.timers.every(relistMs, () => this.#follow(this.relist()));
         await watching;
       } catch (error) {
         if (pauseMs === reconnectMsMin) log.warn({ error: messageOf(error) }, 'lost sight of the container engine');
@@ -169,7 +216,8 @@ export class ContainerTable implements AsyncDisposable {
           await this.refresh(event.containerId);
         return;
       case 'died':
-        await this.refresh(event.containerId, event.exitCode);
+        if (event.exitCode !== undefined) this.#exitCodes.set(event.containerId, event.exitCode);
+        await this.refresh(event.containerId).finally(() => this.#exitCodes.delete(event.containerId));
         return;
       case 'stopped':
         if (known !== undefined) this.#byId.set(event.containerId, { ...known, isStopped: true });
@@ -177,31 +225,6 @@ export class ContainerTable implements AsyncDisposable {
       case 'removed':
         this.#vanish(event.containerId);
     }
-  }
-
-  async #relist(): Promise<void> {
-    const { engine, scope } = this.#options;
-    const question = ++this.#questions;
-    // Also those that were removed since the last listing.
-    const missing = new Set([...this.#byId.keys(), ...this.#askedAt.keys()]);
-    const records = await engine.list(scopeLabels(scope)).catch((error: unknown) => {
-      // It may keep the stream of events open and yet answer nobody.
-      if (isUnreachable(error)) this.#answers(false);
-      throw error;
-    });
-    const wasAway = this.#healthy === false;
-    this.#answers(true);
-    for (const record of records) {
-      const observed = observe(record);
-      if (observed !== undefined) this.#put(observed, question);
-      missing.delete(record.id);
-    }
-    if (wasAway && missing.size > 0) this.#options.onLost?.([...missing]);
-    for (const id of missing) this.#vanish(id);
-    for (const [id, askedAt] of this.#askedAt) {
-      if (askedAt < question && !this.#byId.has(id)) this.#askedAt.delete(id);
-    }
-    this.#listed.resolve();
   }
 
   /** A look that failed is made up for by the next listing. */

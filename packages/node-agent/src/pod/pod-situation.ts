@@ -85,6 +85,13 @@ export function currentMember(situation: PodSituation, name: string): ObservedMe
   return members.find(isAsGood) ?? newest;
 }
 
+/** Attempts that were made and never started, and whose place another has taken: nobody will start them, and they have no log. */
+export function abandonedMembers(situation: PodSituation): readonly ObservedMember[] {
+  return [...situation.members]
+    .flatMap(([name, attempts]) => attempts.filter((member) => member !== currentMember(situation, name)))
+    .filter(({ state, removed }) => state.kind === 'created' && !removed);
+}
+
 /**
  * The sandbox that can be used: the newest, when it runs. One that was started again has other namespaces than those in which the containers of
  * the pod run, and counts as gone.

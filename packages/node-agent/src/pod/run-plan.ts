@@ -5,7 +5,7 @@ import { isRunningMember, type ObservedSandbox } from './observed-container.ts';
 import type { PlanDraft } from './pod-action.ts';
 import { freshContainer } from './pod-memory.ts';
 import type { PodProgress, TrackedContainer } from './pod-progress.ts';
-import { liveSandbox, type PodSituation } from './pod-situation.ts';
+import { abandonedMembers, liveSandbox, type PodSituation } from './pod-situation.ts';
 import { planResize, restartsForSize } from './resize-plan.ts';
 import { retryDelayMs } from './restart-delay.ts';
 import { planStopOf, podGraceMs } from './teardown-plan.ts';
@@ -230,11 +230,12 @@ function probeGraceMs(spec: TrackedContainer['spec'], started: boolean): number 
   return probe?.terminationGracePeriodSeconds === undefined ? undefined : probe.terminationGracePeriodSeconds * 1000;
 }
 
-/** Keeps the newest ended run of each container for its log; older runs and older sandboxes go. */
+/** Keeps the newest ended run of each container for its log; older attempts and older sandboxes go. */
 function planLeftovers(draft: PlanDraft, situation: PodSituation): void {
   const olderRuns = [...situation.members.values()].flatMap((members) =>
     members.filter(({ state, removed }) => state.kind === 'exited' && !removed).slice(1),
   );
   const olderSandboxes = situation.sandboxes.slice(1).filter(({ removed }) => !removed);
-  for (const { id } of [...olderRuns, ...olderSandboxes]) draft.add({ kind: 'remove', containerId: id });
+  for (const { id } of [...olderRuns, ...abandonedMembers(situation), ...olderSandboxes])
+    draft.add({ kind: 'remove', containerId: id });
 }

@@ -2,7 +2,13 @@ import type { Pod } from '@berth/api';
 import { isMounted } from '../volume/volume-mounter.ts';
 import { isRunningMember, type ObservedMember, type RunningMember } from './observed-container.ts';
 import type { PlanDraft } from './pod-action.ts';
-import { isBeingDeleted, type PodSituation, type SpecifiedContainer, specifiedContainers } from './pod-situation.ts';
+import {
+  abandonedMembers,
+  isBeingDeleted,
+  type PodSituation,
+  type SpecifiedContainer,
+  specifiedContainers,
+} from './pod-situation.ts';
 import { leastGraceMs, planStop } from './stop-plan.ts';
 
 /** What remains of a pod whose object is gone gets a moment to say goodbye, no more. */
@@ -63,7 +69,7 @@ export function planTeardown(
     }
     return;
   }
-  const members = erase ? [...situation.members.values()].flat() : [];
+  const members = erase ? [...situation.members.values()].flat() : abandonedMembers(situation);
   const leftovers = [...situation.sandboxes, ...members].filter(({ removed }) => !removed);
   for (const { id } of leftovers) draft.add({ kind: 'remove', containerId: id });
   // Something under way may still add to the leftovers.

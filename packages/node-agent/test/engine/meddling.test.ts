@@ -1,6 +1,9 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import type { Pod } from '@berth/api';
 import Docker from 'dockerode';
-import { expect, onTestFailed, test } from 'vitest';
+import { expect, onTestFailed, onTestFinished, test } from 'vitest';
 import { dice } from '../support/dice.ts';
 import { EngineNode, engine, testImage, untilTerminated } from '../support/engine-node.ts';
 import { json } from '../support/scripted-server.ts';
@@ -80,4 +83,36 @@ test(`whatever people do to its containers, each pod ends up as desired, and not
   await expect
     .poll(async () => ({ running: await running(), areReady: pods.every(isReady) }), { interval: 500, timeout })
     .toEqual({ running: wanted, areReady: true });
+});
+
+/** A process in a control group with the name of a container, of which the engine knows nothing. */
+function leaveProcess(containerId: string): ChildProcess {
+  const group = `${existsSync('/sys/fs/cgroup/pids') ? '/sys/fs/cgroup/pids' : '/sys/fs/cgroup'}/${containerId}`;
+  const child = spawn('sleep', ['infinity'], { stdio: 'ignore' });
+  const ended = once(child, 'exit');
+  onTestFinished(async () => {
+    child.kill('SIGTERM');
+    await ended;
+    if (existsSync(group)) rmdirSync(group);
+  });
+  mkdirSync(group);
+  writeFileSync(`${group}/cgroup.procs`, String(child.pid));
+  return child;
+}
+
+test('a process that the engine has left behind of an ended container is killed, and no other', async () => {
+  await using node = await EngineNode.open();
+  node.server.synced();
+  const pods = [
+    await node.run(node.pod('ends', { command: untilTerminated() }, { restartPolicy: 'Never' })),
+    await node.run(node.pod('stays', { command: untilTerminated() })),
+  ];
+  const ofRunning = leaveProcess(node.containerId('stays'));
+  const id = node.containerId('ends');
+  await docker.getContainer(id).kill();
+  await node.server.until('the pod has failed', () => node.server.statusOf('ends')?.phase === 'Failed');
+  const ofEnded = leaveProcess(id);
+  await bootAgain(node, pods);
+  await expect.poll(() => ofEnded.signalCode).toBe('SIGKILL');
+  expect(ofRunning.signalCode).toBeNull();
 });

@@ -1,7 +1,7 @@
 import type { Container, Pod, PodSpec, PodStatus } from '@berth/api';
 import { resourceSettings } from '../../src/container/resource-settings.ts';
 import type { ContainerSpec } from '../../src/engine/container-spec.ts';
-import { FakeEngine, type FakeEngineOptions } from '../../src/engine/fake-engine.ts';
+import type { FakeEngineOptions } from '../../src/engine/fake-engine.ts';
 import { silentLog } from '../../src/logging/log.ts';
 import { configHash } from '../../src/pod/config-hash.ts';
 import { containerName, identityLabels, type NodeScope } from '../../src/pod/container-identity.ts';
@@ -11,16 +11,19 @@ import type { PodEvent, PodPorts } from '../../src/pod/pod-ports.ts';
 import type { PodSituation } from '../../src/pod/pod-situation.ts';
 import { StartLimiter } from '../../src/pod/start-limiter.ts';
 import { FakeWorld } from './fake-world.ts';
+import { RestartableEngine } from './restartable-engine.ts';
 
 export const scope: NodeScope = { clusterId: 'cluster', nodeName: 'n1' };
 
 /** A node with a fake engine and nothing around it: pods go in, statuses and events come out. */
 export class FakeNode implements AsyncDisposable {
   readonly world: FakeWorld;
-  readonly engine: FakeEngine;
+  readonly engine: RestartableEngine;
   readonly statuses: Map<string, PodStatus> = new Map();
   readTermination: () => Promise<string> = async () => '';
   readonly gone: string[] = [];
+  /** Containers of which whatever still runs was killed. */
+  readonly lost: string[] = [];
   readonly events: PodEvent[] = [];
   readonly hooks: string[] = [];
   /** Addresses that services lead to. */
@@ -36,7 +39,7 @@ export class FakeNode implements AsyncDisposable {
 
   constructor(options: Partial<FakeEngineOptions> = {}) {
     this.world = new FakeWorld();
-    this.engine = new FakeEngine({ images: { web: {}, sandbox: {} }, ...options, world: this.world });
+    this.engine = new RestartableEngine({ images: { web: {}, sandbox: {} }, ...options, world: this.world });
   }
 
   get keeper(): PodKeeper {
@@ -58,7 +61,10 @@ export class FakeNode implements AsyncDisposable {
       scope,
       log: silentLog,
       onChange: (uid) => this.#keeper?.containersChanged(uid),
-      onHealth: () => undefined,
+      onLost: (containerIds) => this.lost.push(...containerIds),
+      onHealth: (answers) => {
+        if (answers) this.#keeper?.retryAll();
+      },
     });
     this.#keeper = new PodKeeper({
       ports: { ...this.#ports(this.#table), ...ports },

@@ -44,12 +44,13 @@ export async function createContainer(context: StepContext, step: Step<'create-c
     };
     const spec = await ports.composer.container(pod, container, place);
     const id = await ports.engine.create(spec);
-    memory.sawAttempt(name, attempt);
     memory.changeContainer(name, { failure: undefined });
     await ports.containers.refresh(id);
+    // Not before we have seen it: a second try has to meet this one's name.
+    memory.sawAttempt(name, attempt);
     tellContainer(context, container, { type: 'Normal', reason: 'Created', message: `Created container: ${name}` });
   } catch (error) {
-    refuseContainer(context, step, error);
+    await refuseContainer(context, step, error);
   }
 }
 
@@ -68,16 +69,19 @@ function targetOf(
   throw new PodStepError('CreateContainerError', `unable to find target container ${name}`);
 }
 
-function refuseContainer(context: StepContext, step: Step<'create-container'>, error: unknown): void {
-  const { memory } = context;
+async function refuseContainer(context: StepContext, step: Step<'create-container'>, error: unknown): Promise<void> {
+  const { memory, ports } = context;
   const { container, attempt } = step;
   const { name } = container.spec;
   if (error instanceof EngineError) {
     if (isUnreachable(error)) throw error;
     // The image went away after we looked for it: look again.
     if (isNotFound(error)) memory.changeContainer(name, { image: { kind: 'unknown' } });
-    // The name is taken by an attempt that we do not know of: the next number is free.
-    if (error.code === 'conflict') memory.sawAttempt(name, attempt);
+    // A call whose answer was lost has made it: we go on with that one, or, when the engine does not show it, with the next number.
+    if (error.code === 'conflict') {
+      await ports.containers.relist();
+      memory.sawAttempt(name, attempt);
+    }
     if (isNotFound(error) || error.code === 'conflict') return;
   }
   const failure = failureOf(context, error, 'CreateContainerError');

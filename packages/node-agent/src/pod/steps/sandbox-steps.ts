@@ -1,4 +1,5 @@
 import { EngineError, isNotFound, isUnreachable } from '../../engine/engine-error.ts';
+import { isSandbox } from '../observed-container.ts';
 import type { PodAction } from '../pod-action.ts';
 import { failureOf, knownPod, type StepContext, tellPod } from './step-context.ts';
 
@@ -21,12 +22,17 @@ export async function createSandbox(context: StepContext, { attempt }: Step<'cre
       await ports.restoreSandboxImage();
       return ports.engine.create(spec);
     });
-    memory.sandboxAttempt = Math.max(memory.sandboxAttempt, attempt);
     await ports.containers.refresh(id);
+    // Not before we have seen it: a second try has to meet this one's name.
+    memory.sandboxAttempt = Math.max(memory.sandboxAttempt, attempt);
   } catch (error) {
     if (isUnreachable(error)) throw error;
-    // An earlier process made it and died before it could tell: the next listing or attempt finds another name.
-    if (error instanceof EngineError && error.code === 'conflict') memory.sandboxAttempt = attempt;
+    // A call whose answer was lost has made it: we go on with that one, or, when the engine does not show it, with the next number.
+    if (error instanceof EngineError && error.code === 'conflict') {
+      await ports.containers.relist();
+      memory.sandboxAttempt = Math.max(memory.sandboxAttempt, attempt);
+      if (ports.containers.ofPod(uid).some((found) => isSandbox(found) && found.identity.attempt === attempt)) return;
+    }
     refuseSandbox(context, error);
   }
 }
