@@ -123,8 +123,8 @@ function compared(what: string, seen: readonly string[], wanted: readonly string
   return String(seen) === String(wanted) ? [] : [`${what}: ${seen.join(' ')}, wanted: ${wanted.join(' ')}`];
 }
 
-/** What the volumes say, by their paths on the nodes' disks. */
+/** What the volumes say, by their paths on the nodes' disks: those of claims, and those that last as long as their pod. */
 export function volumeContents({ cluster }: Pick<MeddledCluster, 'cluster'>): Readonly<Record<string, string>> {
-  const files = globSync(join(cluster.folder, 'data/*/volumes/**/{born,runs}')).sort();
+  const files = globSync(join(cluster.folder, 'data/*/{volumes,pods/*/volumes}/*/{born,runs}')).sort();
   return Object.fromEntries(files.map((file) => [file, readFileSync(file, 'utf8').trim()]));
 }

@@ -44,7 +44,8 @@ export async function meddle(meddling: Meddling): Promise<void> {
       what: 'every volume holds something',
       withinMs: patienceMs,
       look: () => volumeContents(meddled),
-      isSo: (contents) => Object.values(contents).filter((text) => text !== '').length === copies.store + 1,
+      isSo: (contents) =>
+        Object.values(contents).filter((text) => text !== '').length === copies.store + 1 + nodes.length,
     });
     for (let round = 1; meddling.goesOn(done.length); round++) {
       const job = `round-${round}`;
@@ -52,10 +53,10 @@ export async function meddle(meddling: Meddling): Promise<void> {
       for (let left = 1 + site.dice(stepsAtOnceMax); left > 0; left--) note(await takeStep(site, kinds));
       for (const upgraded of await upgradeAgents(site)) note(upgraded);
       await untilAsDesired(meddled, tell);
+      expectSame(volumes, volumeContents(meddled));
       await kubectl.run('delete', 'job', job);
     }
     await untilServiceAnswers(meddled);
-    expectSame(volumes, volumeContents(meddled));
     tell(`after ${done.length} steps everything is as desired, and nothing is there twice`);
   } catch (error) {
     throw new Error([`seed ${seed}, after these steps:`, ...done, (error as Error).message].join('\n'), {

@@ -49,13 +49,16 @@ function web(): readonly object[] {
   ];
 }
 
-/** Each copy gives its volume a name of its own the first time that it is started with it. */
-function store(): object {
+/** Gives the volume `data` a name of its own the first time that it is started with it. */
+function namingVolume(name: string): Container {
   const command = endingOnRequest(
-    'test -e /data/born || cat /proc/sys/kernel/random/uuid > /data/born; while :; do sleep 3600 & wait $!; done',
+    'test -s /data/born || cat /proc/sys/kernel/random/uuid > /data/born; while :; do sleep 3600 & wait $!; done',
   );
-  const volumeMounts = [{ name: 'data', mountPath: '/data' }];
-  const containers = [{ ...usual, name: 'store', command, volumeMounts }];
+  return { ...usual, name, command, volumeMounts: [{ name: 'data', mountPath: '/data' }] };
+}
+
+function store(): object {
+  const containers = [namingVolume('store')];
   return workload(
     'StatefulSet',
     'store',
@@ -92,7 +95,7 @@ export function workloads(): readonly object[] {
     'DaemonSet',
     'everywhere',
     {},
-    { containers: [{ ...usual, name: 'one', command: idle }] },
+    { containers: [namingVolume('one')], volumes: [{ name: 'data', emptyDir: {} }] },
   );
   return [...web(), store(), everywhere, ...exactlyOnce()];
 }
