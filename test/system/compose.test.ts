@@ -10,6 +10,7 @@ import { Kubectl, kubectlPrograms } from './support/kubectl.ts';
 import { expectNoTraces } from './support/lasting-traces.ts';
 import { tracesOfBerth } from './support/leftovers.ts';
 import { webDeployment } from './support/manifests.ts';
+import { untilWriteAcknowledged } from './support/refused-writes.ts';
 import { ensureTestImages } from './support/test-image.ts';
 import { until } from './support/waiting.ts';
 
@@ -114,12 +115,7 @@ test('with one server stopped changes are still made', async () => {
     isSo: (text) => text.match(/"role":"voter"/g)?.length === 3,
   });
   await compose('stop', 'server-2');
-  await until({
-    what: 'a change is made with two servers of three',
-    withinMs: patienceMs,
-    look: () => kubectl.attempt(['create', 'configmap', 'still-there', '--from-literal=answer=yes']),
-    isSo: ({ code, stderr }) => code === 0 || stderr.includes('already exists'),
-  });
+  await untilWriteAcknowledged(kubectl, 'still-there', patienceMs);
   await compose('start', 'server-2');
 });
 

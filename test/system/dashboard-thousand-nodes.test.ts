@@ -1,6 +1,6 @@
 import type { Browser } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, inject, test } from 'vitest';
-import { openBrowser, visit, watched } from './support/dashboard-page.ts';
+import { closePages, openBrowser, visit, watched } from './support/dashboard-page.ts';
 import { type HollowFleet, openHollowFleet } from './support/hollow-fleet.ts';
 import { record, reportTimes } from './support/measured-times.ts';
 
@@ -14,10 +14,7 @@ beforeAll(async () => {
   const { page } = await visit(browser, fleet);
   await page.close();
 });
-// A page that is left open goes on watching and drawing.
-afterEach(async () => {
-  for (const context of browser.contexts()) await context.close();
-});
+afterEach(() => closePages(browser));
 afterAll(async () => {
   await browser?.close();
   await fleet?.[Symbol.asyncDispose]();

@@ -1,6 +1,6 @@
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { accessFaults, openBrowser, visit, watched } from './support/dashboard-page.ts';
+import { accessFaults, closePages, openBrowser, visit, watched } from './support/dashboard-page.ts';
 import { type HollowFleet, openHollowFleet } from './support/hollow-fleet.ts';
 
 const strategic = { 'content-type': 'application/strategic-merge-patch+json' };
@@ -15,10 +15,7 @@ beforeAll(async () => {
   await fleet.deploy('mailer', { image: 'example/broken:1', replicas: 1, cpu: '500m', memory: '1Gi' });
   await fleet.deploy('huge', { image: 'example/huge:1', replicas: 1, cpu: '20', memory: '1Gi' });
 });
-// A page that is left open goes on watching and drawing.
-afterEach(async () => {
-  for (const context of browser.contexts()) await context.close();
-});
+afterEach(() => closePages(browser));
 afterAll(async () => {
   await browser?.close();
   await fleet?.[Symbol.asyncDispose]();

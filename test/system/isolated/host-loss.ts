@@ -8,7 +8,7 @@ import { record } from '../support/measured-times.ts';
 import { storyNamespace } from '../support/namespace.ts';
 import { isActive, isReady, nodeOf, untilPods, untilReady } from '../support/pod-facts.ts';
 import { patience, promises } from '../support/promises.ts';
-import { until } from '../support/waiting.ts';
+import { untilWriteAcknowledged } from '../support/refused-writes.ts';
 
 const namespace = 'host-loss';
 const withinMs = 60_000;
@@ -69,13 +69,7 @@ export function hostLoss(cluster: Cluster): void {
     const leader = await cluster.leader();
     await cluster.dev('freeze', leader);
     const begin = performance.now();
-    await until({
-      what: 'a write is acknowledged by the others',
-      withinMs,
-      look: () => kubectl.attempt(['create', 'configmap', 'without-leader', '--request-timeout=5s']),
-      // A try whose answer was lost may have made it.
-      isSo: ({ code, stderr }) => code === 0 || stderr.includes('already exists'),
-    });
+    await untilWriteAcknowledged(kubectl, 'without-leader', withinMs);
     record({ what: "leader's host hangs -> write acknowledged by the others" }, performance.now() - begin);
     await cluster.dev('thaw', leader);
     await untilServersAgree(cluster, namespace, withinMs);

@@ -9,8 +9,7 @@ import { spreadOver, webDeployment } from '../support/manifests.ts';
 import { record } from '../support/measured-times.ts';
 import { storyNamespace } from '../support/namespace.ts';
 import { containerIds, isActive, isReady, nodeOf, untilPods, untilReady } from '../support/pod-facts.ts';
-import { type RefusedWrites, untilWritesRefused } from '../support/refused-writes.ts';
-import { until } from '../support/waiting.ts';
+import { type RefusedWrites, untilWriteAcknowledged, untilWritesRefused } from '../support/refused-writes.ts';
 
 const namespace = 'site-loss';
 const withinMs = 60_000;
@@ -55,13 +54,7 @@ export function siteLoss(cluster: Cluster): void {
     expect(cutPods).toHaveLength(2);
     await setLinks('--cut');
     const begin = performance.now();
-    await until({
-      what: 'the majority acknowledges a write',
-      withinMs,
-      look: () => kubectl.attempt(['create', 'configmap', 'while-cut']),
-      // A try whose answer was lost may have made it.
-      isSo: ({ code, stderr }) => code === 0 || stderr.includes('already exists'),
-    });
+    await untilWriteAcknowledged(kubectl, 'while-cut', withinMs);
     record({ what: 'data center cut off -> write acknowledged by the others' }, performance.now() - begin);
     await untilLost(cluster.kubectl, node, withinMs);
     await kubectl.run('scale', 'deployment/web', '--replicas=8');

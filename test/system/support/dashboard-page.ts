@@ -64,3 +64,8 @@ export async function accessFaults(page: Page): Promise<readonly string[]> {
     ),
   );
 }
+
+/** A page that is left open goes on watching and drawing. */
+export async function closePages(browser: Browser): Promise<void> {
+  for (const context of browser.contexts()) await context.close();
+}

@@ -1,4 +1,5 @@
 import type { ApiClient, StatusView } from './api-client.ts';
+import type { Kubectl } from './kubectl.ts';
 import { until } from './waiting.ts';
 
 export interface RefusedWrites {
@@ -36,4 +37,15 @@ export async function untilWritesRefused(
     isSo: ({ code, tookMs }) => code === 503 && tookMs < refusalMsMax,
   });
   return { names, status: refused.body as StatusView };
+}
+
+/** Tries to make a ConfigMap of this name until the servers that are left take writes again. */
+export async function untilWriteAcknowledged(kubectl: Kubectl, name: string, withinMs: number): Promise<void> {
+  await until({
+    what: `the servers acknowledge the ConfigMap ${name}`,
+    withinMs,
+    look: () => kubectl.attempt(['create', 'configmap', name, '--request-timeout=5s']),
+    // A try whose answer was lost may have made it.
+    isSo: ({ code, stderr }) => code === 0 || stderr.includes('already exists'),
+  });
 }

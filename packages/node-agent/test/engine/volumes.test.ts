@@ -16,14 +16,6 @@ function settings(data: Record<string, string>): ConfigMap {
   return { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'settings', namespace: 'default' }, data };
 }
 
-/** Waits for something outside of the protocol; looks again every few milliseconds. */
-async function eventually(what: string, look: () => Promise<boolean>): Promise<void> {
-  for (let tries = 0; !(await look()); tries += 1) {
-    if (tries > 300) throw new Error(`waited in vain until ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}
-
 test('an emptyDir is shared by the containers, outlives them, and goes with the pod', async () => {
   const volumeMounts = [
     { name: 'disk', mountPath: '/disk' },
@@ -101,9 +93,7 @@ test('files of a ConfigMap change all at once when the object does; a single mou
     ]),
   ).toBe('111640\n');
   node.server.config('ConfigMap', settings({ a: '2', b: '2', c: '2' }));
-  await eventually('the new file is there', async () =>
-    (await node.exec('config', ['ls', '/etc/settings'])).includes('c'),
-  );
+  await expect.poll(() => node.exec('config', ['ls', '/etc/settings'])).toContain('c');
   expect(await node.exec('config', ['sh', '-c', 'cat /etc/settings/a /etc/settings/b /etc/single'])).toBe('221');
   await node.delete(pod);
 });
@@ -180,10 +170,7 @@ test('labels in a downward volume follow the object; a projected volume joins se
   expect(await node.exec('downward', ['cat', '/all/token'])).toMatch(/^token \d+ for the API server$/);
   const relabelled: Pod = { ...pod, metadata: { ...pod.metadata, labels: { app: 'other' } } };
   node.server.assign(relabelled);
-  await eventually(
-    'the label is there',
-    async () => (await node.exec('downward', ['cat', '/self/labels'])) === 'app="other"',
-  );
+  await expect.poll(() => node.exec('downward', ['cat', '/self/labels'])).toBe('app="other"');
   await node.delete(relabelled);
 });
 
@@ -217,10 +204,7 @@ test('certificates of signers and trust bundles come as files, and follow what i
   expect(await node.exec('mesh', ['cat', '/tls/ca.crt', '/tls/tls.crt'])).toBe(pem('eA==') + pem('eQ=='));
   expect(await node.exec('mesh', ['cat', '/tls/tls.key'])).toMatch(/^-----BEGIN PRIVATE KEY-----\n/);
   trust('example.com:mesh:2', 'eg==');
-  await eventually(
-    'the other bundle is there',
-    async () => (await node.exec('mesh', ['cat', '/tls/ca.crt'])) === pem('eA==') + pem('eg=='),
-  );
+  await expect.poll(() => node.exec('mesh', ['cat', '/tls/ca.crt'])).toBe(pem('eA==') + pem('eg=='));
   await node.delete(pod);
 });
 
