@@ -266,3 +266,16 @@ test('a pod that names its node itself is refused when its host port is taken, a
   expect(node.table.ofPod('u2')).toEqual([]);
   expect(['first', 'third'].map((name) => node.status(name).phase)).toEqual(['Running', 'Running']);
 });
+
+test.each([
+  [{}, 'False'],
+  [{ a: 'True' }, 'False'],
+  [{ a: 'True', b: 'False' }, 'False'],
+  [{ a: 'Unknown', b: 'True' }, 'False'],
+  [{ a: 'True', b: 'True', other: 'False' }, 'True'],
+])('a pod with the readiness gates a and b, of which others say %j, is Ready: %s', async (said, Ready) => {
+  await using node = new FakeNode();
+  const pod = aPod({ readinessGates: [{ conditionType: 'a' }, { conditionType: 'b' }] });
+  await node.run({ ...pod, status: { conditions: Object.entries(said).map(([type, status]) => ({ type, status })) } });
+  expect(conditionsOf(node)).toMatchObject({ ContainersReady: 'True', Ready });
+});

@@ -10,6 +10,7 @@ import { formatHostPorts, hostPortsOf, parseHostPorts, takenHostPort } from '../
 import { nodeRuleset } from '../src/network/node-ruleset.ts';
 import { emptyRuleset, type Ruleset, rulesetChange, rulesetReplacement } from '../src/network/ruleset.ts';
 import { type PlaceTest, serviceRuleset } from '../src/network/service-ruleset.ts';
+import { usableEndpoints } from '../src/network/service-targets.ts';
 import { aPod } from './support/fake-node.ts';
 import { endpoint, port, service } from './support/network-table.ts';
 
@@ -316,4 +317,15 @@ test('connections are cut when their endpoint has vanished; datagrams already wh
       { protocol: protocol.toLowerCase(), ip: '10.244.1.2', port: 8080 },
     ]);
   }
+});
+
+test('connections go to ready endpoints; without any, to those that still serve while they end, and never to others', () => {
+  const others = [
+    endpoint('starting', { ready: false, serving: false, terminating: false }),
+    endpoint('ending', { ready: false, serving: true, terminating: true }),
+    endpoint('ended', { ready: false, serving: false, terminating: true }),
+    endpoint('held back', { ready: false, serving: true, terminating: false }),
+  ];
+  expect(usableEndpoints([...others, endpoint('ready')]).map(({ ip }) => ip)).toEqual(['ready']);
+  expect(usableEndpoints(others).map(({ ip }) => ip)).toEqual(['ending']);
 });

@@ -1,0 +1,196 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Container, Pod, PodSpec, Volume, VolumeMount } from '@berth/api';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { ConfigStore } from '../src/container/config-store.ts';
+import { MachineComposer } from '../src/container/machine-composer.ts';
+import { dockerContainerBody } from '../src/engine/docker-container-body.ts';
+import { FakeEngine } from '../src/engine/fake-engine.ts';
+import type { MountTool } from '../src/volume/mount-tool.ts';
+import { PodFolders } from '../src/volume/pod-folders.ts';
+import { aPod, scope } from './support/fake-node.ts';
+import { FakeWorld } from './support/fake-world.ts';
+
+let root: string;
+let composer: MachineComposer;
+
+beforeAll(async () => {
+  root = await mkdtemp(join(tmpdir(), 'pod-to-engine-'));
+  composer = new MachineComposer({
+    engine: new FakeEngine({ world: new FakeWorld(), images: { web: {} } }),
+    scope,
+    sandboxImage: 'sandbox',
+    folders: new PodFolders({ root, dataDir: '/disk', runtimeDir: '/memory' }),
+    // Only parts of volumes are mounted by the agent itself.
+    mounts: {} as MountTool,
+    config: new ConfigStore(),
+    nodeMemoryBytes: 2 ** 34,
+    groupKeeper: 'cgroupfs',
+    inventory: new Map(),
+    clusterDomain: () => 'cluster.local',
+    services: () => [],
+    facts: () => ({ nodeName: 'n1', hostIps: ['192.0.2.1'], allocatable: {} }),
+  });
+});
+afterAll(() => rm(root, { recursive: true }));
+
+/** What Docker is asked to make of the one container of a pod. */
+async function bodyOf(container: Partial<Container>, ofPod: Partial<PodSpec> = {}, metadata: Pod['metadata'] = {}) {
+  const spec = { name: 'web', image: 'web', ...container };
+  const place = { attempt: 0, sandboxId: 's', podIp: '10.244.0.2', runtime: '', devices: '', backoffSeconds: 0 };
+  const pod = aPod({ containers: [spec], ...ofPod }, metadata);
+  return dockerContainerBody(await composer.container(pod, { spec, role: 'container', sidecar: false }, place));
+}
+
+test('a container that asks for nothing has no special right, no limit, and shares no more than its pod', async () => {
+  const body = await bodyOf({});
+  expect(body).toMatchObject({ Image: 'web', User: '', Tty: false, OpenStdin: false, StopTimeout: 30 });
+  expect(body.Healthcheck).toEqual({ Test: ['NONE'] });
+  expect([body.Entrypoint, body.Cmd, body.WorkingDir]).toEqual([undefined, undefined, undefined]);
+  expect(body.HostConfig).toEqual({
+    NetworkMode: 'container:s',
+    IpcMode: 'container:s',
+    PidMode: '',
+    Mounts: ['/etc/hosts', '/etc/hostname', '/etc/resolv.conf', '/dev/termination-log'].map((Target) =>
+      expect.objectContaining({ Target, ReadOnly: false }),
+    ),
+    Privileged: false,
+    CapAdd: [],
+    CapDrop: [],
+    GroupAdd: [],
+    ReadonlyRootfs: false,
+    SecurityOpt: [],
+    Sysctls: {},
+    CpuShares: 2,
+    OomScoreAdj: 1000,
+    RestartPolicy: { Name: 'no' },
+    LogConfig: { Type: 'local', Config: { 'max-size': String(10 * 2 ** 20), 'max-file': '5', compress: 'false' } },
+  });
+});
+
+const env = [{ name: 'A', value: '1' }];
+
+test.each<[Partial<Container>, object]>([
+  [{ env }, { Env: ['A=1'] }],
+  [
+    { env, command: ['run', '$(A)'] },
+    { Entrypoint: ['run', '1'], Cmd: [] },
+  ],
+  [{ env, args: ['$(A)', '$$(A)', '$(B)'] }, { Cmd: ['1', '$(A)', '$(B)'] }],
+  [{ workingDir: '/srv' }, { WorkingDir: '/srv' }],
+  [{ tty: true }, { Tty: true, OpenStdin: false, StdinOnce: false }],
+  [{ stdin: true }, { Tty: false, OpenStdin: true, StdinOnce: false }],
+  [{ stdinOnce: true }, { Tty: false, OpenStdin: false, StdinOnce: true }],
+  [{ lifecycle: { stopSignal: 'SIGQUIT' } }, { StopSignal: 'SIGQUIT' }],
+  [{ securityContext: { runAsUser: 5, runAsGroup: 6 } }, { User: '5:6' }],
+  [
+    { resources: { limits: { cpu: '500m' } } },
+    { HostConfig: { CpuShares: 512, CpuPeriod: 100_000, CpuQuota: 50_000 } },
+  ],
+  [{ resources: { limits: { memory: '1Gi' } } }, { HostConfig: { Memory: 2 ** 30, MemorySwap: 2 ** 30 } }],
+])('the engine hears of %j', async (container, wanted) => {
+  expect(await bodyOf(container)).toMatchObject(wanted);
+});
+
+test.each<[NonNullable<Container['securityContext']>, object]>([
+  [{ privileged: true }, { Privileged: true }],
+  [{ capabilities: { add: ['NET_ADMIN'] } }, { CapAdd: ['NET_ADMIN'] }],
+  [{ capabilities: { drop: ['ALL'] } }, { CapDrop: ['ALL'] }],
+  [{ readOnlyRootFilesystem: true }, { ReadonlyRootfs: true }],
+  [{ allowPrivilegeEscalation: false }, { SecurityOpt: ['no-new-privileges'] }],
+  [{ allowPrivilegeEscalation: true }, {}],
+  [{ seccompProfile: { type: 'Unconfined' } }, { SecurityOpt: ['seccomp=unconfined'] }],
+  [{ seccompProfile: { type: 'RuntimeDefault' } }, {}],
+  [{ appArmorProfile: { type: 'Unconfined' } }, { SecurityOpt: ['apparmor=unconfined'] }],
+  [{ seLinuxOptions: { type: 'web_t' } }, { SecurityOpt: ['label=type:web_t'] }],
+])('%j gives or takes this right and no other', async (securityContext, changed) => {
+  expect((await bodyOf({ securityContext })).HostConfig).toEqual({ ...(await bodyOf({})).HostConfig, ...changed });
+});
+
+test.each<[Partial<PodSpec>, object]>([
+  [{ terminationGracePeriodSeconds: 90 }, { StopTimeout: 90 }],
+  [{ hostIPC: true }, { HostConfig: { IpcMode: 'host', PidMode: '' } }],
+  [{ hostPID: true }, { HostConfig: { IpcMode: 'container:s', PidMode: 'host' } }],
+  [{ shareProcessNamespace: true }, { HostConfig: { PidMode: 'container:s' } }],
+  [{ securityContext: { fsGroup: 0, supplementalGroups: [4] } }, { HostConfig: { GroupAdd: ['4', '0'] } }],
+  [
+    { securityContext: { seccompProfile: { type: 'Unconfined' } } },
+    { HostConfig: { SecurityOpt: ['seccomp=unconfined'] } },
+  ],
+  [{ resources: { limits: { memory: '1Gi' } } }, { HostConfig: { CgroupParent: expect.stringContaining('u1') } }],
+])('%j of a pod holds for its containers', async (ofPod, wanted) => {
+  expect(await bodyOf({}, ofPod)).toMatchObject(wanted);
+});
+
+test('what an annotation asks of the engine reaches it, and a device is no mount', async () => {
+  const settings = { init: true, ulimits: { nofile: { soft: 1, hard: 2 } }, devices: ['/dev/modem'] };
+  const { HostConfig } = await bodyOf(
+    { volumeMounts: [{ name: 'v', mountPath: '/dev/modem' }] },
+    { volumes: [{ name: 'v', hostPath: { path: '/dev/ttyUSB0' } }] },
+    { annotations: { 'engine.berth.dev/web': JSON.stringify(settings) } },
+  );
+  expect(HostConfig).toMatchObject({
+    Init: true,
+    Ulimits: [{ Name: 'nofile', Soft: 1, Hard: 2 }],
+    Devices: [{ PathOnHost: '/dev/ttyUSB0', PathInContainer: '/dev/modem', CgroupPermissions: 'rwm' }],
+  });
+  expect(HostConfig?.Mounts?.map(({ Target }) => Target)).not.toContain('/dev/modem');
+});
+
+const hostPath = { path: '/mnt' };
+const [onDisk, inMemory] = ['/disk/pods/u1/volumes/v', '/memory/pods/u1/volumes/v'];
+
+test.each<[Omit<Volume, 'name'>, Partial<VolumeMount>, object]>([
+  [{ hostPath }, {}, { Source: '/mnt', ReadOnly: false, BindOptions: { Propagation: '' } }],
+  [{ hostPath }, { readOnly: true }, { ReadOnly: true, BindOptions: { ReadOnlyNonRecursive: true } }],
+  [{ hostPath }, { mountPropagation: 'None' }, { BindOptions: { Propagation: '' } }],
+  [{ hostPath }, { mountPropagation: 'HostToContainer' }, { BindOptions: { Propagation: 'rslave' } }],
+  [{ hostPath }, { mountPropagation: 'Bidirectional' }, { BindOptions: { Propagation: 'rshared' } }],
+  [{ hostPath }, { mountPath: 'data' }, { Target: '/data' }],
+  [{ hostPath }, { mountPath: '/etc/hosts' }, { Source: '/mnt' }],
+  [{ emptyDir: {} }, {}, { Source: onDisk, ReadOnly: false }],
+  [{ emptyDir: { medium: 'Memory' } }, {}, { Source: inMemory, ReadOnly: false }],
+  [{ configMap: { name: 'c' } }, { readOnly: false }, { Source: onDisk, ReadOnly: true }],
+  [{ downwardAPI: {} }, {}, { Source: onDisk, ReadOnly: true }],
+  [{ secret: { secretName: 's' } }, {}, { Source: inMemory, ReadOnly: true }],
+  [{ projected: {} }, {}, { Source: inMemory, ReadOnly: true }],
+  [{ persistentVolumeClaim: { claimName: 'c' } }, {}, { ReadOnly: false }],
+  [{ persistentVolumeClaim: { claimName: 'c', readOnly: true } }, {}, { ReadOnly: true }],
+  [{ nfs: { server: 's', path: '/', readOnly: true } }, {}, { ReadOnly: true }],
+  [{ csi: { driver: 'd', readOnly: true } }, {}, { ReadOnly: true }],
+])('%j with %j is mounted once, as both say', async (source, mount, wanted) => {
+  const { HostConfig } = await bodyOf(
+    { volumeMounts: [{ name: 'v', mountPath: '/data', ...mount }] },
+    { volumes: [{ name: 'v', ...source }] },
+  );
+  const path = join('/', mount.mountPath ?? 'data');
+  expect(HostConfig?.Mounts?.filter(({ Target }) => Target === path)).toMatchObject([wanted]);
+});
+
+const sysctls = ['kernel.shm_rmid_forced', 'net.ipv4.tcp_syncookies'].map((name) => ({ name, value: '1' }));
+
+test.each<[Partial<PodSpec>, string | undefined, object]>([
+  [{}, 'web-1', {}],
+  [{ hostname: 'box' }, 'box', {}],
+  [{ hostNetwork: true }, undefined, { CapAdd: [] }],
+  [{ hostIPC: true }, 'web-1', { IpcMode: 'host' }],
+  [{ hostPID: true }, 'web-1', { PidMode: 'host' }],
+  [{ securityContext: { sysctls } }, 'web-1', { Sysctls: { 'kernel.shm_rmid_forced': '1' } }],
+])('the sandbox of a pod with %j has the rights that it takes and no more', async (ofPod, hostname, changed) => {
+  const { HostConfig, Hostname } = dockerContainerBody(
+    await composer.sandbox(aPod(ofPod), 0, { devices: '', podIp: '' }),
+  );
+  const wanted = {
+    IpcMode: 'shareable',
+    PidMode: '',
+    Privileged: false,
+    CapAdd: ['SYS_ADMIN'],
+    CapDrop: ['ALL'],
+    ReadonlyRootfs: true,
+    SecurityOpt: ['no-new-privileges'],
+    Sysctls: {},
+  };
+  expect(HostConfig).toEqual(expect.objectContaining({ ...wanted, ...changed }));
+  expect(Hostname).toBe(hostname);
+});
