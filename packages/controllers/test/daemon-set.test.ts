@@ -202,3 +202,16 @@ test('a second revision of the same template, as out of a backup, changes nothin
   cluster.create('controllerrevisions.apps', { ...first, metadata, revision: 2 });
   expect(daemonSetController.reconcile(cluster, key, cluster.now).writes).toEqual([]);
 });
+
+test.each<[string, readonly object[], readonly string[]]>([
+  ['names', [{ matchFields: [{ key: 'metadata.name', operator: 'NotIn', values: ['n2'] }] }], ['n1', 'n3']],
+  ['labels', [{ matchExpressions: [{ key: 'absent', operator: 'DoesNotExist' }] }], ['n1', 'n2', 'n3']],
+])('each pod fits its own node alone, where the template chooses several by %s', (_how, nodeSelectorTerms, chosen) => {
+  const nodeAffinity = { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } };
+  create({ template: template('web:1', { affinity: { nodeAffinity } }) });
+  const fitting = living().map(({ spec }) => {
+    const required = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
+    return ['n1', 'n2', 'n3'].filter((name) => required === undefined || selectsNode(required, { name, labels: {} }));
+  });
+  expect(fitting.map(String).sort()).toEqual(chosen);
+});

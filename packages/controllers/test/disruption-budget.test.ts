@@ -37,6 +37,10 @@ test.each([
   [{ minAvailable: 0 }, { disruptionsAllowed: 3, desiredHealthy: 0 }],
   [{ maxUnavailable: 0 }, { disruptionsAllowed: 0, desiredHealthy: 4 }],
   [{ minAvailable: '50%' }, { disruptionsAllowed: 1, desiredHealthy: 2, expectedPods: 4 }],
+  // Shares are rounded up, whichever way they are said.
+  [{ minAvailable: '51%' }, { disruptionsAllowed: 0, desiredHealthy: 3 }],
+  [{ maxUnavailable: '26%' }, { disruptionsAllowed: 1, desiredHealthy: 2 }],
+  [{ maxUnavailable: 9 }, { disruptionsAllowed: 3, desiredHealthy: 0 }],
   [{ maxUnavailable: 1 }, { disruptionsAllowed: 0, desiredHealthy: 3, expectedPods: 4 }],
   [{ maxUnavailable: '50%' }, { disruptionsAllowed: 1, desiredHealthy: 2, expectedPods: 4 }],
 ])('of four pods three are ready: %j allows %j', (spec, status) => {

@@ -217,3 +217,17 @@ test('slices made by hand are left alone', () => {
   loops.settle();
   expect(endpoints().map(({ addresses }) => addresses)).toContainEqual(['192.0.2.1']);
 });
+
+const dns = (protocol: string) => ({ ports: [{ name: 'dns', containerPort: 5353, protocol }] });
+
+test.each<[string, object, readonly number[]]>([
+  ['a second container', { containers: [{ name: 'a' }, { name: 'b', ...dns('UDP') }] }, [5353]],
+  ['a sidecar', { initContainers: [{ name: 'a', restartPolicy: 'Always', ...dns('UDP') }] }, [5353]],
+  ['an init container, which ends', { initContainers: [{ name: 'a', ...dns('UDP') }] }, []],
+  ['a container for another protocol', { containers: [{ name: 'a', ...dns('TCP') }] }, []],
+])('a named port is served only by what keeps running, with the same protocol: %s', (_who, spec, wanted) => {
+  service({ ports: [{ name: 'dns', port: 53, targetPort: 'dns', protocol: 'UDP' }] });
+  webPod('web-1', spec);
+  loops.settle();
+  expect(slices().flatMap(({ ports = [] }) => ports.map(({ port }) => port))).toEqual(wanted);
+});

@@ -198,6 +198,40 @@ test.each([
   expect(conditionsOf(world)).toEqual(conditions);
 });
 
+test.each([
+  ['In', { init: 0, c: 42 }, true],
+  ['In', { init: 0, c: 1 }, false],
+  ['In', { init: 42 }, true],
+  ['NotIn', { init: 0, c: 42 }, false],
+  ['NotIn', { init: 0, c: 1 }, true],
+  ['NotIn', { init: 0, c: 42, helper: 1 }, true],
+])(
+  'a rule about codes %s [42] looks at every container that failed, and at no other: %j',
+  (operator, codes, isFatal) => {
+    const world = job({
+      podFailurePolicy: { rules: [{ action: 'FailJob', onExitCodes: { operator, values: [42] } }] },
+    });
+    const [init, ...containerStatuses] = Object.entries(codes).map(([name, exitCode]) => ({
+      name,
+      state: { terminated: { exitCode } },
+    }));
+    const status = { phase: 'Failed', initContainerStatuses: [init], containerStatuses };
+    world.cluster.editStatus('pods', keyOf(world.pods()[0]), status);
+    world.loops.settle();
+    expect(conditionsOf(world).includes('Failed PodFailurePolicy')).toBe(isFatal);
+  },
+);
+
+test.each([
+  [['Count', 'FailJob'], 1],
+  [['Ignore', 'FailJob'], undefined],
+])('of the rules %j, which both fit, the first decides', (actions, failed) => {
+  const rules = actions.map((action) => ({ action, onExitCodes: { operator: 'In', values: [42] } }));
+  const world = job({ podFailurePolicy: { rules } });
+  end(world, world.pods()[0], 'Failed', 42);
+  expect([conditionsOf(world), world.status()['failed']]).toEqual([[], failed]);
+});
+
 test('a failure that its policy ignores is not counted, also when the leader ends in the middle', () => {
   const rules = [{ action: 'Ignore', onPodConditions: [{ type: 'DisruptionTarget', status: 'True' }] }];
   const world = job({ backoffLimit: 0, podFailurePolicy: { rules } });

@@ -306,3 +306,23 @@ test('a default class that people have made stays the default', () => {
     'storageclass.kubernetes.io/is-default-class': 'false',
   });
 });
+
+test.each<[string, object, object]>([
+  ['is too small', { capacity: { storage: '1023Mi' } }, {}],
+  ['is of another class', { storageClassName: 'fast' }, {}],
+  ['is a block device', { volumeMode: 'Block' }, {}],
+  ['lacks one of the access modes', { accessModes: ['ReadWriteOnce'] }, {}],
+  ['has other labels', {}, { labels: { tier: 'silver' } }],
+  ['is kept for a namesake in another namespace', { claimRef: { namespace: 'shop', name: 'data' } }, {}],
+  ['is being deleted', {}, { finalizers: [volumeFinalizer, 'example.com/hold'] }],
+])('a claim passes over a volume that %s, and takes a larger one', (what, spec, metadata) => {
+  const accessModes = ['ReadWriteOnce', 'ReadOnlyMany'];
+  const labels = { tier: 'gold' };
+  cluster.have(
+    volume('unfit', { accessModes, ...spec }, { labels, ...metadata }),
+    volume('larger', { accessModes, capacity: { storage: '2Gi' } }, { labels }),
+  );
+  if (what === 'is being deleted') cluster.delete('persistentvolumes', 'unfit');
+  cluster.have(claim('data', { accessModes, selector: { matchLabels: labels } }));
+  expect(cluster.claim('data')).toBe('Bound larger');
+});
