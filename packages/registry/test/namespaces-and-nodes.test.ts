@@ -155,6 +155,28 @@ describe('a pod', () => {
     expect(at(own, 'spec', 'imagePullSecrets')).toEqual([{ name: 'mine' }]);
   });
 
+  test.each([
+    [undefined, undefined, true],
+    [undefined, false, false],
+    [true, false, true],
+    [false, true, false],
+  ])(
+    'that says %s of a token, while its account says %s, gets one in every container: %s',
+    async (own, ofAccount, gets) => {
+      const account = { metadata: { name: 'robot' }, automountServiceAccountToken: ofAccount };
+      await engine.registry.create('serviceaccounts', 'default', account, admin);
+      const initContainers = [{ name: 'first', image: 'web:1' }];
+      const made = await create('web', {
+        serviceAccountName: 'robot',
+        automountServiceAccountToken: own,
+        initContainers,
+      });
+      const mount = { mountPath: '/var/run/secrets/kubernetes.io/serviceaccount', readOnly: true };
+      for (const list of ['initContainers', 'containers'])
+        expect(at(made, 'spec', list, '0', 'volumeMounts') ?? []).toMatchObject(gets ? [mount] : []);
+    },
+  );
+
   test('is bound to a node once', async () => {
     const { metadata } = await create('web');
     await addNode(engine.registry);
@@ -243,6 +265,14 @@ describe('the priority of a pod', () => {
       preemptionPolicy: 'Never',
     });
     expect(await refusalOf(create({ priorityClassName: 'other' }, 'api'))).toMatchObject({ code: 403 });
+  });
+
+  test('is the lowest of several defaults', async () => {
+    await priorityClass('a', 50, { globalDefault: true });
+    await priorityClass('b', 7, { globalDefault: true });
+    await priorityClass('c', 900, { globalDefault: true });
+    await priorityClass('d', 1);
+    expect(at(await create({}), 'spec')).toMatchObject({ priority: 7, priorityClassName: 'b' });
   });
 
   test('is that of the default class where it names none', async () => {

@@ -136,6 +136,17 @@ describe('the node port of a service', () => {
     );
   });
 
+  test('may be handed to another port, and its former owner gets a new one', async () => {
+    const [a, b] = [
+      { name: 'a', port: 80 },
+      { name: 'b', port: 81 },
+    ];
+    await create('web', { type: 'NodePort', ports: [{ ...a, nodePort: 30_010 }] });
+    const changed = await update('web', { type: 'NodePort', ports: [a, { ...b, nodePort: 30_010 }] });
+    expect(nodePort(changed, 1)).toBe(30_010);
+    expect(await taken('node-ports')).toEqual([nodePort(changed, 0), 30_010].map(String).sort());
+  });
+
   test('is kept through updates, goes with the type and with the port', async () => {
     const made = await create('web', {
       type: 'NodePort',

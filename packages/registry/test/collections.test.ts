@@ -1,0 +1,35 @@
+import { forbidden, notFound, resources } from '@berth/api';
+import { expect, test } from 'vitest';
+import { selectionOf } from '../src/read/object-selection.ts';
+import { admin, configMap, newest, openEngine } from './engine-fixture.ts';
+
+const resource = { group: '', resource: 'configmaps' };
+
+test.each([
+  ['is gone meanwhile', notFound(resource, 'b'), 'done'],
+  ['may not be deleted', forbidden(resource, 'b', 'it is guarded'), 'configmaps "b" is forbidden: it is guarded'],
+  ['cannot be deleted', new Error('the disk is full'), expect.stringContaining('Internal error')],
+])('the deletion of a collection says whether it is complete: one object %s', async (_what, failure, outcome) => {
+  await using engine = await openEngine({
+    admission: () => [
+      {
+        name: 'failing',
+        concerns: (_kind, operation) => operation === 'delete',
+        permit({ name }) {
+          if (name.name === 'b') throw failure;
+        },
+      },
+    ],
+  });
+  const { registry } = engine;
+  for (const name of ['a', 'b', 'c']) await registry.create('configmaps', 'default', configMap(name), admin);
+  const selection = selectionOf(resources.configMaps, { namespace: 'default' });
+  const said = await registry.typed.deleteAll(resources.configMaps, selection, {}, {}, admin).then(
+    () => 'done',
+    ({ message }: Error) => message,
+  );
+  expect(said).toEqual(outcome);
+  const left = async () =>
+    (await registry.list('configmaps', 'default', newest)).items.map(({ metadata }) => metadata.name);
+  await expect.poll(left).toEqual(['b']);
+});
