@@ -51,3 +51,29 @@ test('of a workload the first pod that runs is meant, or else the first one', as
   phases.fill('Pending');
   expect(await podOf(client, terminal, 'default', 'deployment/web')).toBe('web-0');
 });
+
+test.each<[object, string]>([
+  [{ app: 'web', tier: 'front' }, 'app=web,tier=front'],
+  [{ matchLabels: { app: 'web' }, matchExpressions: [{ key: 'a', operator: 'Exists' }] }, 'app=web,a'],
+  [{ matchExpressions: [{ key: 'a', operator: 'DoesNotExist' }] }, '!a'],
+  [{ matchExpressions: [{ key: 'a', operator: 'In', values: ['1', '2'] }] }, 'a in (1,2)'],
+  [{ matchExpressions: [{ key: 'a', operator: 'NotIn', values: ['1'] }] }, 'a notin (1)'],
+])('the pods of what selects by %j are those with %s', async (selector, wanted) => {
+  const resources = [
+    { resource: 'owners', singularResource: 'owner', responseKind: { kind: 'Owner' }, scope: 'Namespaced' },
+  ];
+  const answers: Readonly<Record<string, unknown>> = {
+    '/api': { items: [] },
+    '/apis': { items: [{ metadata: { name: 'apps' }, versions: [{ version: 'v1', resources }] }] },
+    '/apis/apps/v1/namespaces/default/owners/web': { spec: { selector } },
+  };
+  // The one pod is named after what it was asked for by.
+  const json = async ({
+    path,
+    query,
+  }: {
+    readonly path: string;
+    readonly query?: { readonly labelSelector: string };
+  }) => answers[path] ?? { items: [{ metadata: { name: query?.labelSelector } }] };
+  expect(await podOf({ json } as unknown as ApiClient, {} as Terminal, 'default', 'owner/web')).toBe(wanted);
+});

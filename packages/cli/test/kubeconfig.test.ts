@@ -1,0 +1,53 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { loadKubeconfig } from '../src/client/kubeconfig.ts';
+
+let folder: string;
+beforeAll(() => {
+  folder = mkdtempSync(join(tmpdir(), 'kubeconfig-'));
+  writeFileSync(join(folder, 'beside.pem'), 'in a file');
+});
+afterAll(() => rmSync(folder, { recursive: true }));
+
+/** Of two contexts the second is the current one; its cluster and its user both get these fields. */
+function load(fields: object, context?: string) {
+  const config = {
+    'current-context': 'b',
+    contexts: [
+      { name: 'a', context: { cluster: 'a', user: 'a', namespace: 'shop' } },
+      { name: 'b', context: { cluster: 'b', user: 'b' } },
+    ],
+    clusters: [
+      { name: 'a', cluster: { server: 'https://a.example/' } },
+      { name: 'b', cluster: { server: 'https://b.example', ...fields } },
+    ],
+    users: [
+      { name: 'a', user: { token: 'of a' } },
+      { name: 'b', user: fields },
+    ],
+  };
+  writeFileSync(join(folder, 'config'), JSON.stringify(config));
+  return loadKubeconfig(join(folder, 'config'), context);
+}
+
+test('the current context counts unless another is named', () => {
+  expect(load({})).toEqual({ server: 'https://b.example', namespace: 'default' });
+  expect(load({}, 'a')).toEqual({ server: 'https://a.example', namespace: 'shop', token: 'of a' });
+  expect(() => load({}, 'c')).toThrow('no context called "c"');
+});
+
+test.each([
+  ['certificate-authority', 'ca'],
+  ['client-certificate', 'clientCertificate'],
+  ['client-key', 'clientKey'],
+] as const)('%s stands in the kubeconfig, or else in a file that is looked for from there', (name, field) => {
+  expect(load({ [name]: 'beside.pem' })[field]).toBe('in a file');
+  expect(load({ [name]: join(folder, 'beside.pem') })[field]).toBe('in a file');
+  expect(load({ [name]: 'beside.pem', [`${name}-data`]: btoa('inline') })[field]).toBe('inline');
+});
+
+test.each(['exec', 'auth-provider'])('a user who needs %s is told so, not sent without a name', (plugIn) => {
+  expect(() => load({ [plugIn]: {} })).toThrow('needs a plug-in');
+});

@@ -1,0 +1,49 @@
+import { expect, test } from 'vitest';
+import { reborn, withoutAllocations } from '../src/commands/restorable-object.ts';
+
+const metadata = { name: 'web', labels: { app: 'web' }, annotations: { note: 'mine' } };
+
+test('an object is made again with what was wanted of it, and nothing of its former life', () => {
+  const life = {
+    uid: 'u',
+    resourceVersion: '7',
+    generation: 2,
+    creationTimestamp: '2026-05-02T10:00:00Z',
+    deletionTimestamp: '2026-05-02T11:00:00Z',
+    deletionGracePeriodSeconds: 30,
+    managedFields: [],
+    ownerReferences: [{ uid: 'gone' }],
+  };
+  const past = {
+    kind: 'Pod',
+    metadata: { ...metadata, ...life },
+    spec: { hostname: 'box', nodeName: 'n1' },
+    status: {},
+  };
+  expect(reborn(past)).toEqual({ kind: 'Pod', metadata, spec: { hostname: 'box' } });
+});
+
+test('a Job gets the labels by which it finds its pods anew, unless they were chosen by hand', () => {
+  const made = ['controller-uid', 'job-name'].flatMap((name) => [name, `batch.kubernetes.io/${name}`]);
+  const labels = { app: 'web', ...Object.fromEntries(made.map((name) => [name, 'old'])) };
+  const spec = { selector: { matchLabels: labels }, template: { metadata: { labels }, spec: {} } };
+  expect(reborn({ kind: 'Job', metadata, spec })['spec']).toEqual({
+    template: { metadata: { labels: { app: 'web' } }, spec: {} },
+  });
+  const manual = { ...spec, manualSelector: true };
+  expect(reborn({ kind: 'Job', metadata, spec: manual })['spec']).toEqual(manual);
+});
+
+test.each<[object, object]>([
+  [{ clusterIP: '10.96.0.7', clusterIPs: ['10.96.0.7'] }, {}],
+  [
+    { clusterIP: 'None', clusterIPs: ['None'] },
+    { clusterIP: 'None', clusterIPs: ['None'] },
+  ],
+  [
+    { type: 'LoadBalancer', healthCheckNodePort: 30_001, ports: [{ port: 80, nodePort: 30_002 }] },
+    { type: 'LoadBalancer', ports: [{ port: 80 }] },
+  ],
+])('a service with %j gives up what the server gave it, and keeps what it asked for', (spec, wanted) => {
+  expect(withoutAllocations({ metadata, spec })['spec']).toEqual(wanted);
+});
