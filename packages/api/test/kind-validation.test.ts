@@ -186,6 +186,19 @@ const faulty: readonly (readonly [Kind, object, string])[] = [
   ],
   [
     service,
+    {
+      metadata,
+      spec: { type: 'NodePort', ports: [80, 81].map((port) => ({ name: `p${port}`, port, nodePort: 30_000 })) },
+    },
+    'spec.ports[1].nodePort: Duplicate value: 30000',
+  ],
+  [
+    service,
+    { metadata, spec: { ports: [80, 81].map((port) => ({ name: 'web', port })) } },
+    'spec.ports[1].name: Duplicate value: "web"',
+  ],
+  [
+    service,
     { metadata, spec: { ports, clusterIP: 'x' } },
     'spec.clusterIPs[0]: Invalid value: "x": must be a valid IP address',
   ],

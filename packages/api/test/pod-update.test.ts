@@ -133,3 +133,22 @@ test('the status is checked too', () => {
     'status.qosClass: Invalid value: "Guaranteed": field is immutable',
   ]);
 });
+
+test.each<[string, unknown]>([
+  ['nodeName', 'n1'],
+  ['hostname', 'box'],
+  ['nodeSelector', { disk: 'fast' }],
+  ['initContainers', [{ name: 'first', image: 'a' }]],
+  ['volumes', [{ name: 'v', emptyDir: {} }]],
+  ['imagePullSecrets', [{ name: 'a' }]],
+])('%s can neither be added to a pod nor taken from it', (field, value) => {
+  const without = { ...body, spec: { containers: [container] } };
+  const withIt = { ...body, spec: { ...without.spec, [field]: value } };
+  for (const [before, after] of [
+    [without, withIt],
+    [withIt, without],
+  ] as const) {
+    const { faults } = updated(pod, { ...stored, spec: madeObject(pod, before).spec }, after);
+    expect(faults).toEqual([expect.stringContaining(`changed: spec.${field}`)]);
+  }
+});

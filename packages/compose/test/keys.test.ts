@@ -198,3 +198,20 @@ test.each<[string, readonly string[]]>([
   expect(refusals).toEqual([]);
   expect(stack.builds[0]?.args.toSorted()).toEqual(['--tag=shop-web', ...wanted].toSorted());
 });
+
+test.each([
+  ['configs', 'ConfigMap', 'x'],
+  ['secrets', 'Secret', 'x'],
+  ['volumes', 'PersistentVolumeClaim', 'x:/m'],
+])('external %s are not made but expected, by their names outside, if a service uses them', (section, kind, use) => {
+  for (const [external, name] of [
+    ['external: true', 'x'],
+    ['external: true, name: outside', 'outside'],
+    ['external: {name: outside}', 'outside'],
+  ]) {
+    const members = `${section}: {x: {${external}}, unused: {external: true}}`;
+    const { stack } = convert(`services: {web: {image: a, ${section}: ["${use}"]}}\n${members}`);
+    expect(stack.expected).toMatchObject([{ kind, name, path: `${section}.x` }]);
+    expect(stack.shared.filter((object) => object.kind === kind)).toEqual([]);
+  }
+});

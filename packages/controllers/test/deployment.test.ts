@@ -1,6 +1,8 @@
-import { podTemplateHash } from '@berth/api';
+import { podTemplateHash, resources } from '@berth/api';
 import { expect, test } from 'vitest';
 import { deploymentController } from '../src/deployment/deployment-controller.ts';
+import { gatherFamily } from '../src/deployment/family.ts';
+import { cleanupWrites } from '../src/deployment/revision-history.ts';
 import { condition, replicaSet } from './fixtures.ts';
 import { runTwice } from './loops.ts';
 import { Rollout, revision } from './rollout.ts';
@@ -207,6 +209,32 @@ test('ReplicaSets beyond revisionHistoryLimit are deleted, the oldest first', ()
   }
   expect(rollout.sets.map(revision).sort()).toEqual(['3', '4', '5']);
 });
+
+test.each<[string, object, object, number]>([
+  ['is empty', {}, {}, 1],
+  ['is to have a pod', { replicas: 1 }, {}, 0],
+  ['still has a pod', {}, { replicas: 1 }, 0],
+  ['was not looked at since it changed', {}, { observedGeneration: 0 }, 0],
+])(
+  'a ReplicaSet beyond the limit goes only when no pod goes with it: one that %s',
+  (_what, spec, status, deletions) => {
+    const rollout = new Rollout(1, { revisionHistoryLimit: 1 });
+    for (const image of ['web:1', 'web:2']) {
+      rollout.setImage(image);
+      rollout.complete();
+    }
+    const { cluster } = rollout;
+    const stored = cluster.of(resources.deployments).get(key);
+    if (stored === undefined) throw new Error('the Deployment is gone');
+    const family = gatherFamily(cluster, { ...stored, spec: { ...stored.spec, revisionHistoryLimit: 0 } });
+    const old = family.old.map((set) => ({
+      ...set,
+      spec: { ...set.spec, ...spec },
+      status: { replicas: 0, ...set.status, ...status },
+    }));
+    expect(cleanupWrites({ ...family, old })).toHaveLength(deletions);
+  },
+);
 
 test('a name taken by a stranger raises collisionCount and gives another name', () => {
   const rollout = new Rollout(1);
