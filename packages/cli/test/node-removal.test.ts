@@ -1,0 +1,57 @@
+import type { World } from '@berth/world';
+import { expect, test } from 'vitest';
+import { type ApiClient, ApiFailure } from '../src/client/api-client.ts';
+import { removeNode } from '../src/commands/node-removal.ts';
+import type { Terminal } from '../src/terminal/terminal.ts';
+
+const web = { metadata: { namespace: 'shop', name: 'web' } };
+const daemon = {
+  metadata: { namespace: 'shop', name: 'daemon', ownerReferences: [{ kind: 'DaemonSet', controller: true }] },
+};
+
+/** Drains and removes a node with two pods within 5 s; evictions are answered with these codes, the last one for good. */
+async function removal(codes: readonly number[]) {
+  const [written, said]: [string[], string[]] = [[], []];
+  let [nowMs, evictions, pods] = [0, 0, [web, daemon]];
+  const json = async ({ method, path }: { readonly method?: string; readonly path: string }) => {
+    if (method === undefined) return { items: path === '/api/v1/pods' ? pods : [] };
+    written.push(path.split('/').slice(-2).join('/'));
+    if (!path.endsWith('/eviction')) return {};
+    const code = codes[evictions++] ?? codes.at(-1) ?? 201;
+    if (code === 201 || code === 404) pods = [daemon];
+    if (code !== 201) throw new ApiFailure(code, '', `refused with ${code}`);
+    return {};
+  };
+  const sleep = async (ms: number) => {
+    nowMs += ms;
+  };
+  const world = { clock: { monotonicMs: () => nowMs }, timers: { sleep } } as unknown as World;
+  const terminal = { line: (text: string) => said.push(text) } as unknown as Terminal;
+  const failure = await removeNode({ json } as unknown as ApiClient, terminal, world, 'n1', {
+    drain: true,
+    timeout: 5,
+  }).then(
+    () => undefined,
+    ({ message }: Error) => message,
+  );
+  return { failure, said, written };
+}
+
+test.each([[[201]], [[404]], [[429, 429, 201]]])(
+  'a node is cordoned, emptied of all but daemons, and only then removed: evictions answer %j',
+  async (codes) => {
+    const { failure, written } = await removal(codes);
+    expect(failure).toBeUndefined();
+    expect(written).toEqual(['nodes/n1', ...codes.map(() => 'web/eviction'), 'n1/remove']);
+  },
+);
+
+test.each([
+  [403, 'refused with 403'],
+  [500, 'refused with 500'],
+  [429, 'n1 is cordoned, but not empty after 5 s, and was not removed: shop/web: refused with 429'],
+])('a node whose pod stays with %i is not removed, and the reason is told', async (code, why) => {
+  const { failure, said, written } = await removal([code]);
+  expect([failure, said]).toEqual([why, []]);
+  expect(written).not.toContain('n1/remove');
+});
