@@ -51,3 +51,25 @@ test('a pod refers to everything that its containers and volumes name, each once
     'ConfigMap/ns/kube-root-ca.crt',
   ]);
 });
+
+test.each(['initContainers', 'containers', 'ephemeralContainers'])(
+  'what the variables of %s come from is referred to',
+  (list) => {
+    const container = {
+      name: 'c',
+      envFrom: [{ configMapRef: { name: 'settings' } }],
+      env: [{ name: 'A', valueFrom: { secretKeyRef: { name: 'password', key: 'a' } } }],
+    };
+    const pod: Pod = {
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: { namespace: 'ns' },
+      spec: { containers: [], [list]: [container] },
+    };
+    expect(podReferences(pod).map(configKey)).toEqual([
+      'ServiceAccount/ns/default',
+      'ConfigMap/ns/settings',
+      'Secret/ns/password',
+    ]);
+  },
+);

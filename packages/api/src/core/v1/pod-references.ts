@@ -97,7 +97,7 @@ type Add = (
 ) => void;
 
 function containersOf(pod: Pod): readonly Container[] {
-  return [...(pod.spec.initContainers ?? []), ...pod.spec.containers];
+  return [...(pod.spec.initContainers ?? []), ...pod.spec.containers, ...(pod.spec.ephemeralContainers ?? [])];
 }
 
 function addEnvFrom(source: EnvFromSource, add: Add): void {
