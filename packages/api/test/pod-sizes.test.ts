@@ -10,6 +10,7 @@ import {
   validateCreate,
 } from '../src/index.ts';
 import { applyObjectDefaults } from '../src/kind/object-lifecycle.ts';
+import { madeObject } from './made-object.ts';
 
 type Amounts = Readonly<Record<string, string>>;
 
@@ -104,4 +105,15 @@ test('containers stay within what the pod has as a whole', () => {
       'spec.containers[0].resources.limits[cpu]: Invalid value: "2": must be less than or equal to pod limits of 1',
     ),
   ]);
+});
+
+test.each([
+  ['1Gi', 'Guaranteed'],
+  ['1024Mi', 'Guaranteed'],
+  ['1073741824', 'Guaranteed'],
+  ['1073741823', 'Burstable'],
+])('a pod with a limit of 1Gi that asks for %s is %s: amounts count, not how they are written', (memory, qos) => {
+  const given = { limits: { cpu: '1', memory: '1Gi' }, requests: { cpu: '1000m', memory } };
+  const spec = { containers: [{ name: 'web', image: 'web', resources: given }] };
+  expect(madeObject(resources.pods, { metadata: { name: 'web' }, spec }).status?.qosClass).toBe(qos);
 });

@@ -1,4 +1,4 @@
-import { parseQuantity } from '../../quantity/quantity.ts';
+import { compareQuantities, parseQuantity } from '../../quantity/quantity.ts';
 import type { Container } from './container.ts';
 import type { PodSpec } from './pod-spec.ts';
 
@@ -32,7 +32,8 @@ function asksForNothing({ resources: given }: Sized): boolean {
 function isGuaranteed({ resources: given }: Sized): boolean {
   return resources.every((name) => {
     const limit = given?.limits?.[name];
-    return isPositive(limit) && (given?.requests?.[name] ?? limit) === limit;
+    if (!isPositive(limit)) return false;
+    return compareQuantities(parseQuantity(given?.requests?.[name] ?? limit), parseQuantity(limit)) === 0;
   });
 }
 
