@@ -63,7 +63,8 @@ export function parseCronSchedule(text: string): CronSchedule | string {
     Set<number>,
     Set<number>,
   ];
-  const isLimited = (part = ''): boolean => !part.startsWith('*') && !part.startsWith('?');
+  // As in Kubernetes, and unlike in some crons, a star with a step limits its field.
+  const isLimited = (part = ''): boolean => !part.split(',').some((range) => /^[*?](?:\/1)?$/.test(range));
   return { minutes, hours, days, months, weekdays, eitherDay: isLimited(parts[2]) && isLimited(parts[4]) };
 }
 
