@@ -136,6 +136,35 @@ describe('the node port of a service', () => {
     );
   });
 
+  test.each([
+    ['its number', [{ name: 'a', port: 8080 }], [30_010]],
+    ['its name', [{ name: 'c', port: 80 }], [30_010]],
+    [
+      'its number with another port',
+      [
+        { name: 'a', port: 81 },
+        { name: 'b', port: 80 },
+      ],
+      [30_010, 30_011],
+    ],
+    [
+      'its number and leaves the old one to a new port',
+      [
+        { name: 'a', port: 8080 },
+        { name: 'c', port: 80 },
+      ],
+      [30_010],
+    ],
+  ])('stays with a port that changes %s', async (_what, ports, wanted) => {
+    const before = [
+      { name: 'a', port: 80, nodePort: 30_010 },
+      { name: 'b', port: 81, nodePort: 30_011 },
+    ];
+    await create('web', { type: 'NodePort', ports: before });
+    const changed = await update('web', { type: 'NodePort', ports });
+    expect(wanted.map((_, index) => nodePort(changed, index))).toEqual(wanted);
+  });
+
   test('may be handed to another port, and its former owner gets a new one', async () => {
     const [a, b] = [
       { name: 'a', port: 80 },

@@ -65,14 +65,17 @@ function fillFamilies(spec: Draft<ServiceSpec>): void {
   if (spec.clusterIP !== undefined) spec.clusterIPs ??= [spec.clusterIP];
 }
 
+/** A port is known by its name, as in Kubernetes; one that was renamed, by its protocol and number. */
 function keepNodePorts(ports: readonly Draft<ServicePort>[], old: readonly ServicePort[]): void {
   const used = new Set(ports.map(({ nodePort }) => nodePort));
-  const nameOf = ({ port, protocol }: Pick<Draft<ServicePort>, 'port' | 'protocol'>) => `${protocol}/${port}`;
-  // Of several the first counts.
-  const nodePorts = new Map(old.toReversed().map((entry) => [nameOf(entry), entry.nodePort]));
+  const names = new Set(ports.map(({ name = '' }) => name));
+  const placeOf = ({ port, protocol }: Pick<Draft<ServicePort>, 'port' | 'protocol'>) => `${protocol}/${port}`;
+  const byName = new Map(old.map(({ name = '', nodePort }) => [name, nodePort]));
+  const renamed = old.filter(({ name = '' }) => !names.has(name));
+  const byPlace = new Map(renamed.map((entry) => [placeOf(entry), entry.nodePort]));
   for (const port of ports) {
     if (port.nodePort !== undefined) continue;
-    const before = nodePorts.get(nameOf(port));
+    const before = byName.get(port.name ?? '') ?? byPlace.get(placeOf(port));
     if (before !== undefined && !used.has(before)) port.nodePort = before;
   }
 }
