@@ -197,3 +197,12 @@ test('somebody who edits the endpoints of the servers is corrected', () => {
   loops.settle();
   expect(endpointsOf('default/kubernetes')?.subsets).toMatchObject([{ addresses: [{ ip: '192.0.2.10' }] }]);
 });
+
+test('a service that publishes addresses whether they are ready or not keeps those of pods that are ending', () => {
+  service({ selector: { app: 'web' }, publishNotReadyAddresses: true });
+  cluster.create('pods', pod('going', { metadata: { labels: { app: 'web' } } }));
+  makeReady(cluster, 'going');
+  cluster.delete('pods', 'default/going');
+  loops.settle();
+  expect(endpointsOf('default/web')?.subsets).toMatchObject([{ addresses: [{ targetRef: { name: 'going' } }] }]);
+});

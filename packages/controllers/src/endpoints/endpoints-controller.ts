@@ -55,7 +55,7 @@ function endpointsWrites(
   pods: readonly Stored<Pod>[],
   existing: Stored<Endpoints> | undefined,
 ): readonly Write[] {
-  const served = pods.filter((pod) => !isDeleting(pod));
+  const served = pods.filter((pod) => service.spec.publishNotReadyAddresses === true || !isDeleting(pod));
   const subsets = subsetsOf(service, served.slice(0, addressesMax));
   const own = {
     labels: {
