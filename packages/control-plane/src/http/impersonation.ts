@@ -6,6 +6,7 @@ import type { Authorize } from './access.ts';
 const prefix = 'impersonate-';
 const extraPrefix = `${prefix}extra-`;
 const authenticated = 'system:authenticated';
+const unauthenticated = 'system:unauthenticated';
 const serviceAccountPattern = /^system:serviceaccount:([^:]+):([^:]+)$/;
 
 /** Whom a request wants to be taken for, by its headers; as `kubectl --as` sends them. */
@@ -44,10 +45,16 @@ export async function impersonated(
   const own = wish.groups.length > 0 || account === null ? wish.groups : serviceAccountGroups(account[1] ?? '');
   return {
     user,
-    groups: own.includes(authenticated) ? own : [...own, authenticated],
+    groups: withStanding(user, own),
     ...(uid === undefined ? {} : { uid }),
     ...(Object.keys(extra).length === 0 ? {} : { extra }),
   };
+}
+
+/** Everybody is known or a stranger; `--as system:anonymous` asks what a stranger may do. */
+function withStanding(user: string, groups: readonly string[]): readonly string[] {
+  const standing = user === 'system:anonymous' || groups.includes(unauthenticated) ? unauthenticated : authenticated;
+  return groups.includes(standing) ? groups : [...groups, standing];
 }
 
 /** Every right that it takes. */

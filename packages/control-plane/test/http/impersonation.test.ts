@@ -34,3 +34,18 @@ test('who may take the place of the user, of each group and of all else that is 
 test.each(needed)('without the right to impersonate %s nothing is done', async (right) => {
   await expect(impersonated(allBut(right), asker, headers)).rejects.toThrow('cannot impersonate');
 });
+
+test.each([
+  ['ann', undefined, ['system:authenticated']],
+  ['ann', 'system:authenticated', ['system:authenticated']],
+  ['ann', 'system:unauthenticated', ['system:unauthenticated']],
+  ['system:anonymous', undefined, ['system:unauthenticated']],
+  ['system:anonymous', 'guests', ['guests', 'system:unauthenticated']],
+  ['system:anonymous', 'system:unauthenticated', ['system:unauthenticated']],
+])(
+  '%s with the group %s is in %j: a stranger has none of the rights of those who are known',
+  async (user, group, groups) => {
+    const wish = { 'impersonate-user': user, ...(group === undefined ? {} : { 'impersonate-group': group }) };
+    expect(await impersonated(allBut(undefined), asker, wish)).toEqual({ user, groups });
+  },
+);
