@@ -279,3 +279,12 @@ test.each([
   await node.run({ ...pod, status: { conditions: Object.entries(said).map(([type, status]) => ({ type, status })) } });
   expect(conditionsOf(node)).toMatchObject({ ContainersReady: 'True', Ready });
 });
+
+test('a readiness gate that is closed is told from one of which nobody has spoken', async () => {
+  await using node = new FakeNode();
+  const pod = aPod({ readinessGates: [{ conditionType: 'a' }, { conditionType: 'b' }] });
+  await node.run({ ...pod, status: { conditions: [{ type: 'a', status: 'False' }] } });
+  expect(node.status('web-1').conditions?.find(({ type }) => type === 'Ready')?.message).toBe(
+    'the status of pod readiness gate "a" is not "True", but False, corresponding condition of pod readiness gate "b" does not exist.',
+  );
+});

@@ -113,14 +113,16 @@ function containersReadyVerdict({ phase, progress, initStatuses, mainStatuses }:
 function readyVerdict({ pod }: ConditionFacts, containersReady: Verdict): Verdict {
   if (containersReady.status === 'False') return { ...containersReady, type: 'Ready' };
   const given = pod.status?.conditions ?? [];
-  const closed = (pod.spec.readinessGates ?? [])
-    .map(({ conditionType }) => conditionType)
-    .filter((gate) => !given.some(({ type, status }) => type === gate && status === 'True'));
+  const closed = (pod.spec.readinessGates ?? []).flatMap(({ conditionType: gate }) => {
+    const status = given.find(({ type }) => type === gate)?.status;
+    if (status === undefined) return [`corresponding condition of pod readiness gate "${gate}" does not exist.`];
+    return status === 'True' ? [] : [`the status of pod readiness gate "${gate}" is not "True", but ${status}`];
+  });
   if (closed.length === 0) return { type: 'Ready', status: 'True' };
   return {
     type: 'Ready',
     status: 'False',
     reason: 'ReadinessGatesNotReady',
-    message: closed.map((gate) => `corresponding condition of pod readiness gate "${gate}" does not exist.`).join(', '),
+    message: closed.join(', '),
   };
 }
