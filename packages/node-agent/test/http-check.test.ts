@@ -16,3 +16,33 @@ test.each([
   const { port } = server.address() as AddressInfo;
   expect(await checkHttp({ host: '127.0.0.1', port }, 30_000)).toMatchObject({ ok });
 });
+
+test('a probe sends every value of a header, and its own headers only where the pod names none', async () => {
+  const heard = Promise.withResolvers<string>();
+  await using server = createServer((socket) =>
+    socket
+      .on('error', () => undefined)
+      .once('data', (head) => {
+        heard.resolve(String(head).toLowerCase());
+        socket.end('HTTP/1.1 200 OK\r\n\r\n');
+      }),
+  );
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = server.address() as AddressInfo;
+  const httpHeaders = [
+    { name: 'X-Part', value: 'one' },
+    { name: 'x-part', value: 'two' },
+    { name: 'accept', value: 'text/plain' },
+    { name: 'Host', value: 'first.example' },
+    { name: 'Host', value: 'second.example' },
+  ];
+  expect(await checkHttp({ host: '127.0.0.1', port, httpHeaders }, 30_000)).toEqual({ ok: true });
+  expect((await heard.promise).trim().split('\r\n').slice(1).sort()).toEqual([
+    'accept: text/plain',
+    'connection: close',
+    'host: first.example',
+    expect.stringContaining('user-agent: kube-probe/'),
+    'x-part: one',
+    'x-part: two',
+  ]);
+});

@@ -1,4 +1,4 @@
-import { request as httpRequest, type IncomingMessage } from 'node:http';
+import { request as httpRequest, type IncomingMessage, type OutgoingHttpHeaders } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import type { HTTPGetAction } from '@berth/api';
 import { messageOf } from '@berth/world';
@@ -49,17 +49,22 @@ function urlOf({ scheme = 'HTTP', host, port, path = '' }: HttpTarget): URL {
   return url;
 }
 
-function headersOf({ httpHeaders }: HttpTarget): Readonly<Record<string, string>> {
+/** A header that is named several times is sent several times; of `Host` there can be only one. */
+function headersOf({ httpHeaders = [] }: HttpTarget): OutgoingHttpHeaders {
+  const own = [...Map.groupBy(httpHeaders, ({ name }) => name.toLowerCase())].map(([key, all]) => {
+    const values = all.map(({ value }) => value);
+    return [all[0]?.name, key === 'host' ? values[0] : values];
+  });
   return {
     'User-Agent': 'kube-probe/1.33',
     Accept: '*/*',
     Connection: 'close',
-    ...Object.fromEntries((httpHeaders ?? []).map(({ name, value }) => [name, value])),
+    ...Object.fromEntries(own),
   };
 }
 
 /** The certificate is not verified: the probe asks whether the program lives, not who it is. */
-function fetchOnce(url: URL, headers: Readonly<Record<string, string>>, signal: AbortSignal): Promise<IncomingMessage> {
+function fetchOnce(url: URL, headers: OutgoingHttpHeaders, signal: AbortSignal): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     // Scripts end their lines without a carriage return, which Kubernetes takes. The connection carries this one answer, so a lenient parser confuses none.
     const options = { headers, signal, agent: false as const, rejectUnauthorized: false, insecureHTTPParser: true };
