@@ -55,3 +55,8 @@ test.each([
   expect([failure, said]).toEqual([why, []]);
   expect(written).not.toContain('n1/remove');
 });
+
+test('a pod that had to wait for its budget is told of when it goes', async () => {
+  const { said } = await removal([429, 201]);
+  expect(said).toEqual(['shop/web evicted', expect.stringContaining('n1 is shut out')]);
+});

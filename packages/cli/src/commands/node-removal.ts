@@ -65,8 +65,10 @@ async function drainNode(
       const refusal = await evict(client, pod);
       const title = `${pod.metadata.namespace}/${pod.metadata.name}`;
       if (refusal !== undefined) refusals.add(`${title}: ${refusal}`);
-      else if (!evicted.has(title)) terminal.line(`${title} evicted`);
-      evicted.add(title);
+      else if (!evicted.has(title)) {
+        terminal.line(`${title} evicted`);
+        evicted.add(title);
+      }
     }
     if (clock.monotonicMs() > endMs) {
       const [first = `${pods.length} pods take long to stop`] = refusals;
