@@ -215,3 +215,10 @@ test.each([
     expect(stack.shared.filter((object) => object.kind === kind)).toEqual([]);
   }
 });
+
+test.each(['restart: "on-failure:0"', 'deploy: {restart_policy: {condition: on-failure, max_attempts: 0}}'])(
+  '%s sets no limit to the tries, as with Docker',
+  (lines) => {
+    expect(workloadOf(lines)).toEqual(workloadOf('restart: on-failure'));
+  },
+);

@@ -188,5 +188,6 @@ function triesOf(fields: Fields): number {
   if (!isRetried(fields)) return 0;
   const attempts = fields.fields('deploy')?.fields('restart_policy')?.whole('max_attempts');
   const written = /^on-failure:(\d+)$/.exec(fields.text('restart') ?? '')?.[1];
-  return attempts ?? (written === undefined ? triesMax : Number(written));
+  // For Docker 0 is no limit.
+  return (attempts ?? Number(written ?? 0)) || triesMax;
 }
