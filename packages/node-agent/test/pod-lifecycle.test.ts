@@ -288,3 +288,17 @@ test('a readiness gate that is closed is told from one of which nobody has spoke
     'the status of pod readiness gate "a" is not "True", but False, corresponding condition of pod readiness gate "b" does not exist.',
   );
 });
+
+test('a pod that runs follows its readiness gate, open and closed', async () => {
+  await using node = new FakeNode();
+  const pod = await node.run(aPod({ readinessGates: [{ conditionType: 'a' }] }));
+  for (const status of ['True', 'False']) {
+    const told = node.status('web-1');
+    node.keeper.assign({
+      ...pod,
+      status: { ...told, conditions: [...(told.conditions ?? []), { type: 'a', status }] },
+    });
+    await node.world.advance(10);
+    expect(conditionsOf(node)['Ready']).toBe(status);
+  }
+});

@@ -114,7 +114,8 @@ export class NodeAssignment {
       messages.push({ $case: 'podGone', value: { uid: sent.pod.metadata.uid } }, ...this.#forgetPod(key, sent));
     }
     if (pod === undefined) return messages;
-    if (sent?.pod.metadata.uid === pod.metadata.uid && sameButStatus(pod, sent.pod)) return messages;
+    if (sent?.pod.metadata.uid === pod.metadata.uid && sameButStatus(pod, sent.pod) && sameGates(pod, sent.pod))
+      return messages;
     messages.push(...this.#rememberPod(key, pod), { $case: 'pod', value: { pod: encode(pod) } });
     return messages;
   }
@@ -187,13 +188,21 @@ function furtherReferences(
   return volumeName === undefined ? [] : [{ kind: 'PersistentVolume', namespace: '', name: volumeName }];
 }
 
-/** Whether two states of an object differ at most in status and bookkeeping, which no agent acts on. */
+/** Whether two states of an object differ at most in status and bookkeeping. */
 function sameButStatus<T extends Node | Pod>(a: Stored<T>, b: Stored<T>): boolean {
   if (a === b) return true;
   if (!isDeepStrictEqual(a.spec, b.spec)) return false;
   const { resourceVersion: _a, managedFields: _b, ...metadataA } = a.metadata;
   const { resourceVersion: _c, managedFields: _d, ...metadataB } = b.metadata;
   return isDeepStrictEqual(metadataA, metadataB);
+}
+
+/** Of a status an agent acts on these conditions alone: others write them, and it makes Ready of them. */
+function sameGates(a: Pod, b: Pod): boolean {
+  const statusOf = ({ status }: Pod, gate: string) => status?.conditions?.find(({ type }) => type === gate)?.status;
+  return (a.spec.readinessGates ?? []).every(
+    ({ conditionType }) => statusOf(a, conditionType) === statusOf(b, conditionType),
+  );
 }
 
 function encode(object: Stored<ApiObject>): Buffer {

@@ -27,6 +27,27 @@ describe('changes', () => {
     expect(second.metadata.labels).toEqual({ a: 'b' });
   });
 
+  test('a pod is sent again when somebody opens or closes its readiness gate, but not for other conditions', async () => {
+    const gate = 'example.com/registered';
+    const agent = await bench.agent('n1');
+    agent.hello();
+    await agent.next('synced');
+    const gated = pod('n1', { readinessGates: [{ conditionType: gate }] });
+    const put = (...conditions: readonly { readonly type: string; readonly status: string }[]) =>
+      bench.registry.put(web, { ...gated, status: { conditions } });
+    await put();
+    await agent.next('pod');
+    for (const status of ['True', 'False']) {
+      await put({ type: gate, status });
+      await bench.registry.put({ ...web, name: `after-${status.toLowerCase()}` }, pod('n1'));
+      expect(objectOf<Pod>((await agent.next('pod')).pod).status?.conditions).toEqual([{ type: gate, status }]);
+      await agent.next('pod');
+    }
+    await put({ type: gate, status: 'False' }, { type: 'Ready', status: 'False' });
+    await bench.registry.put({ ...web, name: 'last' }, pod('n1'));
+    expect(objectOf<Pod>((await agent.next('pod')).pod).metadata.name).toBe('last');
+  });
+
   test('a deleted pod is gone, and with it what only it referred to', async () => {
     await putConfig(bench, 'secrets', 'password');
     await bench.registry.put(web, pod('n1', { imagePullSecrets: [{ name: 'password' }] }));

@@ -288,7 +288,7 @@ export interface ServerAddress {
   gatewayAddress: string;
 }
 
-/** A pod bound to this node, as stored. Sent again on every change of spec or metadata; never for mere status changes. */
+/** A pod bound to this node, as stored. Sent again when spec, metadata or the condition of a readiness gate changes; for no other status. */
 export interface Pod {
   pod: Buffer;
 }
