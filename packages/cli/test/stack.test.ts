@@ -314,6 +314,23 @@ test('a stack goes with its namespace, and a second time there is none', async (
   await expect(removeStack(placeOf('none'), { volumes: false })).rejects.toThrow('there is no stack none');
 });
 
+test.each([
+  ['/apis/networking.k8s.io/v1', 'NetworkPolicy', 'networkpolicies', 'networkpolicy.networking.k8s.io/theirs'],
+  ['/api/v1', 'ServiceAccount', 'serviceaccounts', 'serviceaccount/theirs'],
+  ['/api/v1', 'ConfigMap', 'configmaps', 'configmap/theirs'],
+])(
+  'the namespace of a stack stays while somebody else has something in it: %s %s',
+  async (root, kind, plural, name) => {
+    await deployed(plural, 'services: {web: {image: a}}', { wait: false });
+    const body = { apiVersion: root.replace(/^\/apis?\//, ''), kind, metadata: { name: 'theirs' } };
+    await cluster.client.json({ method: 'POST', path: `${root}/namespaces/${plural}/${plural}`, body });
+    expect(await removeStack(placeOf(plural), { volumes: true })).toBe(0);
+    expect(terminal.take().out.at(-1)).toBe(`namespace/${plural} stays: it still holds ${name}`);
+    const { metadata } = await cluster.client.json<{ metadata: object }>({ path: `/api/v1/namespaces/${plural}` });
+    expect(metadata).not.toHaveProperty('deletionTimestamp');
+  },
+);
+
 test('a refused file is told with its places, and a file can be converted without a cluster', async () => {
   expect((await deployed('wrong', 'services: {web: {imag: a}}')).code).toBe('refused');
   const good = await cluster.file('good.yaml', 'services: {web: {image: a}}');

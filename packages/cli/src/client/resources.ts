@@ -13,6 +13,8 @@ export interface ResourceInfo {
   readonly namespaced: boolean;
   readonly shortNames: readonly string[];
   readonly categories: readonly string[];
+  /** Only where a server has told them. */
+  readonly verbs?: readonly string[];
 }
 
 /** Objects of one resource; all of them when no names are given. */
@@ -39,6 +41,7 @@ interface Discovered {
         readonly singularResource: string;
         readonly responseKind: { readonly kind: string };
         readonly scope: string;
+        readonly verbs?: readonly string[];
         readonly shortNames?: readonly string[];
         readonly categories?: readonly string[];
       }[];
@@ -66,6 +69,7 @@ export async function discover(client: ApiClient): Promise<readonly ResourceInfo
         namespaced: each.scope === 'Namespaced',
         shortNames: each.shortNames ?? [],
         categories: each.categories ?? [],
+        verbs: each.verbs ?? [],
       })),
     );
 }

@@ -1,5 +1,7 @@
 import { resources } from '@berth/api';
 import { stackLabel } from '@berth/compose';
+import { ApiFailure } from '../client/api-client.ts';
+import { discover, pathOf, qualifiedName } from '../client/resources.ts';
 import { nameOf } from './deploy.ts';
 import {
   beginRemoval,
@@ -20,8 +22,7 @@ export async function removeStack(given: StackPlace, { volumes }: { readonly vol
   const place = { ...given, client };
   const kinds = volumes ? [...replaceableKinds, resources.persistentVolumeClaims] : replaceableKinds;
   const objects = (await Promise.all(kinds.map((kind) => objectsOf(place, kind, selectorOf(stack))))).flat();
-  const path = `/api/v1/namespaces/${namespace}`;
-  const own = await found<StackObject>(client, path);
+  const own = await found<StackObject>(client, `/api/v1/namespaces/${namespace}`);
   const isOurs = own?.metadata.labels?.[stackLabel] === stack;
   if (objects.length === 0 && !isOurs) throw new Error(`there is no stack ${stack} in the namespace ${namespace}`);
   const remove = async (object: StackObject): Promise<void> => {
@@ -32,26 +33,62 @@ export async function removeStack(given: StackPlace, { volumes }: { readonly vol
   const isClaim = ({ kind }: StackObject): boolean => kind === 'PersistentVolumeClaim';
   await Promise.all(objects.filter((object) => !isClaim(object)).map(remove));
   await Promise.all(objects.filter(isClaim).map(remove));
-  const left = await leftovers(place);
-  if (left.length === 0 && isOurs) {
-    await beginRemoval(client, path);
-    terminal.line(`namespace/${namespace} deleted`);
-  } else if (left.some(isClaim)) {
-    const names = left.filter(isClaim).map(({ metadata }) => metadata.name);
+  const claims = (await objectsOf(place, resources.persistentVolumeClaims)).filter((claim) => !isEnding(claim));
+  if (claims.length > 0 && !volumes) {
+    const names = claims.map(({ metadata }) => metadata.name);
     terminal.line(
       `volumes stay, with their data: ${names.join(', ')}; \`berth stack rm --volumes ${stack}\` deletes them`,
     );
-  }
+  } else if (isOurs) await removeNamespace(place);
   return 0;
 }
 
-/** In every namespace, made by the cluster itself. */
-const usualObjects: ReadonlySet<string> = new Set(['configmap/kube-root-ca.crt']);
+const namedMax = 5;
 
-async function leftovers(place: StackPlace): Promise<readonly StackObject[]> {
-  const kinds = [...replaceableKinds, resources.persistentVolumeClaims, resources.statefulSets, resources.pods];
-  const objects = (await Promise.all(kinds.map((kind) => objectsOf(place, kind)))).flat();
-  return objects.filter((object) => !usualObjects.has(nameOf(object, place)) && !isEnding(object));
+async function removeNamespace(place: StackPlace): Promise<void> {
+  const { client, namespace, terminal } = place;
+  const left = await leftovers(place);
+  if (left.length > 0) {
+    const more = left.length > namedMax ? ` and ${left.length - namedMax} more` : '';
+    terminal.line(`namespace/${namespace} stays: it still holds ${left.slice(0, namedMax).join(', ')}${more}`);
+    return;
+  }
+  await beginRemoval(client, `/api/v1/namespaces/${namespace}`);
+  terminal.line(`namespace/${namespace} deleted`);
+}
+
+/** In every namespace, made by the cluster itself. */
+const usualObjects: ReadonlySet<string> = new Set(['configmap/kube-root-ca.crt', 'serviceaccount/default']);
+/** They only tell of other objects, and may outlive those for a while. */
+const derivedKinds: ReadonlySet<string> = new Set([
+  'event',
+  'event.events.k8s.io',
+  'endpoints',
+  'endpointslice.discovery.k8s.io',
+]);
+
+/** What would be lost with the namespace, of whatever kind the cluster serves. What cannot be listed may be there. */
+async function leftovers({ client, namespace }: StackPlace): Promise<readonly string[]> {
+  const served = (await discover(client)).filter(
+    ({ namespaced, verbs }) => namespaced && verbs?.includes('list') && verbs.includes('delete'),
+  );
+  // Each version of a kind shows the same objects.
+  const kinds = [...new Map(served.toReversed().map((resource) => [qualifiedName(resource), resource]))];
+  const lists = kinds
+    .filter(([kind]) => !derivedKinds.has(kind))
+    .map(async ([kind, resource]) => {
+      try {
+        const { items } = await client.json<{ items: readonly StackObject[] }>({ path: pathOf(resource, namespace) });
+        return items.filter((item) => !isEnding(item)).map(({ metadata }) => `${kind}/${metadata.name}`);
+      } catch (error) {
+        if (!(error instanceof ApiFailure)) throw error;
+        return error.code === 404 ? [] : [`perhaps ${resource.plural} (${error.reason})`];
+      }
+    });
+  return (await Promise.all(lists))
+    .flat()
+    .filter((name) => !usualObjects.has(name))
+    .sort();
 }
 
 function isEnding({ metadata }: StackObject): boolean {
