@@ -1,5 +1,13 @@
 import type { ApiObject, Kind } from '@berth/api';
-import { type KeyValue, prefixRange, type Revision, type Store, type StoreEvent, type WatchEnd } from '@berth/store';
+import {
+  type Consistency,
+  type KeyValue,
+  prefixRange,
+  type Revision,
+  type Store,
+  type StoreEvent,
+  type WatchEnd,
+} from '@berth/store';
 import type { World } from '@berth/world';
 import type { StoredObject } from '../registry.ts';
 import { objectKey, parseStorageKey } from '../stored/resource-key.ts';
@@ -143,7 +151,9 @@ class StoreObjectCache implements ObjectCache {
 
   async #listAndFollow(): Promise<string> {
     const { store } = this.#options;
-    const { kvs, revision } = await store.range({ ...everything, consistency: { kind: 'local' } });
+    // Of etcd any member may answer: what one has not heard of yet would be told as gone.
+    const consistency: Consistency = this.#synced ? { kind: 'atLeast', revision: this.#revision } : { kind: 'local' };
+    const { kvs, revision } = await store.range({ ...everything, consistency });
     this.#replaceAll(kvs, revision);
     const { promise, resolve } = Promise.withResolvers<WatchEnd>();
     using _watch = store.watch(
@@ -162,12 +172,14 @@ class StoreObjectCache implements ObjectCache {
     return end.kind === 'failed' ? end.error.message : `the watch ended: ${end.kind}`;
   }
 
-  /** Brings the cache to a fresh listing; listeners are told the difference, departures first, then by revision. */
+  /** Brings the cache to a fresh listing; then listeners are told the difference, departures first, then by revision. */
   #replaceAll(kvs: readonly KeyValue[], revision: Revision): void {
     const present = new Set(kvs.map((kv) => kv.key));
+    const changes: ObjectChange[] = [];
     for (const [resource, index] of this.#indexes)
       for (const key of [...index.keys()])
-        if (!present.has(`/registry/${resource}/${key}`)) this.#tell(this.#change(resource, key, undefined, revision));
+        if (!present.has(`/registry/${resource}/${key}`))
+          changes.push(this.#change(resource, key, undefined, revision));
     const changed = kvs.filter((kv) => {
       const ref = parseStorageKey(kv.key);
       if (ref === undefined) return false;
@@ -177,8 +189,9 @@ class StoreObjectCache implements ObjectCache {
     if (this.#synced) changed.sort((a, b) => a.modRevision - b.modRevision);
     for (const kv of changed) {
       const ref = parseStorageKey(kv.key);
-      if (ref !== undefined) this.#tell(this.#change(ref.resource, objectKey(ref), decodeStored(kv), revision));
+      if (ref !== undefined) changes.push(this.#change(ref.resource, objectKey(ref), decodeStored(kv), revision));
     }
+    for (const change of changes) this.#tell(change);
     this.#synced = true;
     this.#advance(revision);
   }
