@@ -21,6 +21,9 @@ export interface NodeAssignmentOptions {
   readonly leftovers: () => Promise<readonly string[]>;
 }
 
+/** Words that a server which is behind may say of pods and objects as they once were. */
+const perishable: ReadonlySet<ServerWord['$case']> = new Set(['pod', 'podGone', 'config', 'configGone']);
+
 /** Takes in what the server says about this node: which pods it has, what they refer to, how the network looks. */
 export class NodeAssignment {
   readonly #options: NodeAssignmentOptions;
@@ -28,6 +31,9 @@ export class NodeAssignment {
   #pods = new Set<string>();
   #configs = new Set<string>();
   #heard = false;
+  #wasSynced = false;
+  /** Of a session whose server may know less than the one before, until it says `synced`. Without a quorum it has nothing to add to them. */
+  #held: ServerWord[] | undefined;
 
   constructor(options: NodeAssignmentOptions) {
     this.#options = options;
@@ -43,6 +49,7 @@ export class NodeAssignment {
     this.#heard = true;
     this.#pods = new Set();
     this.#configs = new Set();
+    this.#held = this.#wasSynced ? [] : undefined;
   }
 
   /** The node belongs to no cluster any more: none of its pods may go on, for others have taken their places. */
@@ -52,6 +59,10 @@ export class NodeAssignment {
   }
 
   take(word: ServerWord): void {
+    if (this.#held !== undefined && perishable.has(word.$case)) {
+      this.#held.push(word);
+      return;
+    }
     try {
       this.#take(word);
     } catch (error) {
@@ -111,6 +122,7 @@ export class NodeAssignment {
         this.#options.onNetwork(word.value);
         return;
       case 'synced':
+        this.#takeHeld();
         this.#sync().catch((error: unknown) => this.#options.log.error({ error }, 'leftovers could not be looked for'));
         return;
       case 'welcome':
@@ -123,6 +135,14 @@ export class NodeAssignment {
         // Somebody else's business.
         return;
     }
+  }
+
+  /** In one go: no step is taken for what a later word takes back. */
+  #takeHeld(): void {
+    const held = this.#held ?? [];
+    this.#held = undefined;
+    this.#wasSynced = true;
+    for (const word of held) this.take(word);
   }
 
   #pod(bytes: Uint8Array): void {

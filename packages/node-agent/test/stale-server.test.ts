@@ -1,0 +1,88 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { ConfigStore } from '../src/container/config-store.ts';
+import { silentLog } from '../src/logging/log.ts';
+import { Checkpoint } from '../src/session/checkpoint.ts';
+import { NodeAssignment } from '../src/session/node-assignment.ts';
+import type { ServerWord } from '../src/session/server-session.ts';
+import { aPod, FakeNode } from './support/fake-node.ts';
+import { json } from './support/scripted-server.ts';
+
+let folder: string;
+let checkpoint: Checkpoint;
+let node: FakeNode;
+let config: ConfigStore;
+let assignment: NodeAssignment;
+beforeEach(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'berth-stale-server-'));
+  checkpoint = new Checkpoint(folder);
+  node = new FakeNode();
+  await node.boot();
+  config = new ConfigStore();
+  const ignore = () => undefined;
+  assignment = new NodeAssignment({
+    keeper: node.keeper,
+    config,
+    checkpoint,
+    log: silentLog,
+    onSynced: ignore,
+    onNode: ignore,
+    onNetwork: ignore,
+    leftovers: async () => [],
+  });
+});
+afterEach(async () => {
+  await node[Symbol.asyncDispose]();
+  await checkpoint.idle();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+const pod: ServerWord = { $case: 'pod', value: { pod: json(aPod()) } };
+const gone: ServerWord = { $case: 'podGone', value: { uid: 'u1' } };
+const synced: ServerWord = { $case: 'synced', value: { revision: 1 } };
+
+function settings(value: string): ServerWord {
+  const metadata = { name: 'settings', namespace: 'default' };
+  return { $case: 'config', value: { kind: 'ConfigMap', object: json({ metadata, data: { value } }) } };
+}
+
+async function hear(...words: readonly ServerWord[]): Promise<void> {
+  for (const word of words) assignment.take(word);
+  await node.world.advance(2000);
+}
+
+test('a server that is behind does not bring back a pod that is gone, nor does it while it catches up', async () => {
+  assignment.begin();
+  await hear(pod, synced);
+  await hear(gone);
+  const calls = [...node.engine.calls];
+  assignment.begin();
+  await hear(pod);
+  await hear(gone, synced);
+  expect(node.engine.calls).toEqual(calls);
+});
+
+test('what pods refer to stays as a current server has told it, until the next one is known to be current too', async () => {
+  const value = () => config.get('ConfigMap', 'default', 'settings')?.data?.['value'];
+  assignment.begin();
+  await hear(settings('two'), synced);
+  assignment.begin();
+  await hear(settings('one'));
+  expect(value()).toBe('two');
+  await hear(settings('three'), synced);
+  expect(value()).toBe('three');
+  await hear(settings('four'));
+  expect(value()).toBe('four');
+});
+
+test('what a server has said without a quorum is forgotten with its session', async () => {
+  assignment.begin();
+  await hear(synced);
+  assignment.begin();
+  await hear(pod);
+  assignment.begin();
+  await hear(synced);
+  expect(node.engine.calls.filter((call) => call.startsWith('create'))).toEqual([]);
+});
