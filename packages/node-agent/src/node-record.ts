@@ -1,5 +1,6 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { unlessMissing, writeWhole } from './host/whole-file.ts';
 
 /** What an agent leaves in its data directory for whoever cleans up after it. */
 export interface NodeRecord {
@@ -15,14 +16,11 @@ function pathOf(dataDir: string): string {
 }
 
 export async function writeNodeRecord(dataDir: string, record: NodeRecord): Promise<void> {
-  await writeFile(pathOf(dataDir), `${JSON.stringify(record, undefined, 2)}\n`, { mode: 0o600 });
+  await writeWhole(pathOf(dataDir), `${JSON.stringify(record, undefined, 2)}\n`);
 }
 
-/** Undefined when no agent ever came so far as to make anything. */
+/** Undefined when no agent ever came so far as to make anything; rejects when that is not known. */
 export async function readNodeRecord(dataDir: string): Promise<NodeRecord | undefined> {
-  try {
-    return JSON.parse(await readFile(pathOf(dataDir), 'utf8')) as NodeRecord;
-  } catch {
-    return undefined;
-  }
+  const text = await readFile(pathOf(dataDir), 'utf8').catch(unlessMissing);
+  return text === undefined ? undefined : (JSON.parse(text) as NodeRecord);
 }

@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
-import { mkdir, readdir, readFile, rm, rmdir, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rm, rmdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { csiV1 } from '@berth/wire';
+import { unfinishedSuffix, unlessMissing, writeWhole } from '../host/whole-file.ts';
 import type { PodFolders } from '../volume/pod-folders.ts';
 import { answerOf, unlessUnknownVolume } from './driver-call.ts';
 import type { DriverRegistry, StorageDriver } from './driver-registry.ts';
@@ -69,7 +70,7 @@ export class DriverVolumes {
     await this.#inTurn(mount, async () => {
       const file = this.#noteFile(mount.podUid, mount.name);
       await mkdir(dirname(file), { recursive: true });
-      await writeFile(file, JSON.stringify(note), { mode: 0o600 });
+      await writeWhole(file, JSON.stringify(note));
       if (note.staging === '') return;
       await mkdir(folders.own(note.staging), { recursive: true });
       await answerOf(driver.node.nodeStageVolume.bind(driver.node), {
@@ -179,12 +180,13 @@ export class DriverVolumes {
     return folders.own(join(folders.driverNotes(podUid), `${name}.json`));
   }
 
-  /** By their files. */
+  /** By their files. Rejects when one cannot be read: its volume may be mounted. */
   async #notesOf(podUid: string): Promise<ReadonlyMap<string, MountNote>> {
     const { folders } = this.#options;
     const folder = folders.own(folders.driverNotes(podUid));
     const notes = new Map<string, MountNote>();
-    for (const name of await readdir(folder).catch(() => [])) {
+    for (const name of (await readdir(folder).catch(unlessMissing)) ?? []) {
+      if (name.endsWith(unfinishedSuffix)) continue;
       const note = await readNote(join(folder, name));
       if (note !== undefined) notes.set(join(folder, name), note);
     }
@@ -209,7 +211,7 @@ export class DriverVolumes {
 
   async #isStagedForOthers(staging: string, file: string): Promise<boolean> {
     const { folders } = this.#options;
-    for (const uid of await readdir(folders.own(folders.onDisk)).catch(() => [])) {
+    for (const uid of await readdir(folders.own(folders.onDisk))) {
       for (const [other, note] of await this.#notesOf(uid)) if (other !== file && note.staging === staging) return true;
     }
     return false;
@@ -223,10 +225,12 @@ export class DriverVolumes {
 }
 
 async function readNote(file: string): Promise<MountNote | undefined> {
+  const text = await readFile(file, 'utf8').catch(unlessMissing);
+  if (text === undefined) return undefined;
   try {
-    return JSON.parse(await readFile(file, 'utf8')) as MountNote;
+    return JSON.parse(text) as MountNote;
   } catch {
-    // Written half when the machine stopped: nothing was asked of the driver yet.
+    // Not on the disk yet when the machine stopped, and its mounts with it.
     return undefined;
   }
 }

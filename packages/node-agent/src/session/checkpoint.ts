@@ -1,5 +1,6 @@
-import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { unfinishedSuffix, writeWhole } from '../host/whole-file.ts';
 
 export type CheckpointKind = 'pods' | 'config' | 'node' | 'network';
 
@@ -26,8 +27,7 @@ export class Checkpoint {
     const path = this.#path(kind, key);
     this.#enqueue(path, async () => {
       await mkdir(join(this.#folder, kind), { recursive: true, mode: 0o700 });
-      await writeFile(`${path}.new`, bytes, { mode: 0o600 });
-      await rename(`${path}.new`, path);
+      await writeWhole(path, bytes);
     });
   }
 
@@ -40,7 +40,7 @@ export class Checkpoint {
     const folder = join(this.#folder, kind);
     const names = await readdir(folder).catch(() => []);
     const entries = names
-      .filter((name) => !name.endsWith('.new'))
+      .filter((name) => !name.endsWith(unfinishedSuffix))
       .map(async (name): Promise<CheckpointEntry | undefined> => {
         const bytes = await readFile(join(folder, name)).catch(() => undefined);
         return bytes === undefined ? undefined : { key: decodeURIComponent(name), bytes };
@@ -51,7 +51,12 @@ export class Checkpoint {
   /** Removes what is not named. */
   async retainOnly(kind: CheckpointKind, keys: ReadonlySet<string>): Promise<void> {
     const names = await readdir(join(this.#folder, kind)).catch(() => []);
-    for (const name of names) if (!keys.has(decodeURIComponent(name))) this.delete(kind, decodeURIComponent(name));
+    for (const name of names.filter((each) => !keys.has(decodeURIComponent(each)))) {
+      const path = join(this.#folder, kind, name);
+      // An unfinished file is a leftover only after the writes of its entry.
+      const entry = path.endsWith(unfinishedSuffix) ? path.slice(0, -unfinishedSuffix.length) : path;
+      this.#enqueue(entry, () => rm(path, { force: true }));
+    }
   }
 
   /** Resolves when everything that was asked for is written. */

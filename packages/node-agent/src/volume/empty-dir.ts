@@ -1,6 +1,7 @@
-import { chmod, chown, mkdir } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { type EmptyDirVolumeSource, wholeAmount } from '@berth/api';
 import type { MountTool } from './mount-tool.ts';
+import { makeOpenFolder, openToAll } from './open-folder.ts';
 import type { PodFolders } from './pod-folders.ts';
 
 export interface EmptyDirPlace {
@@ -15,15 +16,10 @@ export interface EmptyDirPlace {
 export async function makeEmptyDir(place: EmptyDirPlace, source: EmptyDirVolumeSource): Promise<void> {
   const { folders, mounts, path, group } = place;
   const own = folders.own(path);
-  const existed = (await mkdir(own, { recursive: true })) === undefined;
-  if (source.medium === 'Memory') {
-    if (await mounts.isMounted(path)) return;
-    const size = source.sizeLimit === undefined ? undefined : wholeAmount(source.sizeLimit);
-    await mounts.mountMemory(path, size === undefined || size === 0 ? undefined : size);
-  } else if (existed) {
-    return;
-  }
-  // Everybody may write, and new files belong to the pod's group.
-  if (group !== undefined) await chown(own, 0, group);
-  await chmod(own, group === undefined ? 0o777 : 0o2777);
+  if (source.medium !== 'Memory') return await makeOpenFolder(own, group);
+  await mkdir(own, { recursive: true });
+  if (await mounts.isMounted(path)) return;
+  const size = source.sizeLimit === undefined ? undefined : wholeAmount(source.sizeLimit);
+  await mounts.mountMemory(path, size === undefined || size === 0 ? undefined : size);
+  await openToAll(own, group);
 }

@@ -1,4 +1,4 @@
-import { chmod, mkdir, rename, rm, stat } from 'node:fs/promises';
+import { rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import {
   checkDnsSubdomain,
@@ -12,6 +12,7 @@ import type { World } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';
 import type { FolderQuota } from './folder-quota.ts';
+import { makeOpenFolder } from './open-folder.ts';
 import type { PodFolders } from './pod-folders.ts';
 
 /** Pause before a folder that could not be removed is tried again. */
@@ -55,15 +56,12 @@ export class FolderVolumes implements Disposable {
     const path = this.#pathOf(volumeFolder(volume)?.folder ?? '');
     const own = folders.own(path);
     const wasMade = annotations?.[folderMadeAnnotation] !== undefined;
-    if (!(await exists(own))) {
-      if (wasMade)
-        throw new Error(
-          `the folder of volume ${name} is missing: ${path} held its data; was it removed, or its disk not mounted?`,
-        );
-      await mkdir(own, { recursive: true });
-      // Whoever the program runs as must be able to write; the folder above lets nobody else in.
-      await chmod(own, 0o777);
-    }
+    // Whoever the program runs as must be able to write; the folder above lets nobody else in.
+    if (!wasMade) await makeOpenFolder(own, undefined);
+    else if (!(await exists(own)))
+      throw new Error(
+        `the folder of volume ${name} is missing: ${path} held its data; was it removed, or its disk not mounted?`,
+      );
     const unlimited = await this.#limit(volume);
     if (wasMade) return { path };
     report({ name, uid, gone: false });

@@ -1,0 +1,159 @@
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { folderDriver, type PersistentVolume } from '@berth/api';
+import { csiV1 } from '@berth/wire';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import type { StorageDriver } from '../src/csi/driver-registry.ts';
+import { type DriverMount, DriverVolumes } from '../src/csi/driver-volumes.ts';
+import { silentLog } from '../src/logging/log.ts';
+import { readNodeRecord, writeNodeRecord } from '../src/node-record.ts';
+import { Checkpoint } from '../src/session/checkpoint.ts';
+import { makeEmptyDir } from '../src/volume/empty-dir.ts';
+import { FolderVolumes } from '../src/volume/folder-volumes.ts';
+import type { MountTool } from '../src/volume/mount-tool.ts';
+import { PodFolders } from '../src/volume/pod-folders.ts';
+import { FakeWorld } from './support/fake-world.ts';
+import { failing, intercept, killedAt } from './support/file-faults.ts';
+
+let folder: string;
+let folders: PodFolders;
+let asked: string[];
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'berth-interrupted-'));
+  folders = new PodFolders({ root: '', dataDir: folder, runtimeDir: join(folder, 'run') });
+  asked = [];
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+/** A file is emptied before it is written. */
+function diskIsFull(): Disposable {
+  return intercept('writeFile', async (path) => {
+    writeFileSync(path, '');
+    throw new Error('ENOSPC: no space left on device');
+  });
+}
+
+function driverVolumes(): DriverVolumes {
+  const answer =
+    (what: string) => (_request: object, _metadata: object, _options: object, done: (error: null) => void) => {
+      asked.push(what);
+      done(null);
+    };
+  const node = {
+    nodeStageVolume: answer('stage'),
+    nodePublishVolume: answer('publish'),
+    nodeUnpublishVolume: answer('unpublish'),
+    nodeUnstageVolume: answer('unstage'),
+  };
+  const driver = { node, capabilities: new Set([csiV1.RPC_Type.STAGE_UNSTAGE_VOLUME]) } as unknown as StorageDriver;
+  return new DriverVolumes({ folders, drivers: { find: () => driver }, kubeletDir: join(folder, 'kubelet') });
+}
+
+function mountFor(podUid: string): DriverMount {
+  return {
+    podUid,
+    name: 'data',
+    folderName: 'data',
+    driver: 'disk.example.com',
+    volumeHandle: 'vol-1',
+    form: 'filesystem',
+    fsGroup: undefined,
+    podContext: {},
+    readOnly: false,
+    fsType: 'ext4',
+    mountOptions: [],
+    accessModes: ['ReadWriteOnce'],
+    volumeContext: {},
+    publishContext: {},
+    stageSecrets: {},
+    publishSecrets: {},
+  };
+}
+
+test.each(['readdir', 'readFile'] as const)(
+  'a volume of a driver does not count as given up while its note cannot be read: %s',
+  async (call) => {
+    const volumes = driverVolumes();
+    await volumes.mount(mountFor('a'));
+    using _fault = failing(call, folders.driverNotes('a'));
+    await expect(volumes.release('a')).rejects.toThrow('EMFILE');
+  },
+);
+
+test('a volume stays staged while it is not known whether another pod has it', async () => {
+  const volumes = driverVolumes();
+  for (const uid of ['a', 'b']) await volumes.mount(mountFor(uid));
+  using _fault = failing('readFile', folders.driverNotes('b'));
+  await volumes.release('a').catch(() => undefined);
+  expect(asked).not.toContain('unstage');
+});
+
+test('a second try to mount that breaks off does not lose the note of the first', async () => {
+  await driverVolumes().mount(mountFor('a'));
+  {
+    using _fault = diskIsFull();
+    await expect(driverVolumes().mount(mountFor('a'))).rejects.toThrow('ENOSPC');
+  }
+  await driverVolumes().release('a');
+  expect(asked).toEqual(['stage', 'publish', 'unpublish', 'unstage']);
+});
+
+const record = { nodeName: 'n1', clusterId: 'c', runtimeDir: '/none', engineSocket: '/none' };
+
+test('a start that breaks off does not lose what the clean-up needs to know', async () => {
+  await writeNodeRecord(folder, record);
+  using _fault = diskIsFull();
+  await expect(writeNodeRecord(folder, record)).rejects.toThrow('ENOSPC');
+  expect(await readNodeRecord(folder)).toEqual(record);
+});
+
+test('a record of the node that cannot be read does not say that there is nothing to clean up', async () => {
+  expect(await readNodeRecord(folder)).toBeUndefined();
+  await writeNodeRecord(folder, record);
+  using _fault = failing('readFile', folder);
+  await expect(readNodeRecord(folder)).rejects.toThrow('EMFILE');
+});
+
+test('everybody may write into an emptyDir volume, also when an agent was killed while it made it', async () => {
+  const place = { folders, mounts: {} as MountTool, path: folders.volumeOnDisk('a', 'data'), group: undefined };
+  await killedAt('chmod', folder, () => makeEmptyDir(place, {}));
+  await makeEmptyDir(place, {});
+  expect(statSync(place.path).mode & 0o777).toBe(0o777);
+});
+
+test('everybody may write into the folder of a persistent volume, also when an agent was killed while it made it', async () => {
+  const csi = { driver: folderDriver, volumeHandle: 'v', volumeAttributes: { node: 'n1' } };
+  const volume: PersistentVolume = {
+    apiVersion: 'v1',
+    kind: 'PersistentVolume',
+    metadata: { name: 'v' },
+    spec: { csi },
+  };
+  const quota = { limit: async () => undefined };
+  const open = () =>
+    new FolderVolumes({ folders, quota, world: new FakeWorld(), log: silentLog, report: () => undefined }).open(volume);
+  await killedAt('chmod', folder, open);
+  expect(statSync((await open()).path).mode & 0o777).toBe(0o777);
+  expect(readdirSync(folders.persistent)).toEqual(['v']);
+});
+
+test('an entry of the checkpoint that is being written is not taken for a leftover', async () => {
+  const checkpoint = new Checkpoint(folder);
+  const pods = join(folder, 'assigned/pods');
+  mkdirSync(pods, { recursive: true });
+  writeFileSync(join(pods, 'left.new'), '');
+  const [written, goOn] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  using _slow = intercept('rename', async (_path, real) => {
+    written.resolve();
+    await goOn.promise;
+    return await real();
+  });
+  checkpoint.put('pods', 'u1', Buffer.from('pod'));
+  await written.promise;
+  await checkpoint.retainOnly('pods', new Set(['u1']));
+  await expect.poll(() => readdirSync(pods), { interval: 1 }).not.toContain('left.new');
+  goOn.resolve();
+  await checkpoint.idle();
+  expect(readdirSync(pods)).toEqual(['u1']);
+});

@@ -1,0 +1,35 @@
+import files from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
+
+type Call = 'chmod' | 'chown' | 'readdir' | 'readFile' | 'rename' | 'writeFile';
+
+/** Stands in for a call; `real` carries it out. */
+type StandIn = (path: string, real: () => Promise<unknown>) => Promise<unknown>;
+
+/** Until it is disposed of, every such call of this process goes to `standIn`. */
+export function intercept(call: Call, standIn: StandIn): Disposable {
+  const real = files[call] as (...args: unknown[]) => Promise<unknown>;
+  const put = (value: unknown): void => {
+    Object.assign(files, { [call]: value });
+    syncBuiltinESMExports();
+  };
+  put((...args: unknown[]) => standIn(String(args[0]), () => real(...args)));
+  return { [Symbol.dispose]: () => put(real) };
+}
+
+/** Such calls fail for paths that hold `part`, as they do when the process has too many files open. */
+export function failing(call: Call, part = ''): Disposable {
+  const error = Object.assign(new Error('EMFILE: too many open files'), { code: 'EMFILE' });
+  return intercept(call, (path, real) => (path.includes(part) ? Promise.reject(error) : real()));
+}
+
+/** Runs `work` as a process that is killed right before its first such call for a path that holds `part`: it never goes on. */
+export async function killedAt(call: Call, part: string, work: () => Promise<unknown>): Promise<void> {
+  const reached = Promise.withResolvers<void>();
+  using _call = intercept(call, (path, real) => {
+    if (!path.includes(part)) return real();
+    reached.resolve();
+    return new Promise(() => undefined);
+  });
+  await Promise.race([reached.promise, work()]);
+}
