@@ -1,5 +1,5 @@
-import { createWriteStream } from 'node:fs';
-import { chmod, chown, lchown, link, mkdir, readdir, rm, symlink, utimes } from 'node:fs/promises';
+import { constants, createWriteStream } from 'node:fs';
+import { chmod, chown, lchown, link, mkdir, open, readdir, rename, rm, stat, symlink, utimes } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
@@ -21,30 +21,70 @@ export interface FillRequest {
 /** What file systems make themselves does not count. */
 const ownOfFileSystems: ReadonlySet<string> = new Set(['lost+found']);
 
+/** Folders in the volume, for the files of the image: while they arrive, and from when all are there until they are in their places. */
+const unpacking = '.berth-unpacking';
+const unpacked = '.berth-unpacked';
+
+/** By device and inode, since each pod has a volume at a path of its own: the last of those who want to fill it. */
+const turns = new Map<string, Promise<void>>();
+
 /**
  * Gives an empty volume the files that the image has at its mount path, with their owners and modes, as Docker does with volumes of its own: a program that is not
- * root can write to a folder only because the image says that it is his.
+ * root can write to a folder only because the image says that it is his. May be repeated, wherever it broke off; what others write there stays.
  */
-export async function fillFromImage({ engine, folders, image, labels }: FillRequest, mount: BindMount): Promise<void> {
-  const folder = folders.own(mount.source);
-  const isEmpty = async (): Promise<boolean> => (await readdir(folder)).every((name) => ownOfFileSystems.has(name));
-  if (!(await isEmpty())) return;
-  const archive = await engine.imageFiles(image, mount.target, labels);
+export async function fillFromImage(request: FillRequest, mount: BindMount): Promise<void> {
+  const folder = request.folders.own(mount.source);
+  const { dev, ino } = await stat(folder, { bigint: true });
+  const key = `${dev} ${ino}`;
+  const work = () => fill(request, folder, mount.target);
+  const turn = (turns.get(key) ?? Promise.resolve()).then(work, work);
+  turns.set(key, turn);
+  try {
+    await turn;
+  } finally {
+    if (turns.get(key) === turn) turns.delete(key);
+  }
+}
+
+async function fill({ engine, image, labels }: FillRequest, folder: string, target: string): Promise<void> {
+  const forgetUnfinished = () => rm(join(folder, unpacking), { recursive: true, force: true });
+  await forgetUnfinished();
+  const names = await readdir(folder);
+  if (names.includes(unpacked)) return await moveIn(folder);
+  if (!names.every((name) => ownOfFileSystems.has(name))) return;
+  const archive = await engine.imageFiles(image, target, labels);
   if (archive === undefined) return;
   try {
-    await unpack(archive, folder);
+    await unpack(archive, join(folder, unpacking));
+    await rename(join(folder, unpacking), join(folder, unpacked));
+    await moveIn(folder);
   } catch (error) {
-    // A half-filled volume would not be filled again.
-    for (const name of await readdir(folder)) await rm(join(folder, name), { recursive: true, force: true });
-    const message = `the files of image ${image} at ${mount.target} cannot be copied into the volume: ${messageOf(error)}`;
+    await forgetUnfinished();
+    const message = `the files of image ${image} at ${target} cannot be copied into the volume: ${messageOf(error)}`;
     throw new PodStepError('CreateContainerError', message, { cause: error });
   }
+}
+
+/** Brings the unpacked files to their places, and gives the volume the owner and mode of their folder. */
+async function moveIn(folder: string): Promise<void> {
+  // By an open folder: a pod that has the volume may put a link there.
+  await using source = await open(join(folder, unpacked), constants.O_DIRECTORY | constants.O_NOFOLLOW);
+  const from = `/proc/self/fd/${source.fd}`;
+  const { gid, mode, mtime, uid } = await source.stat();
+  const taken = new Set(await readdir(folder));
+  for (const name of await readdir(from)) if (!taken.has(name)) await rename(join(from, name), join(folder, name));
+  await chown(folder, uid, gid);
+  await chmod(folder, mode & 0o7777);
+  await rm(join(folder, unpacked), { recursive: true });
+  await utimes(folder, mtime, mtime);
 }
 
 /** The archive holds one folder, with the name that it has in the image. */
 async function unpack(archive: AsyncIterable<Uint8Array>, folder: string): Promise<void> {
   const entries = extract();
   const fed = pipeline(Readable.from(archive), entries);
+  // Whatever breaks it off ends the loop too, and is told from there.
+  fed.catch(() => undefined);
   const folders: Header[] = [];
   for await (const entry of entries) {
     const { header } = entry;
