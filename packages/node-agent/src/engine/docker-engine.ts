@@ -6,13 +6,8 @@ import { agreeOnVersion, connectDocker, type DockerConnection } from './docker-c
 import { dockerContainerBody, dockerLimits } from './docker-container-body.ts';
 import { engineErrorOf } from './docker-error.ts';
 import { runDockerExec } from './docker-exec.ts';
-import {
-  importDockerImage,
-  listDockerImages,
-  loadDockerImages,
-  openImageFiles,
-  pullDockerImage,
-} from './docker-images.ts';
+import { DockerImageFiles } from './docker-image-files.ts';
+import { importDockerImage, listDockerImages, loadDockerImages, pullDockerImage } from './docker-images.ts';
 import { dockerLogs } from './docker-logs.ts';
 import { attachDocker, openDockerExec } from './docker-process.ts';
 import { containerRecord } from './docker-record.ts';
@@ -50,6 +45,7 @@ export class DockerEngine implements Engine {
   readonly #docker: DockerConnection;
   readonly #world: World;
   readonly #filePrefix: string;
+  readonly #imageFiles: DockerImageFiles;
   /** As it last told. */
   #rootDirectory: string | undefined;
 
@@ -57,6 +53,7 @@ export class DockerEngine implements Engine {
     this.#docker = connectDocker(options.socketPath, options.answerLimitMs);
     this.#world = options.world;
     this.#filePrefix = options.filePrefix ?? '';
+    this.#imageFiles = new DockerImageFiles(this.#docker, options.world);
   }
 
   async info(): Promise<EngineInfo> {
@@ -245,9 +242,7 @@ export class DockerEngine implements Engine {
     path: string,
     labels: Readonly<Record<string, string>>,
   ): Promise<AsyncIterable<Uint8Array> | undefined> {
-    return this.#call(`reading ${path} of image ${reference}`, () =>
-      openImageFiles(this.#docker.streams, reference, path, labels),
-    );
+    return this.#call(`reading ${path} of image ${reference}`, () => this.#imageFiles.open(reference, path, labels));
   }
 
   loadImages(archive: Readable): Promise<void> {

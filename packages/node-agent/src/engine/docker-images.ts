@@ -2,7 +2,7 @@ import type { Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import { engineErrorOf } from './docker-error.ts';
 import type { ImageContent, ImageRecord, RegistryCredentials } from './engine.ts';
-import { EngineError, isNotFound } from './engine-error.ts';
+import { EngineError } from './engine-error.ts';
 import { jsonLines } from './json-lines.ts';
 
 /** Fetches an image; rejects with the registry's own words. */
@@ -51,41 +51,6 @@ export async function listDockerImages(docker: Docker): Promise<readonly ImageRe
     sizeBytes: image.Size,
     user: '',
   }));
-}
-
-/** Read through a container that never runs. */
-export async function openImageFiles(
-  docker: Docker,
-  reference: string,
-  path: string,
-  labels: Readonly<Record<string, string>>,
-): Promise<AsyncIterable<Uint8Array> | undefined> {
-  const container = await docker.createContainer({
-    Image: reference,
-    // Some images name no program.
-    Cmd: ['-'],
-    Labels: { ...labels },
-    HostConfig: { NetworkMode: 'none' },
-  });
-  const forget = (): Promise<unknown> => container.remove({ force: true, v: true });
-  try {
-    return untilEnd(await container.getArchive({ path }), forget);
-  } catch (thrown) {
-    await forget();
-    if (isNotFound(engineErrorOf(thrown, `reading ${path}`))) return undefined;
-    throw thrown;
-  }
-}
-
-async function* untilEnd(
-  stream: AsyncIterable<Uint8Array | string>,
-  finish: () => Promise<unknown>,
-): AsyncGenerator<Uint8Array> {
-  try {
-    for await (const chunk of stream) yield typeof chunk === 'string' ? Buffer.from(chunk) : chunk;
-  } finally {
-    await finish();
-  }
 }
 
 interface ProgressLine {

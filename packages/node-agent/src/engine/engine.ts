@@ -40,7 +40,7 @@ export interface Engine {
   removeImage(imageId: string): Promise<'removed' | 'in-use' | 'missing'>;
   /**
    * The folder that an image has at a path, as a tar archive; undefined when it has none. `labels` are those of a container that is made for it, and
-   * removed when the archive was read.
+   * removed when the archive was read; one that is left over goes with the next call for the same labels.
    */
   imageFiles(
     reference: string,
