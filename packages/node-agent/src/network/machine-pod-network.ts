@@ -47,7 +47,8 @@ export class MachinePodNetwork implements PodNetwork {
   #pool: AddressPool | undefined;
   #mtu = 1500;
   #joining: Promise<void> | undefined;
-  #wired: Promise<Set<string>> | undefined;
+  /** Names of wires: those that were there before this process are asked for once, from then on we know what we have wired. */
+  #wired = new Set<string>();
 
   constructor(options: MachinePodNetworkOptions) {
     this.#options = options;
@@ -70,6 +71,7 @@ export class MachinePodNetwork implements PodNetwork {
     await this.#tellClosedTables();
     await this.#nodeTable.renew();
     this.#mtu = await machineMtu();
+    this.#wired = await wiresInPlace(commands, this.#bridge);
     this.#range = range;
     this.#pool = new AddressPool(range, () =>
       containers().flatMap(({ identity }) => (identity.role === 'sandbox' ? [identity.podIp] : [])),
@@ -88,24 +90,22 @@ export class MachinePodNetwork implements PodNetwork {
     return { podIp, [Symbol.dispose]: () => pool.release(podIp) };
   }
 
+  /** Never rejects for a sandbox that an agent before has wired: that would end a pod with which nothing is wrong. */
   async attach(
     pod: Pod,
     sandbox: { readonly id: string; readonly pid: number; readonly podIp: string },
   ): Promise<void> {
-    await this.#opened();
+    await this.#ready.promise;
     const { commands, world } = this.#options;
-    if (this.#nodeTable.isStale) await this.#nodeTable.apply();
-    // Sandboxes that were there before this process are asked for once; from then on we know what we have wired.
-    this.#wired ??= wiresInPlace(commands, this.#bridge);
-    const wired = await this.#wired;
     const name = wireName(sandbox.id);
-    if (wired.has(name)) return;
+    if (this.#wired.has(name)) return;
+    if (this.#nodeTable.isStale) await this.#nodeTable.apply();
     this.#tellTakenPort(pod, sandbox.podIp);
     const { gateway } = this;
     const { id: sandboxId, pid, podIp } = sandbox;
     const wire = { sandboxId, pid, podIp, gateway, bridge: this.#bridge, mtu: this.#mtu, sysctls: networkSysctls(pod) };
     await wirePod(commands, world, wire);
-    wired.add(name);
+    this.#wired.add(name);
   }
 
   /** The scheduler places no two such pods on a node; one that names its node itself is not asked. */
@@ -138,10 +138,8 @@ export class MachinePodNetwork implements PodNetwork {
 
   /** A sandbox may have gone: its wire went with it, and its host ports are closed. */
   containersChanged(): void {
-    void this.#wired?.then((wired) => {
-      const alive = new Set(this.#options.containers().map(({ id }) => wireName(id)));
-      for (const name of wired) if (!alive.has(name)) wired.delete(name);
-    });
+    const alive = new Set(this.#options.containers().map(({ id }) => wireName(id)));
+    for (const name of this.#wired) if (!alive.has(name)) this.#wired.delete(name);
     if (this.#nodeTable.isStale) this.applyHostPorts();
   }
 
@@ -166,7 +164,7 @@ export class MachinePodNetwork implements PodNetwork {
     const { commands, log } = this.#options;
     await this.#tellNetworkd();
     await ensureBridge(commands, this.#bridge, this.#range);
-    const lost = this.#wired === undefined ? [] : await returnWires(commands, this.#bridge, await this.#wired);
+    const lost = this.#wired.size === 0 ? [] : await returnWires(commands, this.#bridge, this.#wired);
     if (lost.length > 0)
       log.warn({ wires: lost }, 'somebody took wires of pods out of their bridge: they were put back');
     await this.#openFirewalls();

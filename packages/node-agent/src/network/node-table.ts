@@ -23,6 +23,8 @@ export class NodeTable {
   readonly #options: NodeTableOptions;
   readonly #name: string;
   #applied: { readonly ruleset: Ruleset; readonly ports: readonly OpenedPort[] } | undefined;
+  /** nft has failed, before or after it had its effect: the kernel may have anything. */
+  #isInDoubt = false;
   #working: Promise<void> = Promise.resolve();
 
   constructor(options: NodeTableOptions) {
@@ -43,14 +45,15 @@ export class NodeTable {
     return this.apply();
   }
 
-  /** Puts the table back when somebody else has flushed it; `tables`: what stands in the kernel now. */
+  /** Puts the table back when somebody else has flushed it, and makes up for a change that was missed; `tables`: what stands in the kernel now. */
   async verify(tables: KernelTables): Promise<void> {
     if (!tables.has(this.#name)) await this.renew();
+    else if (this.isStale) await this.apply();
   }
 
   /** True when some pod's port would have to be opened or closed. */
   get isStale(): boolean {
-    return JSON.stringify(this.#applied?.ports ?? []) !== JSON.stringify(this.#ports());
+    return this.#isInDoubt || JSON.stringify(this.#applied?.ports ?? []) !== JSON.stringify(this.#ports());
   }
 
   async #bring(): Promise<void> {
@@ -58,11 +61,15 @@ export class NodeTable {
     const ports = this.#ports();
     const ruleset = nodeRuleset({ bridge: bridgeName(scope), openedPorts: ports, nodeIps: nodeIps() });
     const before = this.#applied;
-    await nft.apply(
-      before === undefined
+    const change =
+      before === undefined || this.#isInDoubt
         ? rulesetReplacement(this.#name, ruleset)
-        : rulesetChange(this.#name, before.ruleset, ruleset),
-    );
+        : rulesetChange(this.#name, before.ruleset, ruleset);
+    await nft.apply(change).catch((error: unknown) => {
+      this.#isInDoubt = true;
+      throw error;
+    });
+    this.#isInDoubt = false;
     this.#applied = { ruleset, ports };
     await dropMissedFlows(commands, udpPlaces(before?.ports ?? []), udpPlaces(ports));
     const open = new Set(ports.map((port) => JSON.stringify(port)));

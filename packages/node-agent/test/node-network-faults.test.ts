@@ -1,0 +1,124 @@
+import { expect, test } from 'vitest';
+import { HostCommands } from '../src/host/host-commands.ts';
+import { silentLog } from '../src/logging/log.ts';
+import { nodeTableName, wireName } from '../src/network/interface-names.ts';
+import { parseCidr } from '../src/network/ipv4.ts';
+import { MachinePodNetwork } from '../src/network/machine-pod-network.ts';
+import type { NftTool } from '../src/network/nft-tool.ts';
+import type { ObservedContainer } from '../src/pod/observed-container.ts';
+import { aPod } from './support/fake-node.ts';
+import { FakeWorld } from './support/fake-world.ts';
+import { intercept } from './support/file-faults.ts';
+
+const scope = { clusterId: 'c', nodeName: 'n1' };
+const range = parseCidr('10.244.1.0/24');
+const sandbox = { id: 'a'.repeat(64), pid: 0, podIp: '10.244.1.2' };
+
+/** Runs no program. An agent before has wired the sandbox. */
+class ScriptedCommands extends HostCommands {
+  listsWires = true;
+
+  override get filePrefix(): string {
+    return '/none';
+  }
+
+  override async run(program: string, args: readonly string[]): Promise<string> {
+    if (program === 'firewall-cmd') throw new Error('not installed');
+    if (program === 'nft') return '{"nftables":[]}';
+    if (!args.includes('master')) return '';
+    if (!this.listsWires) throw new Error('spawn EAGAIN');
+    return JSON.stringify([{ ifname: wireName(sandbox.id), flags: ['LOWER_UP'] }]);
+  }
+}
+
+class Machine implements Disposable {
+  readonly world = new FakeWorld();
+  readonly commands = new ScriptedCommands(undefined);
+  /** Of the sandbox, as its label has them. */
+  hostPorts = '';
+  /** Whether the kernel has a rule for host port 8080. */
+  isPortOpen = false;
+  /** nft has its effect, and is reported as failed. */
+  losesAnswer = false;
+  readonly network = new MachinePodNetwork({
+    commands: this.commands,
+    nft: { apply: (lines: readonly string[]) => this.#apply(lines) } as NftTool,
+    world: this.world,
+    log: silentLog,
+    scope,
+    hostPortIps: () => [],
+    events: { tell: () => undefined },
+    containers: () => {
+      const identity = { role: 'sandbox', podIp: sandbox.podIp, hostPorts: this.hostPorts };
+      return [{ id: sandbox.id, identity, state: { kind: 'running' } } as ObservedContainer];
+    },
+  });
+  /** The switches of this machine's kernel stay as they are. */
+  readonly #switches = intercept('writeFile', (path, real) => (path.startsWith('/proc/') ? Promise.resolve() : real()));
+
+  [Symbol.dispose](): void {
+    this.#switches[Symbol.dispose]();
+  }
+
+  async #apply(lines: readonly string[]): Promise<void> {
+    if (lines.length > 0) this.isPortOpen = lines.some((line) => line.includes('dport 8080'));
+    if (this.losesAnswer) throw new Error('nft was killed');
+  }
+}
+
+// A sandbox for which `attach` rejects is removed, and its pod begins anew.
+
+test('a pod that is wired stays so when the wires could not be listed at first', async () => {
+  using machine = new Machine();
+  const { commands, network } = machine;
+  commands.listsWires = false;
+  const attached = network.attach(aPod(), sandbox).then(() => 'attached', String);
+  await network.open(range).catch(() => undefined);
+  await machine.world.advance(1000);
+  commands.listsWires = true;
+  await network.open(range);
+  expect(await attached).toBe('attached');
+});
+
+test('a pod that is wired waits for a new agent to open the network, however long that takes', async () => {
+  using machine = new Machine();
+  const attached = machine.network.attach(aPod(), sandbox).then(() => 'attached', String);
+  await machine.world.advance(60_000);
+  await machine.network.open(range);
+  expect(await attached).toBe('attached');
+});
+
+test('a pod that is wired stays so when host ports cannot be changed', async () => {
+  using machine = new Machine();
+  await machine.network.open(range);
+  Object.assign(machine, { hostPorts: 'tcp:8080:80:', losesAnswer: true });
+  await expect(machine.network.attach(aPod(), sandbox)).resolves.toBeUndefined();
+});
+
+test('a host port that was opened without an answer is closed when its pod is gone', async () => {
+  using machine = new Machine();
+  const { network, world } = machine;
+  await network.open(range);
+  Object.assign(machine, { hostPorts: 'tcp:8080:80:', losesAnswer: true });
+  network.containersChanged();
+  await world.advance(0);
+  expect(machine.isPortOpen).toBe(true);
+  Object.assign(machine, { hostPorts: '', losesAnswer: false });
+  network.containersChanged();
+  await world.advance(0);
+  expect(machine.isPortOpen).toBe(false);
+});
+
+test('a host port whose pod went while it was being opened is closed at the next look', async () => {
+  using machine = new Machine();
+  const { network, world } = machine;
+  await network.open(range);
+  machine.hostPorts = 'tcp:8080:80:';
+  network.containersChanged();
+  while (!machine.isPortOpen) await Promise.resolve();
+  machine.hostPorts = '';
+  network.containersChanged();
+  await world.advance(0);
+  await network.verify(new Set([nodeTableName(scope)]));
+  expect(machine.isPortOpen).toBe(false);
+});
