@@ -4,10 +4,11 @@ import { join } from 'node:path';
 import { type agentV1, csiV1, registrationV1 } from '@berth/wire';
 import type { World } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
+import { unlessMissing } from '../host/whole-file.ts';
 import type { Log } from '../logging/log.ts';
 import { answerOf, clientAt } from './driver-call.ts';
 
-/** Pause before a driver that does not answer yet is asked again. */
+/** Pause before a driver that does not answer yet is asked again, or a folder that could not be read. */
 const retryMs = 1_000;
 const socketsFolder = 'plugins_registry';
 /** The pods of drivers mount these with the type `Directory`, and do not start without. */
@@ -75,7 +76,21 @@ export class DriverRegistry implements Disposable {
   }
 
   #lookInTurn(): void {
-    this.#looking = this.#looking.then(() => this.#look());
+    this.#looking = this.#looking.then(() => this.#lookUntilKnown());
+  }
+
+  /** A look that fails says nothing of who is there, and no event may come that asks for another. */
+  async #lookUntilKnown(): Promise<void> {
+    const { log, world } = this.#options;
+    const { signal } = this.#closing;
+    while (!signal.aborted) {
+      try {
+        return await this.#look();
+      } catch (error) {
+        log.warn({ error: messageOf(error) }, 'the sockets of storage drivers could not be looked for');
+        await world.timers.sleep(retryMs, signal).catch(() => undefined);
+      }
+    }
   }
 
   async #look(): Promise<void> {
@@ -116,7 +131,7 @@ export class DriverRegistry implements Disposable {
 /** Paths by identity: a registrar that starts again makes a new socket of the same name, and waits to be asked. */
 async function socketsIn(folder: string): Promise<ReadonlyMap<string, string>> {
   const sockets = new Map<string, string>();
-  for (const name of await readdir(folder).catch(() => [])) {
+  for (const name of (await readdir(folder).catch(unlessMissing)) ?? []) {
     const path = join(folder, name);
     const found = await stat(path).catch(() => undefined);
     if (found?.isSocket() === true) sockets.set(`${name} ${found.ino} ${found.mtimeMs}`, path);
