@@ -39,7 +39,6 @@ export interface ClusterNetworkOptions {
 }
 
 interface AppliedNetwork {
-  readonly table: agentV1.NetworkTable;
   readonly ruleset: Ruleset;
   readonly udpPlaces: readonly UdpPlace[];
   readonly routes: readonly Route[];
@@ -57,6 +56,8 @@ export class ClusterNetwork implements Disposable {
   #nodes: readonly string[] = [];
   /** What the kernel has, if we put it there. */
   #applied: AppliedNetwork | undefined;
+  /** Those by which flows were dropped last: flows outlive a table that is put in anew. */
+  #flowsFollow: readonly agentV1.ServiceEntry[] = [];
   /** Addresses that the kernel gives new connections to, whoever told it so. */
   #served: ReadonlySet<string> = new Set();
   #faults: ReadonlySet<string> = new Set();
@@ -228,10 +229,11 @@ export class ClusterNetwork implements Disposable {
     await applyRoutes(commands, podCidr, routes);
     await openLoopback(routes.map(({ nodeIp }) => addresses.interfaceOf(nodeIp)));
     const udpPlaces = servedUdpPlaces(table.services, localNodes);
-    this.#applied = { table, ruleset, udpPlaces, routes };
+    this.#applied = { ruleset, udpPlaces, routes };
     this.#ownership.tellApplied(table.version);
     this.#confirm(table);
-    if (before !== undefined) await dropFlows(commands, staleFlows(before.table.services, table.services));
+    await dropFlows(commands, staleFlows(this.#flowsFollow, table.services));
+    this.#flowsFollow = table.services;
     await dropMissedFlows(commands, before?.udpPlaces ?? [], udpPlaces);
   }
 
