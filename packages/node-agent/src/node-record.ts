@@ -22,5 +22,12 @@ export async function writeNodeRecord(dataDir: string, record: NodeRecord): Prom
 /** Undefined when no agent ever came so far as to make anything; rejects when that is not known. */
 export async function readNodeRecord(dataDir: string): Promise<NodeRecord | undefined> {
   const text = await readFile(pathOf(dataDir), 'utf8').catch(unlessMissing);
-  return text === undefined ? undefined : (JSON.parse(text) as NodeRecord);
+  if (text === undefined) return undefined;
+  try {
+    return JSON.parse(text) as NodeRecord;
+  } catch (error) {
+    throw new Error(`${pathOf(dataDir)} is damaged, it holds no JSON: start the agent once, which writes it anew`, {
+      cause: error,
+    });
+  }
 }

@@ -115,6 +115,11 @@ test('a record of the node that cannot be read does not say that there is nothin
   await expect(readNodeRecord(folder)).rejects.toThrow('EMFILE');
 });
 
+test('a record of the node that is damaged is named, with what helps', async () => {
+  writeFileSync(join(folder, 'node.json'), '');
+  await expect(readNodeRecord(folder)).rejects.toThrow(/node\.json is damaged.*start the agent once/);
+});
+
 test('everybody may write into an emptyDir volume, also when an agent was killed while it made it', async () => {
   const place = { folders, mounts: {} as MountTool, path: folders.volumeOnDisk('a', 'data'), group: undefined };
   await killedAt('chmod', folder, () => makeEmptyDir(place, {}));
