@@ -4,6 +4,7 @@ import { createRegistry } from '@berth/registry';
 import { realWorld } from '@berth/world';
 import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { dice } from '../../../node-agent/test/support/dice.ts';
 import { admin } from '../../../registry/test/engine-fixture.ts';
 import { PlainObjects } from '../../../registry/test/plain-objects.ts';
 import { type GatewayBench, openGatewayBench } from './gateway-bench.ts';
@@ -45,15 +46,6 @@ async function run(name: string, nodeName: string): Promise<{ namespace: string;
   const made = await objects.create('pods', 'default', pod, admin);
   await bench.settled<Pod>('pods', `default/${name}`, () => true);
   return { namespace: 'default', name, uid: made.metadata.uid };
-}
-
-/** The same numbers for the same seed. */
-function dice(seed: number): (below: number) => number {
-  let state = seed;
-  return (below) => {
-    state = (Math.imul(state, 1_103_515_245) + 12_345) & 0x7fffffff;
-    return state % below;
-  };
 }
 
 const nonsense: readonly unknown[] = [

@@ -1,6 +1,7 @@
 import { realWorld, type World } from '@berth/world';
 import { expect, test } from 'vitest';
 import { propertySeed as seed } from '../../../../test/property-seed.ts';
+import { type Dice, dice } from '../../../node-agent/test/support/dice.ts';
 import { openServer, type Reply, type ServerFixture } from './server-fixture.ts';
 
 /** Time stands still until the test moves it. */
@@ -20,16 +21,8 @@ const configMaps = '/api/v1/namespaces/default/configmaps';
 const asTable = { accept: 'application/json;as=Table;v=v1;g=meta.k8s.io' };
 const asYaml = { accept: 'application/yaml' };
 
-function dice(seed: number): (below: number) => number {
-  let state = seed;
-  return (below) => {
-    state = (Math.imul(state, 1_103_515_245) + 12_345) >>> 0;
-    return Math.floor((state / 2 ** 32) * below);
-  };
-}
-
 /** Creates, changes or deletes one of a few objects. */
-async function changeSomething(server: ServerFixture, roll: (below: number) => number): Promise<void> {
+async function changeSomething(server: ServerFixture, roll: Dice): Promise<void> {
   const name = `thing-${roll(6)}`;
   const body = { metadata: { name, labels: { size: String(roll(3)) } }, data: { text: 'x'.repeat(roll(200)) } };
   const known = await server.call('GET', `${configMaps}/${name}`);
