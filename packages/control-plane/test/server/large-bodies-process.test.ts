@@ -35,6 +35,7 @@ test('while bodies as large as may be come in, others are answered within 100 ms
     stdio: ['ignore', 'pipe', 'inherit', 'ipc'],
     env: { ...process.env, NODE_OPTIONS: `--import ${meter}` },
   });
+  using _ended = { [Symbol.dispose]: () => void server.kill('SIGKILL') };
   const report = async (): Promise<TurnReport> => {
     server.send('since the last one');
     return (await once(server, 'message'))[0];
@@ -44,9 +45,10 @@ test('while bodies as large as may be come in, others are answered within 100 ms
   await admin.until('/api/v1/namespaces/default', ({ status }) => status === 200);
   const { residentBytes: atFirst } = await report();
 
-  let [longest, most, seed] = [{ ms: 0, during: '' }, 0, 0];
+  let [longest, most, seed, texts] = [{ ms: 0, during: '' }, 0, 0, 0];
   const send = async (number: number): Promise<{ readonly ms: number; readonly during: string }> => {
     const { bytes, contentType, path, shape } = madeBody(number);
+    if (contentType !== 'application/vnd.kubernetes.protobuf') texts += 1;
     const headers = { 'content-type': contentType };
     const { status } = await admin.send(`${path}?dryRun=All`, { method: 'POST', headers, body: bytes });
     expect([201, 400, 413, 422], shape).toContain(status);
@@ -71,6 +73,8 @@ test('while bodies as large as may be come in, others are answered within 100 ms
   }
   if (process.env['BODIES'] !== undefined) console.log(longest, { atFirst, most });
   expect(longest.ms / slowness(), longest.during).toBeLessThan(limitMs);
+  // The limit alone would not tell: to read the worst of these texts takes hardly longer than it allows.
+  expect((await report()).textsReadAside, 'texts that were read in the other thread').toBe(texts);
   const kept = async (): Promise<number> => ((await report()).residentBytes - atFirst) / (most - atFirst);
   await expect.poll(kept, { interval: 1_000 }).toBeLessThan(0.5);
 
