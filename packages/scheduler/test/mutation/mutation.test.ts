@@ -1,48 +1,74 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
+import { readFileSync } from 'node:fs';
+import { registerHooks } from 'node:module';
 import fc from 'fast-check';
-import { afterAll, expect, test } from 'vitest';
-import type * as scheduler from '../../src/index.ts';
+import { expect, test } from 'vitest';
+import * as scheduler from '../../src/index.ts';
 import { crowdedHistory, history, replicatedHistory } from '../random-cluster.ts';
 import { orderOf, ReferenceScheduler } from '../reference/reference-scheduler.ts';
-import { type PlantedFault, plantedFaults } from './planted-faults.ts';
+import { type Place, type PlantedFault, plantedFaults } from './planted-faults.ts';
 
-const sources = join(import.meta.dirname, '../../src');
-const modules = join(import.meta.dirname, '../../../../node_modules');
-const workshop = mkdtempSync(join(tmpdir(), 'berth-faults-'));
-symlinkSync(modules, join(workshop, 'node_modules'));
-afterAll(() => rmSync(workshop, { recursive: true }));
+const sources = new URL('../../src/', import.meta.url).href;
+
+const histories = { crowded: crowdedHistory, replicated: replicatedHistory, roomy: history };
+const kinds = Object.keys(histories) as Place[0][];
 
 /** Histories of each kind in a round, and rounds before a fault counts as not found. */
 const runs = 200;
 const rounds = 20;
 
+/** The scheduler once more: a query makes other modules of the same files. */
 async function withFault({ file, right, wrong }: PlantedFault, at: number): Promise<typeof scheduler> {
-  const copy = join(workshop, `fault-${at}`);
-  cpSync(sources, copy, { recursive: true });
-  const text = readFileSync(join(copy, file), 'utf8');
+  const text = readFileSync(new URL(file, sources), 'utf8');
   expect(text.split(right), `${file} has the text to be replaced exactly once`).toHaveLength(2);
-  writeFileSync(join(copy, file), text.replace(right, wrong));
-  return (await import(/* @vite-ignore */ pathToFileURL(join(copy, 'index.ts')).href)) as typeof scheduler;
+  const query = `?fault=${at}`;
+  const hooks = registerHooks({
+    resolve(specifier, context, nextResolve) {
+      const isOwn = context.parentURL?.endsWith(query) === true && specifier.startsWith('.');
+      return nextResolve(isOwn ? specifier + query : specifier, context);
+    },
+    load(url, context, nextLoad) {
+      const loaded = nextLoad(url, context);
+      return url === sources + file + query ? { ...loaded, source: text.replace(right, wrong) } : loaded;
+    },
+  });
+  try {
+    return (await import(`${sources}index.ts${query}`)) as typeof scheduler;
+  } finally {
+    hooks.deregister();
+  }
 }
 
-function isFound({ createSession }: typeof scheduler, firstSeed: number): boolean {
-  const differs = (histories: typeof history, seed: number): boolean => {
-    const property = fc.property(histories, (happenings) => {
-      const reference = new ReferenceScheduler(createSession({ nodeOrder: orderOf }));
-      for (const happening of happenings) reference.happen(happening);
-    });
-    return fc.check(property, { numRuns: runs, seed, endOnFailure: true }).failed;
-  };
-  for (let round = 0; round < rounds; round += 1) {
-    const seed = ((firstSeed - 1 + round) % rounds) + 1;
-    if ([crowdedHistory, replicatedHistory, history].some((histories) => differs(histories, seed))) return true;
-  }
+/** The first of `count` histories from a place on in which a scheduler differs from the reference. */
+function firstDifference(
+  { createSession }: typeof scheduler,
+  [kind, seed, run]: Place,
+  count: number,
+): Place | undefined {
+  const property = fc.property(histories[kind], (happenings) => {
+    const reference = new ReferenceScheduler(createSession({ nodeOrder: orderOf }));
+    for (const happening of happenings) reference.happen(happening);
+  });
+  const { failed, numRuns } = fc.check(property, { seed, path: String(run), numRuns: count, endOnFailure: true });
+  return failed ? [kind, seed, run + numRuns - 1] : undefined;
+}
+
+function isFound(faulty: typeof scheduler, { foundAt, name }: PlantedFault): boolean {
+  if (foundAt !== undefined && firstDifference(faulty, foundAt, 1) !== undefined) return true;
+  for (let seed = 1; seed <= rounds; seed += 1)
+    for (const kind of kinds) {
+      const place = firstDifference(faulty, [kind, seed, 0], runs);
+      if (place === undefined) continue;
+      console.info(`${name}: the search is shorter with foundAt: ${JSON.stringify(place)}`);
+      return true;
+    }
   return false;
 }
 
 test.each(plantedFaults.map((fault, at) => ({ ...fault, at })))('found: $name', async (fault) => {
-  expect(isFound(await withFault(fault, fault.at), fault.firstSeed ?? 1)).toBe(true);
+  expect(isFound(await withFault(fault, fault.at), fault)).toBe(true);
+});
+
+test('without a fault, the histories that found one find nothing', () => {
+  const places = plantedFaults.flatMap(({ foundAt }) => (foundAt === undefined ? [] : [foundAt]));
+  expect(places.filter((place) => firstDifference(scheduler, place, 1) !== undefined)).toEqual([]);
 });
