@@ -31,6 +31,9 @@ const config: ViteUserConfig = defineConfig({
           maxWorkers: '100%',
           // To load the modules anew for each file would take half of the time; hardly one of them keeps anything between tests.
           isolate: false,
+          // Node loads the modules itself, as in production: behind Vite every use of an imported name is a call of a getter, and every file is
+          // transformed anew in every run. So there is no `vi.mock`: what a test replaces comes in through a port.
+          experimental: { viteModuleRunner: false, nodeLoader: false },
           // They end what hangs, and say nothing about how fast a machine has to be: tests have no limits of their own.
           testTimeout: 180_000,
           hookTimeout: 180_000,
