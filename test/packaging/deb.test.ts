@@ -10,7 +10,8 @@ const root = join(folder, 'root');
 let file = '';
 
 beforeAll(async () => {
-  const env = { DPKG_DEB_COMPRESSOR_LEVEL: '1' };
+  // To compress the program of Node and unpack it again would be a third of all the work.
+  const env = { DPKG_DEB_COMPRESSOR_LEVEL: '0' };
   await run('npm', ['run', 'deb', '--', folder], { cwd: copyCheckout(folder), env });
   file = join(folder, readdirSync(folder).find((name) => name.endsWith('.deb')) ?? '');
   await run('dpkg-deb', ['--extract', file, root]);
