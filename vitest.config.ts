@@ -34,6 +34,8 @@ const config: ViteUserConfig = defineConfig({
           // Node loads the modules itself, as in production: behind Vite every use of an imported name is a call of a getter, and every file is
           // transformed anew in every run. So there is no `vi.mock`: what a test replaces comes in through a port.
           experimental: { viteModuleRunner: false, nodeLoader: false },
+          // By itself V8 marks the whole heap for every 64 MiB of buffers, and this heap holds the modules of all tests.
+          execArgv: ['--external-memory-accounted-in-global-limit'],
           // They end what hangs, and say nothing about how fast a machine has to be: tests have no limits of their own.
           testTimeout: 180_000,
           hookTimeout: 180_000,
