@@ -45,7 +45,15 @@ export function kubectlPath(release: string): string | undefined {
 
 /** kubectl with a home, a cache and a kubeconfig of its own; `edit` runs the program `editor` in that home. */
 export function kubectl(path: string, kubeconfig: string, home: string): Kubectl {
-  const env = { PATH: process.env['PATH'], HOME: home, KUBECONFIG: kubeconfig, KUBE_EDITOR: join(home, 'editor') };
+  const env = {
+    PATH: process.env['PATH'],
+    HOME: home,
+    KUBECONFIG: kubeconfig,
+    KUBE_EDITOR: join(home, 'editor'),
+    // It lives for a moment: Go need not collect its garbage unless that becomes much.
+    GOGC: 'off',
+    GOMEMLIMIT: '256MiB',
+  };
   const execute = (args: readonly string[], input = ''): Promise<Finished> => {
     const { promise, resolve } = Promise.withResolvers<Finished>();
     const child = execFile(path, [...args], { env }, (error, out, err) =>
