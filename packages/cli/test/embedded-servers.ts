@@ -56,7 +56,8 @@ export class EmbeddedServers implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all([...this.#running.keys()].map((name) => this.stop(name)));
+    // Not all at once: the leader would wait in vain for another one to take over.
+    for (const name of [...this.#running.keys()]) await this.stop(name);
     await rm(this.folder, { recursive: true, force: true });
   }
 }

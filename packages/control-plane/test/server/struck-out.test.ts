@@ -156,7 +156,7 @@ describe('struck out', () => {
   });
 
   test('the server that was away lets nobody in before it can know, not even to what it has', async () => {
-    await Promise.all(['s1', 's3'].map((name) => cluster.stop(name)));
+    await cluster.stopAll();
     const alone = await startTestServer({ ...cluster.member('s2'), flags: cluster.flags });
     cluster.running.set('s2', alone);
     const { certificate, privateKey } = visitors['an administrator'];
@@ -177,7 +177,7 @@ describe('struck out', () => {
 
   test('and still is after all servers were started again', async () => {
     const names = [...cluster.running.keys()];
-    await Promise.all(names.map((name) => cluster.stop(name)));
+    await cluster.stopAll();
     await Promise.all(names.map((name) => cluster.run(name)));
     for (const kind of kinds) expect(await others('refused', kind, everyDoor(kind)), kind).toEqual([]);
   });

@@ -56,6 +56,11 @@ export class TestCluster implements AsyncDisposable {
     await server?.[Symbol.asyncDispose]();
   }
 
+  /** One after the other: a leader that goes together with its heir waits seconds for it to take over. */
+  async stopAll(): Promise<void> {
+    for (const name of [...this.running.keys()]) await this.stop(name);
+  }
+
   async admin(name: string): Promise<ApiClient> {
     const server = this.running.get(name);
     if (server === undefined) throw new Error(`${name} does not run`);
@@ -67,6 +72,6 @@ export class TestCluster implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all([...this.running.keys()].map((name) => this.stop(name)));
+    await this.stopAll();
   }
 }
