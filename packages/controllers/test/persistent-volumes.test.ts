@@ -188,6 +188,19 @@ test('nobody waits for ever for a node that was removed with its folders', () =>
   expect(cluster.volume('f')).toBe('gone');
 });
 
+test('a deleted volume whose node does not remove the folder goes when that node is removed', () => {
+  cluster.have(node('n1'), folder('f'));
+  cluster.delete('persistentvolumes', 'f');
+  cluster.settle();
+  cluster.advance(3_600_000);
+  cluster.loops.wakeDue();
+  cluster.settle();
+  expect(cluster.volume('f')).toBe('Terminating');
+  cluster.delete('nodes', 'n1');
+  cluster.settle();
+  expect(cluster.volume('f')).toBe('gone');
+});
+
 test('a claim that asks for more of its folder has it', () => {
   cluster.have(node('n1'), folder('f'), claim('data'));
   cluster.edit('persistentvolumeclaims', 'default/data', ({ spec }) => ({

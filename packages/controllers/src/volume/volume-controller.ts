@@ -18,7 +18,7 @@ import { isKeptFor } from './volume-matching.ts';
 
 const { nodes, persistentVolumeClaims, persistentVolumes } = resources;
 
-/** A node that was deleted by mistake is back within seconds; after this its folders are taken for gone with it. */
+/** A node that was deleted by mistake is back within seconds; so long after a volume's deletion its folder is taken for gone with the node. */
 const nodeReturnMs = 60_000;
 
 /** Follows what becomes of the claims of volumes: in use, released, and then kept or removed as their policy says. */
@@ -27,6 +27,7 @@ export const volumeController: Controller = {
   watches: [
     { resource: persistentVolumes.resource, keys: ({ metadata }) => [metadata.name] },
     { resource: persistentVolumeClaims.resource, keys: volumesOfClaim },
+    { resource: nodes.resource, keys: volumesOfRemovedNode },
   ],
   reconcile(view, key, now): Plan {
     const volume = view.of(persistentVolumes).get(key);
@@ -48,6 +49,16 @@ function volumesOfClaim(object: AnyObject, view: View): readonly ObjectKey[] {
     .of(persistentVolumes)
     .list()
     .filter(({ spec }) => spec?.claimRef?.name === claim.metadata.name)
+    .map(({ metadata }) => metadata.name);
+}
+
+/** Deleted volumes may wait for it to remove their folders. */
+function volumesOfRemovedNode({ metadata: { name } }: AnyObject, view: View): readonly ObjectKey[] {
+  if (view.of(nodes).get(name) !== undefined) return [];
+  return view
+    .of(persistentVolumes)
+    .list()
+    .filter((volume) => isDeleting(volume) && volumeFolder(volume)?.nodeName === name)
     .map(({ metadata }) => metadata.name);
 }
 
