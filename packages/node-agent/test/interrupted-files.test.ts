@@ -143,6 +143,17 @@ test('everybody may write into the folder of a persistent volume, also when an a
   expect(readdirSync(folders.persistent)).toEqual(['v']);
 });
 
+test('an entry of the checkpoint may be named like the unfinished file of another', async () => {
+  const checkpoint = new Checkpoint(folder);
+  const keys = ['ConfigMap/default/settings.new', 'ConfigMap/default/settings'];
+  for (const key of keys) checkpoint.put('config', key, Buffer.from(key));
+  await checkpoint.idle();
+  await checkpoint.retainOnly('config', new Set(keys));
+  await checkpoint.idle();
+  const entries = await checkpoint.load('config');
+  expect(entries.map(({ key, bytes }) => [key, String(bytes)]).sort()).toEqual(keys.map((key) => [key, key]).sort());
+});
+
 test('an entry of the checkpoint that is being written is not taken for a leftover', async () => {
   const checkpoint = new Checkpoint(folder);
   const pods = join(folder, 'assigned/pods');

@@ -65,7 +65,9 @@ export class Checkpoint {
   }
 
   #path(kind: CheckpointKind, key: string): string {
-    return join(this.#folder, kind, encodeURIComponent(key));
+    const name = encodeURIComponent(key);
+    // No entry may look like the unfinished file of another.
+    return join(this.#folder, kind, name.endsWith(unfinishedSuffix) ? name.replaceAll('.', '%2E') : name);
   }
 
   #enqueue(path: string, write: () => Promise<void>): void {
