@@ -5,7 +5,7 @@ import { folderDriver, type PersistentVolume } from '@berth/api';
 import { csiV1 } from '@berth/wire';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { StorageDriver } from '../src/csi/driver-registry.ts';
-import { type DriverMount, DriverVolumes } from '../src/csi/driver-volumes.ts';
+import { DriverVolumes } from '../src/csi/driver-volumes.ts';
 import { silentLog } from '../src/logging/log.ts';
 import { readNodeRecord, writeNodeRecord } from '../src/node-record.ts';
 import { Checkpoint } from '../src/session/checkpoint.ts';
@@ -15,6 +15,7 @@ import type { MountTool } from '../src/volume/mount-tool.ts';
 import { PodFolders } from '../src/volume/pod-folders.ts';
 import { FakeWorld } from './support/fake-world.ts';
 import { failing, intercept, killedAt } from './support/file-faults.ts';
+import { driverMount } from './support/storage-driver.ts';
 
 let folder: string;
 let folders: PodFolders;
@@ -50,32 +51,11 @@ function driverVolumes(): DriverVolumes {
   return new DriverVolumes({ folders, drivers: { find: () => driver }, kubeletDir: join(folder, 'kubelet') });
 }
 
-function mountFor(podUid: string): DriverMount {
-  return {
-    podUid,
-    name: 'data',
-    folderName: 'data',
-    driver: 'disk.example.com',
-    volumeHandle: 'vol-1',
-    form: 'filesystem',
-    fsGroup: undefined,
-    podContext: {},
-    readOnly: false,
-    fsType: 'ext4',
-    mountOptions: [],
-    accessModes: ['ReadWriteOnce'],
-    volumeContext: {},
-    publishContext: {},
-    stageSecrets: {},
-    publishSecrets: {},
-  };
-}
-
 test.each(['readdir', 'readFile'] as const)(
   'a volume of a driver does not count as given up while its note cannot be read: %s',
   async (call) => {
     const volumes = driverVolumes();
-    await volumes.mount(mountFor('a'));
+    await volumes.mount(driverMount('a'));
     using _fault = failing(call, folders.driverNotes('a'));
     await expect(volumes.release('a')).rejects.toThrow('EMFILE');
   },
@@ -83,17 +63,17 @@ test.each(['readdir', 'readFile'] as const)(
 
 test('a volume stays staged while it is not known whether another pod has it', async () => {
   const volumes = driverVolumes();
-  for (const uid of ['a', 'b']) await volumes.mount(mountFor(uid));
+  for (const uid of ['a', 'b']) await volumes.mount(driverMount(uid));
   using _fault = failing('readFile', folders.driverNotes('b'));
   await volumes.release('a').catch(() => undefined);
   expect(asked).not.toContain('unstage');
 });
 
 test('a second try to mount that breaks off does not lose the note of the first', async () => {
-  await driverVolumes().mount(mountFor('a'));
+  await driverVolumes().mount(driverMount('a'));
   {
     using _fault = diskIsFull();
-    await expect(driverVolumes().mount(mountFor('a'))).rejects.toThrow('ENOSPC');
+    await expect(driverVolumes().mount(driverMount('a'))).rejects.toThrow('ENOSPC');
   }
   await driverVolumes().release('a');
   expect(asked).toEqual(['stage', 'publish', 'unpublish', 'unstage']);

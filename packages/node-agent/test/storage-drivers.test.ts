@@ -18,7 +18,7 @@ import { claimsBehind } from '../src/volume/claims-behind.ts';
 import { PodFolders } from '../src/volume/pod-folders.ts';
 import { TokenBook } from '../src/volume/token-book.ts';
 import { FakeWorld } from './support/fake-world.ts';
-import { driverName as name, StorageDriver } from './support/storage-driver.ts';
+import { driverMount, driverName as name, StorageDriver } from './support/storage-driver.ts';
 import { claimed, inline } from './support/volume-uses.ts';
 
 let folder: string;
@@ -104,33 +104,15 @@ test('a volume is staged once for the node, published for each pod, and leaves w
   driver.asked.length = 0;
   const folders = new PodFolders({ root: '', dataDir: join(folder, 'data'), runtimeDir: join(folder, 'run') });
   const volumes = new DriverVolumes({ folders, drivers: registry, kubeletDir: folder });
-  const mount = (podUid: string): DriverMount => ({
-    podUid,
-    name: 'data',
-    folderName: 'data',
-    driver: name,
-    volumeHandle: 'vol-1',
-    form: 'filesystem',
-    fsGroup: undefined,
-    podContext: {},
-    readOnly: false,
-    fsType: 'ext4',
-    mountOptions: [],
-    accessModes: ['ReadWriteOnce'],
-    volumeContext: {},
-    publishContext: {},
-    stageSecrets: {},
-    publishSecrets: {},
-  });
   const target = (uid: string): string => `/pods/${uid}/volumes/kubernetes.io~csi/data/mount`;
-  expect(await volumes.mount(mount('a'))).toBe(join(folder, target('a')));
-  await volumes.mount(mount('b'));
+  expect(await volumes.mount(driverMount('a'))).toBe(join(folder, target('a')));
+  await volumes.mount(driverMount('b'));
   const staging = driver.asked[0]?.split(' ')[1] ?? '';
   expect(staging).toMatch(/^\/plugins\/kubernetes\.io\/csi\/disk\.example\.com\/[0-9a-f]{64}\/globalmount$/);
   expect(existsSync(join(folder, staging))).toBe(true);
 
   // It stays where it was published, whatever name a later version would choose.
-  expect(await volumes.mount({ ...mount('a'), folderName: 'other' })).toBe(join(folder, target('a')));
+  expect(await volumes.mount({ ...driverMount('a'), folderName: 'other' })).toBe(join(folder, target('a')));
 
   driver.asked.length = 0;
   await volumes.release('a');

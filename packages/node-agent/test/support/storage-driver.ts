@@ -2,8 +2,31 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { csiV1, registrationV1 } from '@berth/wire';
 import { Server, ServerCredentials, status } from '@grpc/grpc-js';
+import type { DriverMount } from '../../src/csi/driver-volumes.ts';
 
 export const driverName = 'disk.example.com';
+
+/** The same volume of this driver, as a pod wants it. */
+export function driverMount(podUid: string): DriverMount {
+  return {
+    podUid,
+    name: 'data',
+    folderName: 'data',
+    driver: driverName,
+    volumeHandle: 'vol-1',
+    form: 'filesystem',
+    fsGroup: undefined,
+    podContext: {},
+    readOnly: false,
+    fsType: 'ext4',
+    mountOptions: [],
+    accessModes: ['ReadWriteOnce'],
+    volumeContext: {},
+    publishContext: {},
+    stageSecrets: {},
+    publishSecrets: {},
+  };
+}
 
 /** A driver: one socket to register, one to work; it writes down what it is asked. */
 export class StorageDriver {
