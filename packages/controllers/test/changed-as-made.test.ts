@@ -42,33 +42,53 @@ const wishes: fc.Arbitrary<Wishes> = fc.record({
   taintedNode: fc.constantFrom('', '', 'n1'),
 });
 
+const usual: Wishes = {
+  replicas: 3,
+  image: 'web:1',
+  minReadySeconds: 0,
+  podLabel: 'a',
+  note: 'first',
+  port: 8080,
+  portName: 'http',
+  selects: 'web',
+  publishNotReady: false,
+  headless: false,
+  serviceLabel: 'x',
+  zones: ['east', 'east', 'east'],
+  taintedNode: '',
+};
+
+const otherwise: Wishes = {
+  replicas: 1,
+  image: 'web:2',
+  minReadySeconds: 5,
+  podLabel: 'b',
+  note: 'second',
+  port: 9090,
+  portName: 'web',
+  selects: 'nobody',
+  publishNotReady: true,
+  headless: true,
+  serviceLabel: 'y',
+  zones: ['west', 'west', 'west'],
+  taintedNode: 'n1',
+};
+
+const wishNames = Object.keys(usual) as (keyof Wishes)[];
+
 /** A change of some of the wishes, the others left as they were. */
 const edits: fc.Arbitrary<readonly Partial<Wishes>[]> = fc.array(
   fc
-    .tuple(
-      wishes,
-      fc.subarray<keyof Wishes>(
-        [
-          'replicas',
-          'image',
-          'minReadySeconds',
-          'podLabel',
-          'note',
-          'port',
-          'portName',
-          'selects',
-          'publishNotReady',
-          'headless',
-          'serviceLabel',
-          'zones',
-          'taintedNode',
-        ],
-        { minLength: 1, maxLength: 3 },
-      ),
-    )
+    .tuple(wishes, fc.subarray(wishNames, { minLength: 1, maxLength: 3 }))
     .map(([all, names]) => Object.fromEntries(names.map((name) => [name, all[name]]))),
   { minLength: 1, maxLength: 6 },
 );
+
+/** Each wish changed alone, and back: among drawn changes another one may wake the loop that missed it. */
+const singleChanges = wishNames.map((name): [Wishes, readonly Partial<Wishes>[]] => [
+  usual,
+  [{ [name]: otherwise[name] }, { [name]: usual[name] }],
+]);
 
 /** Objects as their user writes them. */
 function wishedObjects(wished: Wishes): readonly (readonly [resource: string, key: string, object: Loose])[] {
@@ -223,6 +243,6 @@ test('whatever was changed, the cluster is as if it had been made so, and a pass
       anew.rest();
       expect(made(changed)).toEqual(made(anew));
     }),
-    { numRuns: 60 },
+    { examples: singleChanges, numRuns: singleChanges.length + 60 },
   );
 });
