@@ -1,6 +1,7 @@
-import { readFile, rename, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import type { World } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
+import { writeWhole } from '../host/whole-file.ts';
 import type { Log } from '../logging/log.ts';
 
 /** Which images pods of this node have used, and when last: nobody else's images are ours to remove. Outlives the agent in a file. */
@@ -55,8 +56,7 @@ export class ImageUse {
   save(): Promise<void> {
     this.#saving = this.#saving.then(async () => {
       const text = `${JSON.stringify(Object.fromEntries(this.#lastUsedMs))}\n`;
-      await writeFile(`${this.#path}.next`, text, { mode: 0o600 });
-      await rename(`${this.#path}.next`, this.#path);
+      await writeWhole(this.#path, text);
     });
     this.#saving = this.#saving.catch((error: unknown) => {
       this.#log.warn({ error: messageOf(error) }, 'the use of images could not be noted');
