@@ -7,7 +7,13 @@ import { planCluster, usualShape } from '../src/dev/cluster-plan.ts';
 import { devFolder, emptyState, writeState } from '../src/dev/cluster-state.ts';
 import { freeNetworks } from '../src/dev/free-networks.ts';
 import { localKubeconfig } from '../src/dev/local-kubeconfig.ts';
-import { footprintOf, freeNumber, isolatedClusters, networksOf } from '../src/dev/machine-footprint.ts';
+import {
+  expectNetworksFree,
+  footprintOf,
+  freeNumber,
+  isolatedClusters,
+  networksOf,
+} from '../src/dev/machine-footprint.ts';
 
 let folder: string;
 const usual = { hosts: '10.89', podCidr: '10.244.0.0/16', serviceCidr: '10.96.0.0/16' };
@@ -54,6 +60,18 @@ test('and networks that none of the others has, those of its services included',
     { number: 2, folder: '' },
   ]);
   expect(freeNetworks(taken)).toEqual({ hosts: '10.90', podCidr: '10.245.0.0/16', serviceCidr: '10.97.0.0/16' });
+});
+
+test('a cluster that was kept does not come back into networks that another has been given meanwhile', () => {
+  const kept = planCluster(usualShape, usual);
+  const free = { hosts: '10.90', podCidr: '10.245.0.0/16', serviceCidr: '10.97.0.0/16' };
+  const beside = (networks: typeof usual) => () => {
+    writeState(devFolder(folder), emptyState(planCluster({ ...usualShape, isolated: true }, networks)));
+    expectNetworksFree(kept, [{ number: 0, folder }]);
+  };
+  expect(beside(usual)).toThrow(`needs the network 10.89.0.0/16, which the local cluster in ${folder} has taken`);
+  expect(beside({ ...free, serviceCidr: usual.serviceCidr })).toThrow('needs the network 10.96.0.0/16');
+  expect(beside(free)).not.toThrow();
 });
 
 test('kubeconfigs of two clusters can be read together', () => {

@@ -35,7 +35,7 @@ import { expectFreePort } from './front-door-process.ts';
 import { isolatedFleet } from './isolated/isolated-fleet.ts';
 import { signal, terminate } from './launched-process.ts';
 import { localFleet } from './local-fleet.ts';
-import { freeNumber, isolatedClusters, networksOf, plainClusters } from './machine-footprint.ts';
+import { expectNetworksFree, freeNumber, isolatedClusters, networksOf, plainClusters } from './machine-footprint.ts';
 
 const stopGraceMs = 5_000;
 
@@ -120,6 +120,7 @@ async function placeOnMachine(
     const plan = planCluster({ ...usualShape, ...shape }, networks(), freeNumber(others));
     return context.caller === undefined ? plan : openToContainers(plan);
   };
+  if (known !== undefined) expectNetworksFree(known, others);
   const plan = known ?? planned();
   // From here on `down` knows what to remove.
   if (known === undefined) writeState(context.folder, emptyState(plan));

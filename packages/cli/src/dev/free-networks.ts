@@ -75,7 +75,7 @@ function blockOf(secondOctet: number): Block {
   return { base: 10 * 2 ** 24 + secondOctet * 2 ** 16, mask: 0xffff0000 };
 }
 
-function overlap(one: Block, other: Block): boolean {
+export function overlap(one: Block, other: Block): boolean {
   const mask = one.mask & other.mask;
   return (one.base & mask) === (other.base & mask);
 }

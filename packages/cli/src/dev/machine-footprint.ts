@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ClusterPlan } from './cluster-plan.ts';
 import { devFolder, readState } from './cluster-state.ts';
-import { type Block, parseBlock } from './free-networks.ts';
+import { type Block, overlap, parseBlock } from './free-networks.ts';
 
 /** Names under which a local cluster has things on this machine. No two clusters share one. */
 export interface Footprint {
@@ -99,8 +99,26 @@ export function freeNumber(present: readonly PresentCluster[]): number {
 export function networksOf(present: readonly PresentCluster[]): readonly Block[] {
   return present.flatMap(({ folder }) => {
     const plan = folder === '' ? undefined : planIn(folder);
-    return plan === undefined ? [] : [`${plan.network}.0.0/16`, plan.podCidr, plan.serviceCidr].map(parseBlock);
+    return plan === undefined ? [] : cidrsOf(plan).map(parseBlock);
   });
+}
+
+/** The data of a cluster is tied to its networks, and another cluster may have been given them while it was down. */
+export function expectNetworksFree(plan: ClusterPlan, others: readonly PresentCluster[]): void {
+  for (const other of others) {
+    const theirs = other.folder === '' ? undefined : planIn(other.folder);
+    // Who has the same names too is found when those are claimed.
+    if (theirs === undefined || (theirs.isolated === plan.isolated && other.number === (plan.number ?? 0))) continue;
+    const taken = cidrsOf(plan).find((cidr) => networksOf([other]).some((block) => overlap(block, parseBlock(cidr))));
+    if (taken === undefined) continue;
+    throw new Error(
+      `this cluster needs the network ${taken}, which the local cluster in ${other.folder} has taken meanwhile: take that one down first`,
+    );
+  }
+}
+
+function cidrsOf({ network, podCidr, serviceCidr }: ClusterPlan): readonly string[] {
+  return [`${network}.0.0/16`, podCidr, serviceCidr];
 }
 
 function planIn(folder: string): ClusterPlan | undefined {
