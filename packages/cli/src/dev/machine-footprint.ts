@@ -109,7 +109,8 @@ export function expectNetworksFree(plan: ClusterPlan, others: readonly PresentCl
     const theirs = other.folder === '' ? undefined : planIn(other.folder);
     // Who has the same names too is found when those are claimed.
     if (theirs === undefined || (theirs.isolated === plan.isolated && other.number === (plan.number ?? 0))) continue;
-    const taken = cidrsOf(plan).find((cidr) => networksOf([other]).some((block) => overlap(block, parseBlock(cidr))));
+    const blocks = cidrsOf(theirs).map(parseBlock);
+    const taken = cidrsOf(plan).find((cidr) => blocks.some((block) => overlap(block, parseBlock(cidr))));
     if (taken === undefined) continue;
     throw new Error(
       `this cluster needs the network ${taken}, which the local cluster in ${other.folder} has taken meanwhile: take that one down first`,
