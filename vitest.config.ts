@@ -55,6 +55,18 @@ const config: ViteUserConfig = defineConfig({
           pool: 'forks',
         },
       },
+      {
+        test: {
+          name: 'long',
+          env,
+          include: ['test/long/**/*.test.ts'],
+          testTimeout: 1_200_000,
+          hookTimeout: 600_000,
+          expect: { poll: { timeout: 120_000 } },
+          fileParallelism: false,
+          pool: 'forks',
+        },
+      },
     ],
   },
 });
