@@ -4,11 +4,11 @@ import { tablesOf } from './markdown.ts';
 import { readSource } from './source-tree.ts';
 
 const page = readSource('docs/api.md');
-const tables = tablesOf(page);
+const tables = tablesOf(readSource('docs/kubernetes-differences.md'));
 
 function rowsUnder(heading: string): readonly (readonly string[])[] {
   const table = tables.find((each) => each.heading === heading);
-  if (table === undefined) throw new Error(`docs/api.md has no table under "${heading}"`);
+  if (table === undefined) throw new Error(`docs/kubernetes-differences.md has no table under "${heading}"`);
   return table.rows;
 }
 
@@ -23,7 +23,7 @@ test('the page names the verbs that a kind lacks', () => {
   for (const sentence of lacking) expect(page).toContain(sentence);
 });
 
-test('the page names every field that is refused', () => {
+test('the page of differences names every field that is refused', () => {
   const listed = rowsUnder('Fields that are refused').flatMap(([fields = '']) => words(fields));
   expect([...listed].sort()).toEqual([...refusedFields()].sort());
 });
