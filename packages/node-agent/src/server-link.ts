@@ -57,6 +57,7 @@ export function openServerLink(options: ServerLinkOptions): ServerLink {
     onSynced: (uids) => reports.retainOnly(uids),
     onNode: (node) => network.nodeChanged(node),
     onNetwork: (table) => network.cluster.offer(table),
+    onRemoveFolder: (request) => void storage.folderVolumes.remove(request),
     leftovers: () => files.uids(),
   });
   const dialer = new NetworkDialer({ commands: machine.commands, world });
@@ -106,14 +107,13 @@ export function openServerLink(options: ServerLinkOptions): ServerLink {
     onMessage: (word, from) => {
       if (word.$case === 'openTunnel') desk.open(word.value, from.client);
       if (word.$case === 'reportPod') reports.repeatPod(word.value.uid);
-      if (word.$case === 'removeFolder') void storage.folderVolumes.remove(word.value);
       if (word.$case === 'podGone') reports.forgetPod(word.value.uid);
       assignment.take(word);
     },
   });
   work.onReport(() => session.flush());
   const patience = world.timers.after(patienceMs, () => {
-    if (!assignment.heard) void assignment.restore();
+    if (!assignment.wasSynced) void assignment.restore();
   });
   return {
     get connected() {

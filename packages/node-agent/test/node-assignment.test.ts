@@ -61,7 +61,7 @@ const say = {
 const first = aPod({}, { name: 'first', uid: 'u1' });
 const second = aPod({}, { name: 'second', uid: 'u2' });
 
-test('pods run as soon as they are named; what is not named is ended once all have been', async () => {
+test('pods run once all are named; what is not named is ended once all have been', async () => {
   await using node = new FakeNode();
   await node.boot();
   const { assignment, heard } = assignmentFor(node);
@@ -86,6 +86,7 @@ test('a pod whose object is gone is ended at once', async () => {
   await node.boot();
   const { assignment } = assignmentFor(node);
   assignment.begin();
+  assignment.take(say.synced);
   assignment.take(say.pod(first));
   await node.world.advance(10);
   assignment.take(say.gone('u1'));
@@ -100,6 +101,7 @@ test('objects that pods refer to come, change and go', async () => {
   const value = () => config.get('ConfigMap', 'default', 'settings')?.data?.['value'];
   assignment.begin();
   assignment.take(say.config('settings', 'one'));
+  assignment.take(say.synced);
   expect(value()).toBe('one');
   assignment.take(say.config('settings', 'two'));
   expect(value()).toBe('two');
@@ -119,6 +121,7 @@ test('a message that cannot be understood is passed over', async () => {
   assignment.begin();
   assignment.take({ $case: 'pod', value: { pod: Buffer.from('no json') } });
   assignment.take(say.pod(first));
+  assignment.take(say.synced);
   await node.world.advance(10);
   expect(node.status('first').phase).toBe('Running');
 });
@@ -138,6 +141,7 @@ test('what was said is kept for an agent that starts alone, for its eyes only, a
   told.take(say.config('settings', 'one'));
   for (const pod of [first, second]) told.take(say.pod(pod));
   told.take({ $case: 'network', value: table });
+  told.take(say.synced);
   told.take(say.gone('u2'));
   const kept = join(folder, 'assigned');
   const names = () =>
@@ -173,8 +177,8 @@ test('a server that answers while what was kept is being read has the last word'
   const restoring = assignment.restore();
   assignment.begin();
   assignment.take(say.pod(second));
-  await restoring;
   assignment.take(say.synced);
+  await restoring;
   await node.world.advance(10);
   expect([node.status('first').phase, node.status('second').phase]).toEqual([undefined, 'Running']);
 });

@@ -161,6 +161,49 @@ test('after a goodbye the old session ends only when the new one stands', async 
   await other.until('it listens to the new one', () => isHeard(1));
 });
 
+test('an agent keeps its session with an impaired server until another server welcomes it', async () => {
+  const authority = new TestAuthority();
+  await using impaired = await ScriptedServer.open(authority, 's1');
+  await using other = await ScriptedServer.open(authority, 's2');
+  for (const server of [impaired, other]) server.cluster = [impaired, other];
+  const inOrder: World = { ...realWorld, random: { ...realWorld.random, integer: () => 0 } };
+  const { keeper, reports, welcomes } = await keeperFor(authority, [impaired, other], patient(inOrder));
+  await using _keeper = keeper;
+  await impaired.until('it has a session', () => impaired.heartbeats > 0);
+  reports.podStatus(status('a', 'Running'));
+  other.refuseAll({ code: rpcStatus.UNAVAILABLE, details: 'the server has no leader' });
+  impaired.send({ $case: 'impairment', value: { reason: 'the server has no leader' } });
+  await other.until('the agent has asked repeatedly', () => other.refused >= 3);
+  expect(keeper.server).toBe(impaired.address);
+  other.refuseAll(undefined);
+  await other.until('the agent reports to the other server', () => other.seen.has('a'));
+  await impaired.until('the old session has ended', () => impaired.sessions.length === 0);
+  expect(welcomes).toEqual(['s1', 's2']);
+  expect([...impaired.hellos, ...other.hellos].map(({ hasSession }) => hasSession)).toEqual([false, true]);
+});
+
+test('an agent stays with a server that recovers before another one has answered', async () => {
+  const authority = new TestAuthority();
+  await using server = await ScriptedServer.open(authority, 's1');
+  await using other = await ScriptedServer.open(authority, 's2');
+  server.cluster = [server, other];
+  const inOrder: World = { ...realWorld, random: { ...realWorld.random, integer: () => 0 } };
+  const { keeper, heard, welcomes } = await keeperFor(authority, [server, other], patient(inOrder));
+  await using _keeper = keeper;
+  await server.until('it has a session', () => server.heartbeats > 0);
+  const welcoming = Promise.withResolvers<void>();
+  other.welcoming = welcoming.promise;
+  server.send({ $case: 'impairment', value: { reason: 'the server has no leader' } });
+  await other.until('the agent asks', () => other.hellos.length > 0);
+  server.send({ $case: 'impairment', value: { reason: '' } });
+  server.synced();
+  await server.until('the agent has read both', () => heard.length > 0);
+  welcoming.resolve();
+  const { heartbeats } = server;
+  await server.until('the session goes on', () => server.heartbeats > heartbeats + 3);
+  expect(welcomes).toEqual(['s1']);
+});
+
 test('a server with a certificate of another kind is refused', async () => {
   const authority = new TestAuthority();
   await using impostor = await ScriptedServer.open(authority, 's1', authority.issue('system:nodes', 'system:node:n2'));

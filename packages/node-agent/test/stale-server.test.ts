@@ -15,7 +15,9 @@ let checkpoint: Checkpoint;
 let node: FakeNode;
 let config: ConfigStore;
 let assignment: NodeAssignment;
+let removed: string[];
 beforeEach(async () => {
+  removed = [];
   folder = mkdtempSync(join(tmpdir(), 'berth-stale-server-'));
   checkpoint = new Checkpoint(folder);
   node = new FakeNode();
@@ -30,6 +32,7 @@ beforeEach(async () => {
     onSynced: ignore,
     onNode: ignore,
     onNetwork: ignore,
+    onRemoveFolder: ({ folder: name }) => removed.push(name),
     leftovers: async () => [],
   });
 });
@@ -85,4 +88,26 @@ test('what a server has said without a quorum is forgotten with its session', as
   assignment.begin();
   await hear(synced);
   expect(node.engine.calls.filter((call) => call.startsWith('create'))).toEqual([]);
+});
+
+test('an agent that has just started acts on nothing that a server without a quorum says', async () => {
+  assignment.begin();
+  await hear(settings('one'), pod, { $case: 'removeFolder', value: { name: 'v', uid: 'v1', folder: 'v' } });
+  expect(node.engine.calls.filter((call) => call.startsWith('create'))).toEqual([]);
+  expect(config.get('ConfigMap', 'default', 'settings')).toBeUndefined();
+  expect(removed).toEqual([]);
+  await hear(synced);
+  expect(node.engine.calls.filter((call) => call.startsWith('create'))).not.toEqual([]);
+  expect(removed).toEqual(['v']);
+});
+
+test('beside a server without a quorum, a restarted agent runs the pods of its checkpoint until a quorum says otherwise', async () => {
+  checkpoint.put('pods', 'u1', json(aPod()));
+  await checkpoint.idle();
+  assignment.begin();
+  await assignment.restore();
+  await hear();
+  expect(node.engine.calls.filter((call) => call.startsWith('create'))).not.toEqual([]);
+  await hear(synced);
+  expect(node.gone).toEqual(['u1']);
 });

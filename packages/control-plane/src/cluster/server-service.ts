@@ -9,7 +9,7 @@ import type { SessionDirectory } from './session-directory.ts';
 import { serveRelay } from './tunnel-relay.ts';
 
 export interface ServerServiceOptions {
-  readonly store: Pick<Store, 'onLeadership'>;
+  readonly store: Pick<Store, 'onLeadership' | 'status'>;
   readonly gateway: Pick<AgentGateway, 'hasSession' | 'openTunnel' | 'askAgent'>;
   readonly directory: SessionDirectory;
   readonly usage: Pick<UsageDirectory, 'put'>;
@@ -60,7 +60,7 @@ export class ServerService implements Disposable {
       endWithStatus(call, status.FAILED_PRECONDITION, 'this server does not lead');
       return;
     }
-    const { directory } = this.#options;
+    const { directory, store } = this.#options;
     const report: Report = {
       silentTicks: 0,
       end: () => endWithStatus(call, status.ABORTED, 'the report has ended'),
@@ -78,7 +78,7 @@ export class ServerService implements Disposable {
       report.silentTicks = 0;
       if (whole) directory.replace(serverName, sessions);
       else directory.update(serverName, sessions);
-      call.write({});
+      call.write({ revision: store.status().revision });
     });
     call.once('end', () => call.end());
     call.once('error', lost);

@@ -13,6 +13,7 @@ export interface SessionReporterOptions {
   readonly clients: ServerClients;
   readonly world: World;
   readonly serverName: string;
+  onAcknowledged?(ack: serverV1.SessionReportAck): void;
 }
 
 /** A server that has nothing to report says so this often: its silence means that its agents are out of reach as well. */
@@ -95,7 +96,7 @@ class LeaderReport implements Disposable {
     const { clients, gateway, world } = this.#options;
     const stream = clients.to(this.#leader.gatewayAddress).reportSessions();
     this.#stream = stream;
-    stream.on('data', () => undefined);
+    stream.on('data', (ack: serverV1.SessionReportAck) => this.#options.onAcknowledged?.(ack));
     // A status other than OK is emitted as an error as well. `status` is what ends every call; `close` may never come.
     stream.on('error', () => undefined);
     stream.once('status', () => {

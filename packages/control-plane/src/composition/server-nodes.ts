@@ -1,3 +1,4 @@
+import { LeaderContact } from '../cluster/leader-contact.ts';
 import { logRouter } from '../cluster/log-router.ts';
 import { RpcDoor } from '../cluster/rpc-door.ts';
 import { openRpcListener } from '../cluster/rpc-listener.ts';
@@ -48,6 +49,7 @@ export async function openNodes(
       .map(({ gatewayAddress }) => gatewayAddress);
   const usage = starting.use(new UsageDirectory(world));
   const sharing = starting.use(new UsageSharing({ clients, world, otherGateways: others }));
+  const contact = starting.use(new LeaderContact({ store, cache, world }));
   const gateway = new AgentGateway({
     registry,
     cache,
@@ -61,6 +63,7 @@ export async function openNodes(
     servers: () => serverList(store, self),
     authorities: () => trust.trusted,
     removal: readiness.removal,
+    impairment: () => contact.impairment,
     onUsage(nodeName, used) {
       usage.put(nodeName, used);
       sharing.offer(nodeName, used);
@@ -84,7 +87,22 @@ export async function openNodes(
     }),
   );
   starting.use(certificate.onChange(() => clients.reconnect()));
-  starting.use(startSessionReporter({ store, gateway, directory, clients, world, serverName: self.name }));
+  starting.use(
+    startSessionReporter({
+      store,
+      gateway,
+      directory,
+      clients,
+      world,
+      serverName: self.name,
+      onAcknowledged({ revision }) {
+        const before = contact.impairment;
+        contact.acknowledged(revision);
+        // Without waiting for the next tick: after an election, agents would otherwise all move to the new leader.
+        if (contact.impairment !== before) gateway.reportImpairment();
+      },
+    }),
+  );
   // Closed before the listener: agents are sent away while they can still be spoken to.
   starting.use(gateway);
   const exchange = new StreamExchange(world);

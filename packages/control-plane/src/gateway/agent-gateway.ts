@@ -37,6 +37,8 @@ export interface AgentGatewayOptions {
   authorities(): string;
   /** Why this server belongs to no cluster any more; undefined while it does. */
   removal?(): string | undefined;
+  /** Why agents should prefer another server for now; undefined while this one is healthy. */
+  impairment?(): string | undefined;
   /** Told of what a node uses, every few seconds. */
   onUsage?(nodeName: string, usage: agentV1.NodeUsage): void;
   readonly limits?: Partial<GatewayLimits>;
@@ -96,6 +98,7 @@ export class AgentGateway implements AsyncDisposable {
     this.#following = cache.onChange((change) => this.#pass(change));
     this.#silence = world.timers.every(silenceTickMs, () => {
       this.#listen();
+      this.reportImpairment();
       const removal = options.removal?.();
       // Its nodes are lost to the others, who no longer hear of them from here.
       if (removal !== undefined && this.#farewell === undefined) void this.#sendAway(removal);
@@ -110,6 +113,12 @@ export class AgentGateway implements AsyncDisposable {
 
   hasSession(nodeName: string): boolean {
     return this.#sessions.has(nodeName);
+  }
+
+  /** Brings every agent up to date on whether this server is impaired. */
+  reportImpairment(): void {
+    const reason = this.#options.impairment?.();
+    for (const session of this.#sessions.values()) session.reportImpairment(reason);
   }
 
   onSession(listener: (change: SessionChange) => void): Disposable {
@@ -173,6 +182,10 @@ export class AgentGateway implements AsyncDisposable {
     if (this.#farewell !== undefined)
       return this.#refuse(call, { kind: 'refused', code: status.UNAVAILABLE, message: this.#farewell });
     const { nodeName, hello, node } = admission;
+    const impairment = this.#options.impairment?.();
+    // Not logged: agents ask again and again during a loss of quorum.
+    if (impairment !== undefined && hello.hasSession === true)
+      return endWithStatus(call, status.UNAVAILABLE, impairment);
     let confirmed = 0;
     const session = new AgentSession({
       call,
@@ -180,6 +193,7 @@ export class AgentGateway implements AsyncDisposable {
       processId: hello.processId,
       opensStreams: hello.opensStreams === true,
       streamsLogs: hello.streamsLogs === true,
+      understandsImpairment: hello.hasSession !== undefined,
       cache,
       servers: () => this.#roster.current,
       networkTable: () => this.#network.current,
@@ -197,6 +211,7 @@ export class AgentGateway implements AsyncDisposable {
       },
     });
     session.serversChanged();
+    session.reportImpairment(impairment);
     session.sendAll();
     this.#reports.follow(call, session, node);
     confirmed = await this.#confirm(session);

@@ -16,6 +16,8 @@ export interface AgentSessionOptions {
   readonly opensStreams: boolean;
   /** See `Hello.streams_logs`. */
   readonly streamsLogs: boolean;
+  /** See `Hello.has_session`. */
+  readonly understandsImpairment: boolean;
   readonly cache: AssignmentSource;
   /** Every server of the cluster, at the moment it is sent. */
   servers(): agentV1.Servers;
@@ -29,6 +31,9 @@ export interface SilenceLimits {
   readonly silentTicks: number;
   readonly blockedTicks: number;
 }
+
+/** An agent of an earlier version takes any server after a goodbye, even this one, so it is not sent away from a session younger than this. */
+const goodbyeAfterTicks = 10;
 
 /** The server's half of one agent's session: what is to be sent to it, and whether it still lives. */
 export class AgentSession {
@@ -44,6 +49,8 @@ export class AgentSession {
   readonly #outbox: SessionOutbox;
   readonly #ended = new AbortController();
   #sentNetworkVersion = -1;
+  #reportedImpairment: string | undefined;
+  #ageTicks = 0;
   #silentTicks = 0;
   #blockedTicks = 0;
 
@@ -120,6 +127,17 @@ export class AgentSession {
     return !this.#ended.signal.aborted && this.#outbox.send(message);
   }
 
+  /** Sends only what has changed. `reason` is undefined while the server is healthy. */
+  reportImpairment(reason: string | undefined): void {
+    if (reason === this.#reportedImpairment) return;
+    const { servers, understandsImpairment } = this.#options;
+    if (understandsImpairment) {
+      if (this.send({ $case: 'impairment', value: { reason: reason ?? '' } })) this.#reportedImpairment = reason;
+    } else if (reason !== undefined && this.#ageTicks >= goodbyeAfterTicks && servers().servers.length > 1) {
+      if (this.send({ $case: 'goodbye', value: { reason } })) this.#reportedImpairment = reason;
+    }
+  }
+
   /** A word from the agent: it lives. */
   heard(): void {
     this.#silentTicks = 0;
@@ -130,6 +148,7 @@ export class AgentSession {
    * messages, and must not take its own silence for the agent's. Says why the session has to end, if it has to.
    */
   tick(limits: SilenceLimits): string | undefined {
+    this.#ageTicks += 1;
     this.#silentTicks += 1;
     this.#blockedTicks = this.#outbox.isBlocked ? this.#blockedTicks + 1 : 0;
     if (this.#silentTicks > limits.silentTicks) return 'nothing was heard from the agent';

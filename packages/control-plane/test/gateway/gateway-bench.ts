@@ -56,6 +56,7 @@ export interface GatewayBenchOptions {
   readonly servers?: () => readonly agentV1.ServerAddress[];
   /** Why this server belongs to no cluster any more. */
   readonly removal?: () => string | undefined;
+  readonly impairment?: () => string | undefined;
 }
 
 export function serverAddress(name: string, host: string): agentV1.ServerAddress {
@@ -90,6 +91,7 @@ export async function openGatewayBench(options: GatewayBenchOptions = {}): Promi
     servers: options.servers ?? (() => [serverAddress('s1', '10.0.0.1')]),
     // Scripted agents send no heartbeats unless they are told to.
     limits: { silenceMs: 3_600_000, ...options.limits },
+    impairment: () => options.impairment?.(),
     ...(options.removal === undefined ? {} : { removal: options.removal }),
   });
   const tls = options.tls ?? (await serverTls(authority, name));

@@ -17,12 +17,10 @@ export interface NodeAssignmentOptions {
   readonly onSynced: (uids: ReadonlySet<string>) => void;
   readonly onNode: (node: Node) => void;
   readonly onNetwork: (table: agentV1.NetworkTable) => void;
+  readonly onRemoveFolder?: (request: agentV1.RemoveFolder) => void;
   /** Pods of which only files are left. */
   readonly leftovers: () => Promise<readonly string[]>;
 }
-
-/** Words that a server which is behind may say of pods and objects as they once were. */
-const perishable: ReadonlySet<ServerWord['$case']> = new Set(['pod', 'podGone', 'config', 'configGone']);
 
 /** Takes in what the server says about this node: which pods it has, what they refer to, how the network looks. */
 export class NodeAssignment {
@@ -30,26 +28,24 @@ export class NodeAssignment {
   /** Named since the session began. */
   #pods = new Set<string>();
   #configs = new Set<string>();
-  #heard = false;
   #wasSynced = false;
-  /** Of a session whose server may know less than the one before, until it says `synced`. Without a quorum it has nothing to add to them. */
+  /** The messages of a session until its server says `synced`: before that, the server may be behind. */
   #held: ServerWord[] | undefined;
 
   constructor(options: NodeAssignmentOptions) {
     this.#options = options;
   }
 
-  /** True once a server has begun to tell. */
-  get heard(): boolean {
-    return this.#heard;
+  /** True once a server with a quorum has described this node. */
+  get wasSynced(): boolean {
+    return this.#wasSynced;
   }
 
   /** A session begins: everything will be named anew. */
   begin(): void {
-    this.#heard = true;
     this.#pods = new Set();
     this.#configs = new Set();
-    this.#held = this.#wasSynced ? [] : undefined;
+    this.#held = [];
   }
 
   /** The node belongs to no cluster any more: none of its pods may go on, for others have taken their places. */
@@ -59,7 +55,7 @@ export class NodeAssignment {
   }
 
   take(word: ServerWord): void {
-    if (this.#held !== undefined && perishable.has(word.$case)) {
+    if (this.#held !== undefined && word.$case !== 'synced') {
       this.#held.push(word);
       return;
     }
@@ -73,10 +69,10 @@ export class NodeAssignment {
     }
   }
 
-  /** Goes on from what the servers said last, as long as none of them can be reached. */
+  /** Goes on from what the servers said last, as long as none with a quorum can be reached. */
   async restore(): Promise<void> {
     const { checkpoint, log } = this.#options;
-    log.warn({}, 'no server can be reached: going on with what they said last');
+    log.warn({}, 'no server with a quorum can be reached: going on with what the servers said last');
     const [nodes, networks, configs, pods] = await Promise.all([
       checkpoint.load('node'),
       checkpoint.load('network'),
@@ -84,7 +80,7 @@ export class NodeAssignment {
       checkpoint.load('pods'),
     ]);
     // One has answered meanwhile, and knows better.
-    if (this.#heard) return;
+    if (this.#wasSynced) return;
     for (const { bytes } of nodes) this.#node(bytes);
     for (const { bytes } of networks) this.#options.onNetwork(agentV1.NetworkTable.decode(bytes));
     for (const { key, bytes } of configs) this.#config(key.split('/')[0] ?? '', bytes);
@@ -125,11 +121,14 @@ export class NodeAssignment {
         this.#takeHeld();
         this.#sync().catch((error: unknown) => this.#options.log.error({ error }, 'leftovers could not be looked for'));
         return;
+      case 'removeFolder':
+        this.#options.onRemoveFolder?.(word.value);
+        return;
       case 'welcome':
       case 'servers':
       case 'reportPod':
       case 'openTunnel':
-      case 'removeFolder':
+      case 'impairment':
       case 'heartbeatAck':
       case 'goodbye':
         // Somebody else's business.
@@ -139,9 +138,13 @@ export class NodeAssignment {
 
   /** In one go: no step is taken for what a later word takes back. */
   #takeHeld(): void {
-    const held = this.#held ?? [];
-    this.#held = undefined;
+    const held = this.#held;
     this.#wasSynced = true;
+    if (held === undefined) return;
+    this.#held = undefined;
+    // What was restored from the checkpoint meanwhile was not named by this server.
+    this.#pods.clear();
+    this.#configs.clear();
     for (const word of held) this.take(word);
   }
 

@@ -26,16 +26,18 @@ export class ServerRotation {
     return this.#rounds;
   }
 
-  /** `host:port` of a gateway; undefined when no server is known at all. */
-  next(): string | undefined {
+  /** `host:port` of a gateway; undefined when no server other than `except` is known. */
+  next(except?: string): string | undefined {
     if (this.#round.length === 0) this.#begin();
+    this.#round = this.#round.filter((address) => address !== except);
     const address = this.#round.shift();
     if (address !== undefined) this.#last = address;
     return address;
   }
 
-  /** A session stands with the one asked last: when it ends, a new round begins behind it. */
-  succeeded(): void {
+  /** A session stands with this server: when it ends, a new round begins behind it. */
+  succeeded(address?: string): void {
+    this.#last = address ?? this.#last;
     this.#round = [];
     this.#rounds = 0;
   }

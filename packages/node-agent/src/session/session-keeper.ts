@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import type { agentV1 } from '@berth/wire';
 import { spreadPauseMs, type World } from '@berth/world';
 import { type CallOptions, Metadata, type ServiceError, status } from '@grpc/grpc-js';
@@ -6,7 +7,7 @@ import type { Log } from '../logging/log.ts';
 import type { ReportQueue } from './report-queue.ts';
 import type { ServerBook } from './server-book.ts';
 import { ServerRotation } from './server-rotation.ts';
-import { type AgentWord, ServerSession, type ServerWord } from './server-session.ts';
+import { type AgentWord, ServerSession, type ServerWord, type SessionEnd } from './server-session.ts';
 
 /** After every known server was tried once in vain. */
 const pauseMsMin = 50;
@@ -25,17 +26,18 @@ const shortMs = 2000;
 const connectMsMin = 1000;
 const connectMsMax = 8000;
 
-interface AttemptOutcome {
-  readonly address: string;
-  readonly welcomed: boolean;
-  /** From welcome to end. */
-  readonly livedMs: number;
-  readonly refused: boolean;
-  readonly removed: boolean;
-  readonly reason: string;
+/** An agent whose server is impaired asks the servers of the command line only after so many rounds: elections are over sooner. */
+const impairedRoundsMax = 5;
+
+/** The session that the agent uses. */
+interface CurrentSession {
+  readonly session: ServerSession;
+  readonly sinceMs: number;
+  /** `impaired` can be taken back by the server, `leaving` cannot. In both the agent looks for another server. */
+  state: 'healthy' | 'impaired' | 'leaving';
 }
 
-const failed = { welcomed: false, livedMs: 0, refused: false, removed: false } as const;
+const noServer: SessionEnd = { kind: 'lost', reason: 'no other server is known' };
 
 export interface SessionKeeperOptions {
   readonly identity: () => NodeIdentity;
@@ -57,15 +59,21 @@ export interface SessionKeeperOptions {
 
 /**
  * Keeps a session with one of the servers. When it breaks the next server is tried at once; only after all have failed in a row is there
- * a pause, which grows and has a random part. A server that says goodbye is left after the next one has said welcome.
+ * a pause, which grows and has a random part. A server that says goodbye or is impaired is left after another has said welcome.
  */
 export class SessionKeeper implements AsyncDisposable {
   readonly #options: SessionKeeperOptions;
   readonly #stop = new AbortController();
   readonly #running: Promise<void>;
   readonly #rotation: ServerRotation;
-  #current: ServerSession | undefined;
-  #leaving: ServerSession | undefined;
+  #current: CurrentSession | undefined;
+  /** The last session that was asked for and has not been welcomed. */
+  #opening: ServerSession | undefined;
+  /** Aborted, and replaced, whenever the current session or its state changes. */
+  #change = new AbortController();
+  /** Set when a session ends: the least time to wait before the next attempt. */
+  #restMs = 0;
+  #shortSessions = 0;
   #isRemoved = false;
 
   constructor(options: SessionKeeperOptions) {
@@ -78,8 +86,9 @@ export class SessionKeeper implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop.abort();
-    this.#current?.close();
-    this.#leaving?.close();
+    this.#current?.session.close();
+    this.#opening?.close();
+    this.#changed();
     await this.#running;
   }
 
@@ -89,13 +98,13 @@ export class SessionKeeper implements AsyncDisposable {
 
   /** Address of the server that holds our session. */
   get server(): string | undefined {
-    return this.#current?.address;
+    return this.#current?.session.address;
   }
 
   /** Tells what waits, as far as the connection takes it. */
   flush(): void {
-    const session = this.#current;
-    while (session?.writable === true && session === this.#current) {
+    const session = this.#current?.session;
+    while (session?.writable === true && session === this.#current?.session) {
       const word: AgentWord | undefined = this.#options.reports.next();
       if (word === undefined) return;
       session.send(word);
@@ -129,7 +138,7 @@ export class SessionKeeper implements AsyncDisposable {
     const deadline = this.#options.world.clock.wallMs() + answerMs;
     if (this.#current === undefined) reject(new Error('no server can be reached'));
     else
-      call(this.#current.client, { deadline }, (error, answer) => {
+      call(this.#current.session.client, { deadline }, (error, answer) => {
         if (error === null) resolve(answer);
         else if (error.code === status.UNIMPLEMENTED) reject(new Error('the server is of a version that issues none'));
         else reject(new Error(error.details));
@@ -138,76 +147,67 @@ export class SessionKeeper implements AsyncDisposable {
   }
 
   async #run(): Promise<void> {
-    const { world, log, onUnreachable } = this.#options;
-    const { signal } = this.#stop;
-    let short = 0;
     let pauseMs = pauseMsMin;
-    while (!signal.aborted) {
-      const outcome = await this.#attempt();
-      if (signal.aborted) return;
-      if (outcome.removed) this.#removed(outcome.reason);
-      short = outcome.welcomed && outcome.livedMs < shortMs ? short + 1 : 0;
-      if (outcome.welcomed && !outcome.removed && short < 2) {
+    while (!this.#stop.signal.aborted) {
+      if (this.#current?.state === 'healthy') {
+        this.#rotation.succeeded(this.#current.session.address);
         pauseMs = pauseMsMin;
-        continue;
-      }
-      log.debug({ server: outcome.address, reason: outcome.reason }, 'no session with this server');
-      if (outcome.refused)
-        log.error({ server: outcome.address, reason: outcome.reason }, 'the server refuses this node');
-      if (!outcome.welcomed && this.#rotation.roundEnded) onUnreachable();
-      const isUnwanted = outcome.refused || outcome.removed;
-      if (isUnwanted || outcome.welcomed || this.#rotation.roundEnded) {
-        const least = isUnwanted ? refusedPauseMs : pauseMs;
-        await world.timers.sleep(spreadPauseMs(world.random, least), signal).catch(() => undefined);
+        await once(this.#change.signal, 'abort');
+      } else if (this.#restMs > 0) {
+        const restMs = this.#restMs;
+        this.#restMs = 0;
+        await this.#pause(restMs);
+      } else if (await this.#attempt()) {
+        await this.#pause(pauseMs);
         pauseMs = Math.min(pauseMs * 2, pauseMsMax);
       }
     }
   }
 
-  /** One session with the next server in turn, until it ends. */
-  async #attempt(): Promise<AttemptOutcome> {
-    const { identity, hello, world, log } = this.#options;
-    const address = this.#rotation.next();
-    if (address === undefined) return { ...failed, address: '', reason: 'no server is known' };
-    const moved = Promise.withResolvers<void>();
+  /** Ends early when the current session changes. */
+  async #pause(leastMs: number): Promise<void> {
+    if (this.#stop.signal.aborted) return;
+    const { random, timers } = this.#options.world;
+    await timers.sleep(spreadPauseMs(random, leastMs), this.#change.signal).catch(() => undefined);
+  }
+
+  /** Asks the next server in turn for a session. Resolves to true when every server has now been asked in vain. */
+  async #attempt(): Promise<boolean> {
+    const { log, onUnreachable } = this.#options;
+    const impaired = this.#current?.state === 'impaired' ? this.#current.session : undefined;
+    const address = this.#rotation.next(impaired?.address);
+    const end = address === undefined ? noServer : await this.#open(address, impaired !== undefined);
+    if (end === undefined || this.#stop.signal.aborted || this.#current?.state === 'healthy') return false;
+    log.debug({ server: address, reason: end.reason }, 'no session with this server');
+    if (end.kind === 'refused') log.error({ server: address, reason: end.reason }, 'the server refuses this node');
+    if (end.kind === 'removed') this.#removed(end.reason);
+    if (end.kind !== 'lost') this.#restMs = refusedPauseMs;
+    if (!this.#rotation.roundEnded) return false;
+    if (impaired === undefined || this.#rotation.rounds > impairedRoundsMax) onUnreachable();
+    return end.kind === 'lost';
+  }
+
+  /** Resolves when the server has said welcome, or to the reason why it has not. */
+  async #open(address: string, hasSession: boolean): Promise<SessionEnd | undefined> {
+    const { identity, hello, world } = this.#options;
     const session = new ServerSession({
       address,
       identity: identity(),
-      hello: hello(),
+      hello: { ...hello(), hasSession },
       connectMs: Math.min(connectMsMin * 2 ** (this.#rotation.rounds - 1), connectMsMax),
       world,
       onWelcome: (welcome, from) => this.#begin(welcome, from),
       onMessage: (word, from) => {
-        if (word.$case === 'goodbye') moved.resolve();
         // What an old server still says counts no longer once a new one speaks.
-        else if (from === this.#current) this.#take(word, from);
+        if (from === this.#current?.session) this.#take(word, this.#current);
       },
       onDrain: () => this.flush(),
     });
-    const aborted = () => session.close();
-    this.#stop.signal.addEventListener('abort', aborted, { once: true });
-    try {
-      await session.welcome;
-      const sinceMs = world.clock.monotonicMs();
-      const end = await Promise.race([session.ended, moved.promise.then(() => undefined)]);
-      if (end === undefined) {
-        log.info({ address }, 'the server says goodbye');
-        this.#leaving = session;
-        this.#dropWhenEnded(session);
-      } else {
-        if (!this.#stop.signal.aborted) log.warn({ address, reason: end.reason }, 'session ended');
-        this.#forget(session);
-      }
-      const livedMs = world.clock.monotonicMs() - sinceMs;
-      const removed = end?.kind === 'removed';
-      return { address, welcomed: true, livedMs, refused: false, removed, reason: end?.reason ?? '' };
-    } catch {
-      const end = await session.ended;
-      const { kind, reason } = end;
-      return { ...failed, address, refused: kind === 'refused', removed: kind === 'removed', reason };
-    } finally {
-      this.#stop.signal.removeEventListener('abort', aborted);
-    }
+    this.#opening = session;
+    return await session.welcome.then(
+      () => undefined,
+      () => session.ended,
+    );
   }
 
   #removed(reason: string): void {
@@ -218,31 +218,61 @@ export class SessionKeeper implements AsyncDisposable {
   }
 
   #begin(welcome: agentV1.Welcome, session: ServerSession): void {
-    const { log, onWelcome, reports } = this.#options;
+    const { log, onWelcome, reports, world } = this.#options;
     this.#isRemoved = false;
-    this.#leaving?.close();
-    this.#leaving = undefined;
-    this.#current = session;
+    this.#opening = undefined;
+    this.#current?.session.close();
+    const current: CurrentSession = { session, sinceMs: world.clock.monotonicMs(), state: 'healthy' };
+    this.#current = current;
+    void session.ended.then((end) => this.#ended(current, end));
     this.#rotation.succeeded();
     log.info({ server: welcome.serverName, address: session.address }, 'session opened');
     onWelcome(welcome);
     reports.restart();
   }
 
-  #take(word: ServerWord, session: ServerSession): void {
+  #take(word: ServerWord, current: CurrentSession): void {
+    const { log, onAuthorities, onMessage, servers } = this.#options;
+    const { address } = current.session;
     if (word.$case === 'servers') {
-      this.#options.servers.learn(word.value.servers);
-      if (word.value.authorities !== '') this.#options.onAuthorities(word.value.authorities);
-    } else this.#options.onMessage(word, session);
+      servers.learn(word.value.servers);
+      if (word.value.authorities !== '') onAuthorities(word.value.authorities);
+    } else if (word.$case === 'goodbye') {
+      log.info({ address, reason: word.value.reason }, 'the server says goodbye');
+      current.state = 'leaving';
+      this.#changed();
+    } else if (word.$case === 'impairment') this.#impaired(current, word.value.reason);
+    else onMessage(word, current.session);
   }
 
-  #dropWhenEnded(session: ServerSession): void {
-    void session.ended.then(() => this.#forget(session));
+  /** An empty `reason` means that the server has recovered. */
+  #impaired(current: CurrentSession, reason: string): void {
+    if (current.state === 'leaving') return;
+    const { log } = this.#options;
+    const { address } = current.session;
+    if (reason === '') {
+      log.info({ address }, 'the server has recovered');
+      this.#opening?.close();
+    } else log.warn({ address, reason }, 'the server is impaired: looking for another one');
+    current.state = reason === '' ? 'healthy' : 'impaired';
+    this.#changed();
   }
 
-  #forget(session: ServerSession): void {
-    if (this.#leaving === session) this.#leaving = undefined;
-    if (this.#current !== session) return;
+  #ended(current: CurrentSession, { kind, reason }: SessionEnd): void {
+    if (this.#current !== current) return;
     this.#current = undefined;
+    if (this.#stop.signal.aborted) return;
+    const { log, world } = this.#options;
+    if (current.state !== 'leaving') log.warn({ address: current.session.address, reason }, 'session ended');
+    this.#shortSessions = world.clock.monotonicMs() - current.sinceMs < shortMs ? this.#shortSessions + 1 : 0;
+    if (this.#shortSessions > 1) this.#restMs = Math.min(pauseMsMin * 2 ** (this.#shortSessions - 2), pauseMsMax);
+    if (kind === 'removed') this.#removed(reason);
+    if (kind !== 'lost') this.#restMs = refusedPauseMs;
+    this.#changed();
+  }
+
+  #changed(): void {
+    this.#change.abort();
+    this.#change = new AbortController();
   }
 }

@@ -23,6 +23,7 @@ test('an agent tells about itself on a loopback port, and to its server', async 
   const metrics = await get(port, '/metrics');
   expect(metrics.text).toMatch(/^berth_agent_connected 1$/m);
   expect(metrics.text).toMatch(/^process_resident_memory_bytes \d/m);
+  node.server.synced();
   await node.run(node.pod('counted', { command: untilTerminated() }));
   await engine.signal(node.containerId('counted'), 'SIGKILL');
   await node.server.until(

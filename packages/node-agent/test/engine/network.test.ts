@@ -364,6 +364,7 @@ test('a program of another user in the machine’s network finds no socket of th
 
 test('agents that share a machine keep one table: another takes over when its owner goes', async () => {
   await using other = await EngineNode.open({}, { node });
+  other.server.synced();
   const table = (at: number, services: agentV1.ServiceEntry[]): agentV1.NetworkTable => ({
     version: at,
     services,
@@ -373,7 +374,6 @@ test('agents that share a machine keep one table: another takes over when its ow
   const everywhere = service({}, { endpoints: [endpoint(server)] });
   for (const each of [node, other]) each.server.send({ $case: 'network', value: table(version, [everywhere]) });
   await other.server.until('the follower reports the table', () => other.server.networkApplied === version);
-  other.server.synced();
   const guest = await other.run(other.pod('guest', { command: untilTerminated() }));
   expect(await runInNetwork(uid(guest), ask(`http://${node.block.serviceIp(10)}${whoPath}`))).toMatch(/^server /);
   await node.stop();

@@ -106,9 +106,10 @@ export class ScriptedServer implements AsyncDisposable {
     this.send({ $case: 'config', value: { kind, object: json(object) } });
   }
 
-  /** Ends every session, and every later one, with this. */
-  refuseAll(refusal: Partial<StatusObject>): void {
+  /** Ends every session, and every later one, with this; undefined ends the refusals. */
+  refuseAll(refusal: Partial<StatusObject> | undefined): void {
     this.#refusal = refusal;
+    if (refusal === undefined) return;
     for (const session of this.sessions) session.emit('error', refusal);
   }
 
@@ -177,6 +178,7 @@ export class ScriptedServer implements AsyncDisposable {
       if (this.#refusal !== undefined) {
         this.refused += 1;
         call.emit('error', this.#refusal);
+        for (const look of this.#watchers) look();
         return;
       }
       if (message !== undefined) this.#hear(call, message);

@@ -85,7 +85,14 @@ export interface Hello {
     | boolean
     | undefined;
   /** Understands a `server_address` with `logs` too: what is written comes on channels 1 and 2. Without it, logs go through a `Tunnel`. */
-  streamsLogs?: boolean | undefined;
+  streamsLogs?:
+    | boolean
+    | undefined;
+  /**
+   * True when the agent has a session with an impaired server and looks for a better one: a server that is impaired too answers UNAVAILABLE.
+   * An agent that sets this field, to either value, understands `Impairment`. Other agents are sent `Goodbye` instead.
+   */
+  hasSession?: boolean | undefined;
 }
 
 /** Sent every `heartbeat_interval_ms` of the welcome. Never goes through the log. */
@@ -255,6 +262,7 @@ export interface ServerMessage {
     | { $case: "servers"; value: Servers }
     | { $case: "reportPod"; value: ReportPod }
     | { $case: "removeFolder"; value: RemoveFolder }
+    | { $case: "impairment"; value: Impairment }
     | undefined;
 }
 
@@ -492,6 +500,15 @@ export interface TunnelData {
 /** Last frame of a direction. `status` is a metav1.Status as JSON when it failed, empty on success. */
 export interface TunnelEnd {
   status: Buffer;
+}
+
+/**
+ * The server runs but cannot serve the node: it has no leader, the leader does not receive its session reports, or its state is behind.
+ * The agent looks for another server and keeps this session until one welcomes it. Sent again whenever the reason changes.
+ */
+export interface Impairment {
+  /** Empty when the server has recovered: the agent stops looking. */
+  reason: string;
 }
 
 /** The server is going away; the agent opens its next session elsewhere before this stream ends. */
@@ -894,6 +911,7 @@ function createBaseHello(): Hello {
     node: Buffer.alloc(0),
     opensStreams: undefined,
     streamsLogs: undefined,
+    hasSession: undefined,
   };
 }
 
@@ -919,6 +937,9 @@ export const Hello: MessageFns<Hello> = {
     }
     if (message.streamsLogs !== undefined) {
       writer.uint32(56).bool(message.streamsLogs);
+    }
+    if (message.hasSession !== undefined) {
+      writer.uint32(64).bool(message.hasSession);
     }
     return writer;
   },
@@ -990,6 +1011,14 @@ export const Hello: MessageFns<Hello> = {
             }
 
             message.streamsLogs = reader.bool();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.hasSession = reader.bool();
             continue;
           }
         }
@@ -2284,6 +2313,9 @@ export const ServerMessage: MessageFns<ServerMessage> = {
       case "removeFolder":
         RemoveFolder.encode(message.message.value, writer.uint32(114).fork()).join();
         break;
+      case "impairment":
+        Impairment.encode(message.message.value, writer.uint32(122).fork()).join();
+        break;
     }
     return writer;
   },
@@ -2411,6 +2443,14 @@ export const ServerMessage: MessageFns<ServerMessage> = {
             }
 
             message.message = { $case: "removeFolder", value: RemoveFolder.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.message = { $case: "impairment", value: Impairment.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -4334,6 +4374,52 @@ export const TunnelEnd: MessageFns<TunnelEnd> = {
             }
 
             message.status = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseImpairment(): Impairment {
+  return { reason: "" };
+}
+
+export const Impairment: MessageFns<Impairment> = {
+  encode(message: Impairment, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.reason !== "") {
+      writer.uint32(10).string(message.reason);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Impairment {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseImpairment();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.reason = reader.string();
             continue;
           }
         }

@@ -46,6 +46,8 @@ export interface AgentSession {
 }
 
 export interface SessionReportAck {
+  /** The leader's store revision, by which a follower notices that it is behind. Absent from servers of earlier versions. */
+  revision?: number | undefined;
 }
 
 export interface LocateNodeRequest {
@@ -249,11 +251,14 @@ export const AgentSession: MessageFns<AgentSession> = {
 };
 
 function createBaseSessionReportAck(): SessionReportAck {
-  return {};
+  return { revision: undefined };
 }
 
 export const SessionReportAck: MessageFns<SessionReportAck> = {
-  encode(_: SessionReportAck, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: SessionReportAck, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.revision !== undefined) {
+      writer.uint32(8).uint64(message.revision);
+    }
     return writer;
   },
 
@@ -270,6 +275,14 @@ export const SessionReportAck: MessageFns<SessionReportAck> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.revision = longToNumber(reader.uint64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -918,6 +931,17 @@ export const ServerServiceClient = makeGenericClientConstructor(
   service: typeof ServerServiceService;
   serviceName: string;
 };
+
+function longToNumber(int64: { toString(): string }): number {
+  const num = globalThis.Number(int64.toString());
+  if (num > globalThis.Number.MAX_SAFE_INTEGER) {
+    throw new globalThis.Error("Value is larger than Number.MAX_SAFE_INTEGER");
+  }
+  if (num < globalThis.Number.MIN_SAFE_INTEGER) {
+    throw new globalThis.Error("Value is smaller than Number.MIN_SAFE_INTEGER");
+  }
+  return num;
+}
 
 export interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;

@@ -1,0 +1,48 @@
+import { status } from '@grpc/grpc-js';
+import { expect, test } from 'vitest';
+import { joinCluster } from '../../src/security/join-client.ts';
+import { openGatewayBench, serverAddress } from '../gateway/gateway-bench.ts';
+import { ScriptedAgent } from '../gateway/scripted-agent.ts';
+import { ApiClient, freePorts, inMemory, startTestServer, temporaryFolder } from './running-server.ts';
+
+test('a server without a leader tells its agents, accepts only agents without a session, and reports its recovery', async () => {
+  await using folder = await temporaryFolder();
+  const ports = await freePorts(3);
+  const { openStore, store } = inMemory();
+  await using server = await startTestServer({ name: 's1', dataDir: folder.path, ports, openStore });
+  await server.ready();
+  const admin = await ApiClient.admin(server);
+  const { body } = await admin.send('/berth/v1/tokens', { method: 'POST', body: { role: 'agent' } });
+  const join = (name: string) => joinCluster({ url: server.url, token: body.token, name });
+  const identities = { n1: await join('n1'), n2: await join('n2') };
+  const connect = (name: 'n1' | 'n2', hello: { readonly hasSession: boolean }) => {
+    const agent = new ScriptedAgent(`127.0.0.1:${ports[1]}`, name, identities[name]);
+    agent.hello(hello);
+    agent.keepAlive();
+    return agent;
+  };
+  using connected = connect('n1', { hasSession: false });
+  await connected.next('synced');
+
+  store().elect({ leaderless: 'cut off' });
+  expect(await connected.next('impairment')).toEqual({ reason: 'the server has no leader' });
+  using moving = connect('n2', { hasSession: true });
+  expect(await moving.end()).toMatchObject({ code: status.UNAVAILABLE, details: 'the server has no leader' });
+  using fresh = connect('n2', { hasSession: false });
+  expect(await fresh.next('impairment')).toEqual({ reason: 'the server has no leader' });
+
+  store().elect('lead');
+  expect(await connected.next('impairment')).toEqual({ reason: '' });
+});
+
+test('an impaired server says goodbye to an agent of an earlier version, and keeps its session', async () => {
+  await using bench = await openGatewayBench({
+    servers: () => [serverAddress('s1', '10.0.0.1'), serverAddress('s2', '10.0.0.2')],
+    impairment: () => 'the server has no leader',
+  });
+  const agent = await bench.agent('n1');
+  agent.hello();
+  expect(await agent.next('goodbye')).toEqual({ reason: 'the server has no leader' });
+  await agent.roundTrip();
+  agent.leave();
+});
