@@ -342,6 +342,7 @@ export { deepEqual } from './schema/deep-equal.ts';
 export { applyDefaults } from './schema/defaulting.ts';
 export { duplicateFields, endOfString } from './schema/duplicate-fields.ts';
 export { validateFields } from './schema/field-validation.ts';
+export { type Int64, int64Of, parseExactJson, secondsToMs } from './schema/int64.ts';
 export type { Draft, Message } from './schema/message.ts';
 export { type Decoded, structuralDecode, type TypeFault } from './schema/structural-decode.ts';
 export {

@@ -113,11 +113,6 @@ test.each([
   ['a key without a colon', 'a: 1\nb\n', '2:1 a key must be followed by a colon'],
   ['an unknown anchor', 'a: *b\n', '1:4 nothing before this is called &b'],
   ['no number for JSON', 'a: .inf\n', '1:4 no field takes .inf'],
-  [
-    'a number that would lose digits',
-    'a: 9007199254740993\n',
-    '1:4 9007199254740993 has more digits than a number keeps',
-  ],
   ['a list as a key', '[a]: b\n', '1:1 a key must be a text'],
   ['a placeholder', 'a: {{ .Values.a }}\n', '1:5 a key must be a text'],
 ])('%s is refused with its place', (_title, text, message) => {

@@ -254,3 +254,16 @@ test('two who apply at once both succeed: a lost race is read again', async () =
   const outcomes = await Promise.all(['b', 'c', 'd', 'e'].map((key) => applied(`race-${key}.yaml`, file(key))));
   expect(outcomes.map(({ code, out }) => [code, ...out])).toEqual(outcomes.map(() => [0, 'configmap/race configured']));
 });
+
+test('a 64-bit integer is applied exactly, and a change of its last digit is noticed', async () => {
+  const slow = (seconds: bigint): string =>
+    deployment(
+      'slow',
+      `${template('slow', '        - { name: slow, image: slow }')}\n      terminationGracePeriodSeconds: ${seconds}`,
+    );
+  await applied('slow.yaml', slow(9223372036854775807n));
+  expect((await applied('slow.yaml', slow(9223372036854775807n))).out).toEqual(['deployment.apps/slow unchanged']);
+  expect((await applied('slow.yaml', slow(9223372036854775806n))).out).toEqual(['deployment.apps/slow configured']);
+  const { spec } = await live(`${deployments}/slow`);
+  expect(spec.template.spec.terminationGracePeriodSeconds).toBe(9223372036854775806n);
+});

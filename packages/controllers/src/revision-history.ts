@@ -1,6 +1,8 @@
 import {
   type ControllerRevision,
   deepEqual,
+  type Int64,
+  int64Of,
   type LabelSelector,
   type Pod,
   type PodTemplateSpec,
@@ -76,7 +78,7 @@ export function revisionHistory(workload: Workload, view: View, live: ReadonlySe
   const known = view
     .of(controllerRevisions)
     .ownedBy(workload.metadata.uid)
-    .toSorted((left, right) => left.revision - right.revision);
+    .toSorted((left, right) => Number(BigInt(left.revision) - BigInt(right.revision)));
   const data = contentOf(workload.spec);
   // Somebody may have made a copy: that is no reason to replace pods, nor to number one after the other for ever.
   const equal = known.filter((revision) => deepEqual(revision.data, data));
@@ -86,7 +88,7 @@ export function revisionHistory(workload: Workload, view: View, live: ReadonlySe
   const name = same?.metadata.name ?? `${workload.metadata.name}-${hash}`;
   // The name of a DaemonSet may be too long for a label; that of a StatefulSet is one of its pods' host names.
   const updateLabel = same === undefined ? (workload.kind === 'DaemonSet' ? hash : name) : labelOf(same);
-  const number = (newest?.revision ?? 0) + 1;
+  const number = int64Of(BigInt(newest?.revision ?? 0) + 1n);
   const keeping: Write[] = [];
   if (same === undefined) {
     const adopted = adoptions(workload, view);
@@ -133,7 +135,7 @@ function creation(
   workload: Workload,
   { label, name }: { readonly label: string; readonly name: string },
   data: object,
-  revision: number,
+  revision: Int64,
 ): Write {
   const labels = { ...workload.spec.template.metadata?.labels, [revisionLabel]: label };
   const cause = workload.metadata.annotations?.[causeAnnotation];

@@ -1,4 +1,4 @@
-import { type Taint, type Toleration, tolerates } from '@berth/api';
+import { secondsToMs, type Taint, type Toleration, tolerates } from '@berth/api';
 
 export const unreachableTaint = 'node.kubernetes.io/unreachable';
 export const notReadyTaint = 'node.kubernetes.io/not-ready';
@@ -12,7 +12,7 @@ export function toleratedMs(tolerations: readonly Toleration[] | undefined, tain
   if (matching.length === 0) return undefined;
   return Math.min(
     ...matching.map(({ tolerationSeconds }) =>
-      tolerationSeconds === undefined ? Number.POSITIVE_INFINITY : Math.max(0, tolerationSeconds) * 1000,
+      tolerationSeconds === undefined ? Number.POSITIVE_INFINITY : Math.max(0, secondsToMs(tolerationSeconds)),
     ),
   );
 }

@@ -1,4 +1,4 @@
-import type { ApiObject, Disruption, Eviction, Kind, Scale, Stored } from '@berth/api';
+import type { ApiObject, Disruption, Eviction, Int64, Kind, Scale, Stored } from '@berth/api';
 import type { Consistency, Fence } from '@berth/store';
 import type { Past } from './history/past.ts';
 import type { KindDirectory } from './kind-directory.ts';
@@ -65,7 +65,7 @@ export interface ObjectName {
 }
 
 export interface DeleteRequest {
-  readonly gracePeriodSeconds?: number;
+  readonly gracePeriodSeconds?: Int64;
   readonly propagation?: 'Orphan' | 'Background' | 'Foreground';
   readonly preconditions?: { readonly uid?: string; readonly resourceVersion?: string };
   /** A pod that ends for the cluster's sake says so in its condition `DisruptionTarget`. */

@@ -1,5 +1,7 @@
 import { isJsonObject, type JsonObject } from '../patch/patch-error.ts';
 import { deepEqual } from '../schema/deep-equal.ts';
+import { parseExactJson } from '../schema/int64.ts';
+import { sortedJson } from '../schema/sorted-json.ts';
 import { changesBetween } from './field-changes.ts';
 import { difference, type FieldSet, hasField, intersection, isEmpty, noFields, union, without } from './field-set.ts';
 import {
@@ -114,7 +116,7 @@ function lastAppliedFields({ type, apiVersion }: Application, present: JsonObjec
 
 function parsed(text: string): unknown {
   try {
-    return JSON.parse(text);
+    return parseExactJson(text);
   } catch {
     return undefined;
   }
@@ -127,7 +129,7 @@ function withLastApplied(object: JsonObject, applied: JsonObject): JsonObject {
   const { [lastApplied]: _, ...sent } = annotationsOf(applied);
   const metadata = metadataOf(applied);
   const own = 'annotations' in metadata ? { ...metadata, annotations: sent } : metadata;
-  const text = `${JSON.stringify({ ...applied, metadata: own }, inOrder)}\n`;
+  const text = `${sortedJson({ ...applied, metadata: own })}\n`;
   return { ...object, metadata: { ...metadataOf(object), annotations: { ...annotations, [lastApplied]: text } } };
 }
 
@@ -139,11 +141,4 @@ function metadataOf(object: JsonObject): JsonObject {
 function annotationsOf(object: JsonObject): JsonObject {
   const annotations = metadataOf(object)['annotations'];
   return isJsonObject(annotations) ? annotations : {};
-}
-
-/** For `JSON.stringify`: fields by name, as Kubernetes writes them. */
-function inOrder(_name: string, value: unknown): unknown {
-  return isJsonObject(value)
-    ? Object.fromEntries(Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1)))
-    : value;
 }

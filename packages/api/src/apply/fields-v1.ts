@@ -1,4 +1,5 @@
 import { isJsonObject, type JsonObject } from '../patch/patch-error.ts';
+import { parseExactJson } from '../schema/int64.ts';
 import type { FieldPath, FieldSet } from './field-set.ts';
 
 /** Says that a field with others below it is in the set itself. */
@@ -51,7 +52,7 @@ function printElement(element: string): string {
     case 'f':
       return `.${text}`;
     case 'k': {
-      const keys = Object.entries(JSON.parse(text) as JsonObject);
+      const keys = Object.entries(parseExactJson(text) as JsonObject);
       return `[${keys.map(([name, value]) => `${name}=${JSON.stringify(value)}`).join(',')}]`;
     }
     case 'v':
@@ -86,9 +87,9 @@ function canonicalElement(element: string): string | undefined {
       case 'i:':
         return element;
       case 'v:':
-        return valueElement(JSON.parse(text));
+        return valueElement(parseExactJson(text));
       case 'k:':
-        return keyElement(Object.entries(JSON.parse(text) as JsonObject));
+        return keyElement(Object.entries(parseExactJson(text) as JsonObject));
       default:
         return undefined;
     }

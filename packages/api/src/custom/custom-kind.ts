@@ -22,6 +22,7 @@ import { ageColumn, type Cell, type Column, nameColumn } from '../kind/table-col
 import type { JsonObject } from '../patch/patch-error.ts';
 import { deepEqual } from '../schema/deep-equal.ts';
 import { json } from '../schema/field-builder.ts';
+import { isNumeric } from '../schema/int64.ts';
 import { type Message, message } from '../schema/message.ts';
 import { formatAge } from '../text/age.ts';
 import { checkDnsSubdomain } from '../text/name-format.ts';
@@ -200,9 +201,10 @@ function cellOf(type: string, path: JsonPath, object: ApiObject, nowMs: number):
     case 'date':
       return typeof value === 'string' ? formatAge(value, nowMs) : '<unknown>';
     case 'integer':
+      if (typeof value === 'bigint') return value;
       return typeof value === 'number' ? Math.trunc(value) : null;
     case 'number':
-      return typeof value === 'number' ? value : null;
+      return isNumeric(value) ? Number(value) : null;
     case 'boolean':
       return typeof value === 'boolean' ? value : null;
     default:

@@ -1,5 +1,6 @@
 import type { RuleSchema } from '../cel/schema/rule-schema.ts';
 import { isJsonObject, type JsonObject } from '../patch/patch-error.ts';
+import { type Int64, isInteger, isNumeric } from '../schema/int64.ts';
 import type { JsonFaults } from '../schema/value-type.ts';
 
 /** The schema of a custom resource, or of a value within it: what Kubernetes calls JSONSchemaProps. */
@@ -8,15 +9,15 @@ export interface CustomSchema extends RuleSchema {
   readonly title?: string;
   readonly description?: string;
   readonly pattern?: string;
-  readonly minLength?: number;
-  readonly minItems?: number;
-  readonly minProperties?: number;
+  readonly minLength?: Int64;
+  readonly minItems?: Int64;
+  readonly minProperties?: Int64;
   readonly uniqueItems?: boolean;
-  readonly minimum?: number;
+  readonly minimum?: Int64;
   readonly exclusiveMinimum?: boolean;
-  readonly maximum?: number;
+  readonly maximum?: Int64;
   readonly exclusiveMaximum?: boolean;
-  readonly multipleOf?: number;
+  readonly multipleOf?: Int64;
   readonly properties?: Readonly<Record<string, CustomSchema>>;
   readonly additionalProperties?: boolean | CustomSchema;
   readonly items?: CustomSchema;
@@ -161,9 +162,9 @@ function readContent(content: Content, value: unknown, faults: JsonFaults, path:
     case 'text':
       return typeof value === 'string' ? value : fail('string');
     case 'number':
-      return typeof value === 'number' ? value : fail('float64');
+      return isNumeric(value) ? Number(value) : fail('float64');
     case 'integer':
-      return Number.isInteger(value) ? value : fail('int64');
+      return isInteger(value) ? value : fail('int64');
     case 'flag':
       return typeof value === 'boolean' ? value : fail('bool');
     case 'texts':

@@ -1,6 +1,8 @@
 import { listKeys } from '../cel/schema/ratcheting.ts';
 import type { FaultList } from '../errors/fault-list.ts';
 import { isJsonObject } from '../patch/patch-error.ts';
+import { parseExactJson } from '../schema/int64.ts';
+import { sortedJson } from '../schema/sorted-json.ts';
 import type { CustomSchema } from './custom-schema.ts';
 import { checkNested } from './nested-values.ts';
 
@@ -17,15 +19,7 @@ export function checkDistinctItems(schema: CustomSchema, object: unknown, before
 function itemIdentity(keys: readonly string[], item: unknown): string {
   const fields = isJsonObject(item) ? item : {};
   const telling = keys.length === 0 ? item : Object.fromEntries(keys.map((key) => [key, fields[key]]));
-  return JSON.stringify(telling, (_, part: unknown) =>
-    isJsonObject(part)
-      ? Object.fromEntries(
-          Object.keys(part)
-            .sort()
-            .map((name) => [name, part[name]]),
-        )
-      : part,
-  );
+  return sortedJson(telling);
 }
 
 function checkList(schema: CustomSchema, items: object, faults: FaultList): void {
@@ -36,7 +30,7 @@ function checkList(schema: CustomSchema, items: object, faults: FaultList): void
     if (keys.length > 0 && item !== null && !isJsonObject(item))
       faults.invalid(`[${index}]`, item, 'must be an object in a list with keys');
     const identity = itemIdentity(keys, item);
-    if (seen.has(identity)) faults.duplicate(`[${index}]`, JSON.parse(identity));
+    if (seen.has(identity)) faults.duplicate(`[${index}]`, parseExactJson(identity));
     seen.add(identity);
   }
 }

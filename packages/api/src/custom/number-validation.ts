@@ -1,18 +1,20 @@
 import type { FaultList } from '../errors/fault-list.ts';
+import { isInteger } from '../schema/int64.ts';
 import type { CustomSchema } from './custom-schema.ts';
 
 /** As in Kubernetes, a whole number is held against limits without their fractions. */
-export function checkNumber(schema: CustomSchema, value: number, faults: FaultList): void {
+export function checkNumber(schema: CustomSchema, value: number | bigint, faults: FaultList): void {
   const { exclusiveMaximum, exclusiveMinimum, format } = schema;
   const type = schema['x-kubernetes-int-or-string'] === true ? undefined : schema.type;
   const range = format === 'int32' ? 'int32' : 'int64';
   const end = 2 ** (range === 'int32' ? 31 : 63);
-  const fits = (number: number): boolean =>
-    type !== 'integer' || (Number.isInteger(number) && number >= -end && number < end);
+  const fits = (number: number | bigint): boolean =>
+    type !== 'integer' || (isInteger(number) && number >= -end && number < end);
   const check = (name: 'maximum' | 'minimum' | 'multipleOf', wish: string, holds: (limit: number) => boolean): void => {
-    const written = schema[name];
-    if (written === undefined) return;
-    const limit = Number.isInteger(value) ? Math.trunc(written) : written;
+    if (schema[name] === undefined) return;
+    // Limits are floating-point numbers, also when the stored text has the form of an integer.
+    const written = Number(schema[name]);
+    const limit = isInteger(value) ? Math.trunc(written) : written;
     const why = limit === written ? '' : ` (for a whole number, ${name} ${written} loses its fraction)`;
     if (!fits(written)) faults.invalid('', value, `the schema's ${name} must be a valid ${range}: ${written}`);
     else if (!holds(limit)) faults.invalid('', value, `should be ${wish} ${limit}${why}`);
@@ -22,10 +24,11 @@ export function checkNumber(schema: CustomSchema, value: number, faults: FaultLi
   if (exclusiveMinimum === true) check('minimum', 'greater than', (limit) => value > limit);
   else check('minimum', 'greater than or equal to', (limit) => value >= limit);
   check('multipleOf', 'a multiple of', (factor) => factor > 0 && isMultiple(value, factor));
-  if (range === 'int32' && Number.isInteger(value) && !fits(value))
+  if (range === 'int32' && isInteger(value) && !fits(value))
     faults.general(`${JSON.stringify(faults.place)} must be a valid int32: ${value}`);
 }
 
-function isMultiple(value: number, factor: number): boolean {
+function isMultiple(value: number | bigint, factor: number): boolean {
+  if (typeof value === 'bigint') return value % BigInt(factor) === 0n;
   return Number.isInteger(value) ? value % factor === 0 : Number.isInteger(Number((value / factor).toPrecision(15)));
 }

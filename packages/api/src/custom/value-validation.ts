@@ -2,6 +2,7 @@ import { earlierItems, isUnchanged } from '../cel/schema/ratcheting.ts';
 import type { FaultList } from '../errors/fault-list.ts';
 import { isJsonObject, type JsonObject } from '../patch/patch-error.ts';
 import { deepEqual } from '../schema/deep-equal.ts';
+import { isInteger, isNumeric } from '../schema/int64.ts';
 import { linearPattern } from '../text/linear-pattern.ts';
 import { type CustomSchema, fieldOf, isClosed } from './custom-schema.ts';
 import { hasFormat, isKnownFormat } from './named-format.ts';
@@ -19,7 +20,7 @@ export function checkValue(schema: CustomSchema, value: unknown, before: unknown
   // Of null only the type is asked, and whether it is listed.
   if (value !== null) checkCombinations(schema, value, faults);
   if (typeof value === 'string') checkText(schema, value, faults);
-  if (typeof value === 'number') checkNumber(schema, value, faults);
+  if (isNumeric(value)) checkNumber(schema, value, faults);
   if (schema.enum !== undefined && schema.enum.length > 0 && !schema.enum.some((allowed) => countsAs(allowed, value)))
     faults.unsupported(
       '',
@@ -46,7 +47,7 @@ function typeNames(schema: CustomSchema): readonly string[] {
 function typeOf(value: unknown): string {
   if (value === null || value === undefined) return 'null';
   if (Array.isArray(value)) return 'array';
-  if (typeof value === 'number') return Number.isInteger(value) ? 'integer' : 'number';
+  if (isNumeric(value)) return isInteger(value) ? 'integer' : 'number';
   return typeof value;
 }
 
@@ -123,7 +124,7 @@ function checkCombinations(
 /** Of length and pattern the first fault is told, as with Kubernetes. */
 function checkText({ format, maxLength, minLength, pattern }: CustomSchema, value: string, faults: FaultList): void {
   const length = maxLength === undefined && minLength === undefined ? 0 : [...value].length;
-  if (maxLength !== undefined && length > maxLength) faults.tooLong('', maxLength);
+  if (maxLength !== undefined && length > maxLength) faults.tooLong('', Number(maxLength));
   else if (minLength !== undefined && length < minLength)
     faults.invalid('', value, `should be at least ${minLength} chars long`);
   else if (pattern !== undefined && !matches(pattern, value)) faults.invalid('', value, `should match '${pattern}'`);
@@ -153,7 +154,7 @@ function checkItems(
   faults: FaultList,
 ): void {
   const { maxItems, minItems, uniqueItems } = schema;
-  if (maxItems !== undefined && items.length > maxItems) faults.tooMany('', items.length, maxItems);
+  if (maxItems !== undefined && items.length > maxItems) faults.tooMany('', items.length, Number(maxItems));
   if (minItems !== undefined && items.length < minItems)
     faults.invalid('', items.length, `should have at least ${minItems} items`);
   if (uniqueItems === true && new Set(items.map((item) => JSON.stringify(item))).size < items.length)
@@ -168,7 +169,8 @@ function checkItems(
 function checkFields(schema: CustomSchema, object: JsonObject, before: JsonObject, faults: FaultList): void {
   const { maxProperties, minProperties, required = [] } = schema;
   const names = Object.keys(object);
-  if (maxProperties !== undefined && names.length > maxProperties) faults.tooMany('', names.length, maxProperties);
+  if (maxProperties !== undefined && names.length > maxProperties)
+    faults.tooMany('', names.length, Number(maxProperties));
   if (minProperties !== undefined && names.length < minProperties)
     faults.invalid('', names.length, `should have at least ${minProperties} properties`);
   for (const name of required) if (!Object.hasOwn(object, name)) faults.required(name);

@@ -1,3 +1,5 @@
+import { int64Of } from '../schema/int64.ts';
+
 /** One way from a value to others. */
 export type PathStep =
   | { readonly kind: 'fields'; readonly names: readonly string[] }
@@ -9,7 +11,7 @@ export type PathStep =
   | { readonly kind: 'filter'; readonly left: Operand; readonly operator: Operator; readonly right: Operand };
 
 export type Operator = 'exists' | '==' | '!=' | '<' | '<=' | '>' | '>=';
-export type Operand = { readonly constant: string | number | boolean } | { readonly path: JsonPath };
+export type Operand = { readonly constant: string | number | bigint | boolean } | { readonly path: JsonPath };
 export type JsonPath = readonly PathStep[];
 
 /** A part of a template such as `{.metadata.name}: {.status.phase}`. */
@@ -168,7 +170,7 @@ class PathReader {
     const quoted = this.#take(/'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"/y);
     if (quoted !== undefined) return { constant: unquoted(quoted.slice(1, -1)) };
     const number = this.#take(/[-+]?\d+(?:\.\d+)?/y);
-    if (number !== undefined) return { constant: Number(number) };
+    if (number !== undefined) return { constant: /^-?\d+$/.test(number) ? int64Of(BigInt(number)) : Number(number) };
     const truth = this.#take(/(?:true|false)\b/y);
     if (truth !== undefined) return { constant: truth === 'true' };
     const path = this.path('operator');

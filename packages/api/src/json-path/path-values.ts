@@ -1,4 +1,6 @@
 import { isJsonObject } from '../patch/patch-error.ts';
+import { isNumeric } from '../schema/int64.ts';
+import { sortedJson } from '../schema/sorted-json.ts';
 import {
   type JsonPath,
   JsonPathError,
@@ -43,10 +45,7 @@ export function templateText(parts: readonly TemplatePart[], object: unknown, mi
 
 /** As `kubectl` prints it: texts bare, objects and lists as JSON. */
 export function valueText(value: unknown): string {
-  if (typeof value === 'string') return value;
-  return JSON.stringify(value, (_name, inner: unknown) =>
-    isJsonObject(inner) ? Object.fromEntries(Object.entries(inner).sort(([a], [b]) => (a < b ? -1 : 1))) : inner,
-  );
+  return typeof value === 'string' ? value : sortedJson(value);
 }
 
 function follow(path: JsonPath, start: readonly unknown[], missing: Missing): readonly unknown[] {
@@ -128,7 +127,7 @@ function holds({ left, operator, right }: Extract<PathStep, { kind: 'filter' }>,
   if (operator === 'exists') return one !== undefined;
   const [other] = operandValues(right, item);
   if (one === undefined || other === undefined) return false;
-  if (typeof one !== typeof other) return operator === '!=';
+  if (typeof one !== typeof other && !(isNumeric(one) && isNumeric(other))) return operator === '!=';
   return comparisons[operator](one === other ? 0 : (one as string | number) < (other as string | number) ? -1 : 1);
 }
 

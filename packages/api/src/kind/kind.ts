@@ -1,5 +1,6 @@
 import type { FaultList } from '../errors/fault-list.ts';
 import { deepEqual } from '../schema/deep-equal.ts';
+import type { Int64 } from '../schema/int64.ts';
 import type { Draft, Message } from '../schema/message.ts';
 import type { ApiObject } from './api-object.ts';
 import type { KindConversion } from './kind-conversion.ts';
@@ -35,7 +36,7 @@ export interface Disruption {
 /** How objects of a kind end, where it is more than being removed. */
 export interface KindEnding<T extends ApiObject> {
   /** Seconds from the request to the deadline of an orderly end; 0 when it may go at once. `asked`: by the request. */
-  graceSeconds?(object: T, asked: number | undefined): number;
+  graceSeconds?(object: T, asked: Int64 | undefined): Int64;
   /** Changes the object that is marked for deletion, e.g. its phase. `now` is a time stamp. */
   mark?(object: Draft<T>, by: { readonly disruption: Disruption | undefined; readonly now: string }): void;
   /** The mark is no change of what is desired. */

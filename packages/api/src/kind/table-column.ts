@@ -2,7 +2,7 @@ import { formatAge } from '../text/age.ts';
 import type { ApiObject } from './api-object.ts';
 
 /** One cell of a table row; texts are ready to print. */
-export type Cell = string | number | boolean | null;
+export type Cell = string | number | bigint | boolean | null;
 
 /** A column of the table that `kubectl get` prints for a kind. */
 export interface Column<T> {

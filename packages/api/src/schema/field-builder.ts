@@ -1,5 +1,6 @@
 import type { IntOrString } from '../quantity/int-or-string.ts';
 import type { Field, FieldFacts } from './field.ts';
+import type { Int64 } from './int64.ts';
 import type { FieldsOf, Message } from './message.ts';
 import type { IntegerType, JsonType, ListFacts, MapType, TextType, ValueType } from './value-type.ts';
 
@@ -18,8 +19,13 @@ export function int32(number: number, description: string, facts: IntegerFacts =
   return integer(32, number, description, facts);
 }
 
-export function int64(number: number, description: string, facts: IntegerFacts = {}): Optional<number> {
-  return integer(64, number, description, facts);
+/** The interface may say `number` where `max` or the server keeps the value below 2^53. Otherwise it must say `Int64`. */
+export function int64<Value extends Int64 = Int64>(
+  number: number,
+  description: string,
+  facts: IntegerFacts = {},
+): Optional<Value> {
+  return integer(64, number, description, facts) as unknown as Optional<Value>;
 }
 
 export function flag(number: number, description: string, facts: FieldFacts<boolean> = {}): Optional<boolean> {

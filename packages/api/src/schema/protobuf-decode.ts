@@ -1,6 +1,7 @@
 import { formatMicroTime, formatTime } from '../text/time.ts';
 import { unreachable } from '../unreachable.ts';
 import { base64Encode } from './base64.ts';
+import { type Int64, parseExactJson } from './int64.ts';
 import type { Message, NamedField } from './message.ts';
 import { ProtobufError, type ProtobufReader, type WireType } from './protobuf-reader.ts';
 import type { ValueType } from './value-type.ts';
@@ -149,8 +150,8 @@ function readTime(precision: 'seconds' | 'micros', reader: ProtobufReader): stri
   let nanos = 0;
   while (!reader.done) {
     const { number, wire } = reader.tag();
-    if (number === 1 && wire === 0) seconds = reader.integer();
-    else if (number === 2 && wire === 0) nanos = reader.integer();
+    if (number === 1 && wire === 0) seconds = Number(reader.integer());
+    else if (number === 2 && wire === 0) nanos = Number(reader.integer());
     else reader.skip(wire);
   }
   if (seconds === undefined) return null;
@@ -159,9 +160,9 @@ function readTime(precision: 'seconds' | 'micros', reader: ProtobufReader): stri
 }
 
 /** `IntOrString { 1: type (0 int, 1 string), 2: intVal, 3: strVal }`. */
-function readIntOrString(reader: ProtobufReader): number | string {
+function readIntOrString(reader: ProtobufReader): Int64 | string {
   let isText = false;
-  let integer = 0;
+  let integer: Int64 = 0;
   let text = '';
   while (!reader.done) {
     const { number, wire } = reader.tag();
@@ -178,7 +179,7 @@ function readJson(reader: ProtobufReader): unknown {
   const text = single(reader, 1, 2, () => reader.text());
   if (text === undefined || text === '') return {};
   try {
-    return JSON.parse(text) as unknown;
+    return parseExactJson(text);
   } catch {
     throw new ProtobufError('a raw field holds no JSON');
   }

@@ -1,3 +1,5 @@
+import { type Int64, int64Of } from './int64.ts';
+
 /** The body is no protobuf of the expected shape. */
 export class ProtobufError extends Error {
   constructor(message: string) {
@@ -89,7 +91,7 @@ export class ProtobufReader {
   }
 
   /** An element of a packed list. */
-  packed(): number {
+  packed(): Int64 {
     this.#budget.entry();
     return this.integer();
   }
@@ -120,13 +122,9 @@ export class ProtobufReader {
     throw new ProtobufError('a number has more than 64 bits');
   }
 
-  /** int32 and int64: two's complement. Beyond 2^53 the value is not exact, so it is refused. */
-  integer(): number {
-    const value = BigInt.asIntN(64, this.varint());
-    const number = Number(value);
-    if (!Number.isSafeInteger(number))
-      throw new ProtobufError(`${value} is outside the range of whole numbers kept here`);
-    return number;
+  /** int32 and int64: two's complement. */
+  integer(): Int64 {
+    return int64Of(BigInt.asIntN(64, this.varint()));
   }
 
   bytes(): Uint8Array {

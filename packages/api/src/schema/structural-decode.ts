@@ -3,6 +3,7 @@ import { canonicalQuantity, QuantityError } from '../quantity/quantity.ts';
 import { formatMicroTime, formatTime, parseTime } from '../text/time.ts';
 import { unreachable } from '../unreachable.ts';
 import { base64Fault } from './base64.ts';
+import { type Int64, isNumeric } from './int64.ts';
 import type { Message, NamedField } from './message.ts';
 import type { IntegerType, JsonType, ValueType } from './value-type.ts';
 
@@ -115,15 +116,15 @@ class DecodeWalk {
     return map;
   }
 
-  #integer(type: IntegerType, given: unknown): number | undefined {
-    // JSON has read larger numbers as others.
+  #integer(type: IntegerType, given: unknown): Int64 | undefined {
+    if (typeof given === 'bigint' && type.bits === 64) return given;
     const isWhole = typeof given === 'number' && Number.isSafeInteger(given);
     if (isWhole && (type.bits === 64 || (given >= -(2 ** 31) && given < 2 ** 31))) return given === 0 ? 0 : given;
-    return this.#mistyped(given, `int${type.bits}`, typeof given === 'number' ? `number ${given}` : undefined);
+    return this.#mistyped(given, `int${type.bits}`, isNumeric(given) ? `number ${given}` : undefined);
   }
 
   #quantity(given: unknown): string | undefined {
-    if (typeof given !== 'string' && typeof given !== 'number') return this.#mistyped(given, 'resource.Quantity');
+    if (typeof given !== 'string' && !isNumeric(given)) return this.#mistyped(given, 'resource.Quantity');
     try {
       return canonicalQuantity(String(given).trim());
     } catch (error) {
@@ -212,6 +213,7 @@ function zeroOf(type: ValueType): unknown {
 function jsonKind(value: unknown): string {
   if (value === null || value === undefined) return 'null';
   if (Array.isArray(value)) return 'array';
+  if (isNumeric(value)) return 'number';
   return typeof value === 'boolean' ? 'bool' : typeof value;
 }
 

@@ -1,3 +1,4 @@
+import { sortedJson } from '../schema/sorted-json.ts';
 import { safeText } from './name-suffix.ts';
 
 /**
@@ -6,7 +7,7 @@ import { safeText } from './name-suffix.ts';
  * templates meet in one hash.
  */
 export function podTemplateHash(template: unknown, collisionCount?: number): string {
-  let hash = fnv1a(0x811c9dc5, stableText(template));
+  let hash = fnv1a(0x811c9dc5, sortedJson(template));
   if (collisionCount !== undefined) hash = fnv1a(hash, `#${collisionCount}`);
   return safeText(String(hash));
 }
@@ -20,14 +21,4 @@ function fnv1a(seed: number, text: string): number {
     hash = Math.imul(hash ^ (unit >>> 8), 0x01000193);
   }
   return hash >>> 0;
-}
-
-/** JSON with sorted keys. */
-function stableText(value: unknown): string {
-  if (Array.isArray(value)) return `[${value.map(stableText).join(',')}]`;
-  if (typeof value !== 'object' || value === null) return JSON.stringify(value) ?? 'null';
-  const fields = Object.entries(value)
-    .filter(([, field]) => field !== undefined)
-    .sort(([left], [right]) => (left < right ? -1 : 1));
-  return `{${fields.map(([name, field]) => `${JSON.stringify(name)}:${stableText(field)}`).join(',')}}`;
 }

@@ -1,5 +1,6 @@
 import { joinPath } from '../errors/fault-list.ts';
 import { base64Decode, base64Fault } from '../schema/base64.ts';
+import { isInteger, isNumeric } from '../schema/int64.ts';
 import { excerpt, type TextCursor } from './text-cursor.ts';
 import { type Meaning, plainMeaning } from './text-meaning.ts';
 import type { MapNode, TextNode, YamlBudget, YamlNode } from './yaml-node.ts';
@@ -124,12 +125,6 @@ export class PlainValues {
     if (type === undefined ? !isPlain : !typesOfTags.has(type)) return text;
     const meaning = plainMeaning(text);
     if (type === undefined && this.#plain === 'text') return meaning === null ? null : text;
-    if (meaning === undefined) {
-      return this.#cursor.fail(
-        `${excerpt(text)} has more digits than a number keeps: put it in quotes if it is a text`,
-        start,
-      );
-    }
     const isOfType = type === undefined || typesOfTags.get(type)?.(meaning) === true;
     return isOfType ? meaning : this.#cursor.fail(`${JSON.stringify(excerpt(text))} is no ${type}`, start);
   }
@@ -143,11 +138,11 @@ export class PlainValues {
   }
 }
 
-const typesOfTags: ReadonlyMap<string, (value: Meaning) => boolean> = new Map([
+const typesOfTags: ReadonlyMap<string, (value: Meaning) => boolean> = new Map<string, (value: Meaning) => boolean>([
   ['!!null', (value) => value === null],
   ['!!bool', (value) => typeof value === 'boolean'],
-  ['!!int', (value) => Number.isInteger(value)],
-  ['!!float', (value) => typeof value === 'number'],
+  ['!!int', isInteger],
+  ['!!float', isNumeric],
 ]);
 
 function resolved(node: YamlNode): YamlNode {

@@ -1,5 +1,7 @@
+import { int64Of } from '../schema/int64.ts';
+
 /** What a text without quotes may stand for. */
-export type Meaning = string | number | boolean | null;
+export type Meaning = string | number | bigint | boolean | null;
 
 const words: ReadonlyMap<string, Meaning> = new Map<string, Meaning>([
   ...['', '~', 'null', 'Null', 'NULL'].map((word): [string, Meaning] => [word, null]),
@@ -22,9 +24,9 @@ const decimal = /^[-+]?(?:\.[0-9]+|[0-9]+(?:\.[0-9]*)?)(?:[eE][-+]?[0-9]+)?$/;
 
 /**
  * The YAML of Kubernetes is 1.1 without its dates and times, and with the `0o17` of 1.2: `yes` is true, `0777` is 511, while `12:30` and `.`
- * are texts. Answers undefined for a whole number whose last digits would be lost.
+ * are texts.
  */
-export function plainMeaning(text: string): Meaning | undefined {
+export function plainMeaning(text: string): Meaning {
   if (text.length <= 5) {
     const word = words.get(text);
     if (word !== undefined) return word;
@@ -39,17 +41,14 @@ export function plainMeaning(text: string): Meaning | undefined {
   return Number.isFinite(number) ? number : text;
 }
 
-/** Beyond 64 bits, which are at most as many digits, everybody rounds. */
-const wholeMax = 2n ** 64n;
+/** A 64-bit integer has at most this many characters, in binary with its prefix. */
 const digitsMax = 66;
 
 /** `literal` as the language writes it; a number that is too large for any is a text. */
-function wholeNumber(literal: string, sign: string | undefined, text: string): Meaning | undefined {
+function wholeNumber(literal: string, sign: string | undefined, text: string): Meaning {
   const number = Number(literal);
-  if (number > Number.MAX_SAFE_INTEGER && literal.length <= digitsMax) {
-    const exact = BigInt(literal);
-    if (exact < wholeMax && BigInt(number) !== exact) return undefined;
-  }
+  if (number > Number.MAX_SAFE_INTEGER && literal.length <= digitsMax)
+    return int64Of(sign === '-' ? -BigInt(literal) : BigInt(literal));
   if (!Number.isFinite(number)) return text;
   return sign === '-' && number !== 0 ? -number : number;
 }

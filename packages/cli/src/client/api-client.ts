@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { Agent, type RequestOptions, request } from 'node:https';
 import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { type StatusReasonFacts, statusReasons } from '@berth/api';
+import { parseExactJson, type StatusReasonFacts, statusReasons } from '@berth/api';
 import type { World } from '@berth/world';
 import { WebSocket } from 'ws';
 import type { ClusterAccess } from './kubeconfig.ts';
@@ -133,7 +133,7 @@ export class ApiClient implements Disposable {
 
   /** The parsed JSON answer; throws `ApiFailure` for anything but 2xx. */
   async json<T>(wanted: ApiRequest): Promise<T> {
-    return JSON.parse(await this.text(wanted)) as T;
+    return parseExactJson(await this.text(wanted)) as T;
   }
 
   /** The answer as text; throws `ApiFailure` for anything but 2xx. */

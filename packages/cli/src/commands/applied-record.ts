@@ -1,3 +1,4 @@
+import { parseExactJson } from '@berth/api';
 import type { ManifestObject } from '../client/manifests.ts';
 
 /** kubectl's annotation: so the two can take turns on one object. */
@@ -20,7 +21,7 @@ export function appliedBefore(live: Annotated): ManifestObject | undefined {
   const record = live.metadata.annotations?.[annotation];
   if (record === undefined) return undefined;
   try {
-    return JSON.parse(record) as ManifestObject;
+    return parseExactJson(record) as ManifestObject;
   } catch {
     return undefined;
   }

@@ -1,3 +1,4 @@
+import { parseExactJson } from '@berth/api';
 import type { ApiClient } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';
 import { pathOf, type Selection } from '../client/resources.ts';
@@ -41,7 +42,7 @@ export async function watchTable(
     const watch = { ...query, watch: true, allowWatchBookmarks: true, resourceVersion };
     const stream = await client.open({ path, accept: tableMediaType, query: watch });
     for await (const line of lines(stream)) {
-      const { object, type } = JSON.parse(line) as TableEvent;
+      const { object, type } = parseExactJson(line) as TableEvent;
       if (type === 'ERROR') throw new Error(object.message ?? 'the watch ended with an error');
       resourceVersion = object.metadata.resourceVersion ?? resourceVersion;
       if (type === 'BOOKMARK') continue;

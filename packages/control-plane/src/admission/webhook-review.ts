@@ -2,6 +2,7 @@ import {
   type AdmissionAttributes,
   ApiError,
   admissionRequest,
+  parseExactJson,
   reviewVersions,
   type Status,
   type StatusReason,
@@ -60,7 +61,7 @@ export function readAnswer(answer: unknown, apiVersion: string, uid: string): We
 function patchOf(patch: string, patchType: unknown, isOld: boolean): unknown {
   if (patchType !== 'JSONPatch' && !(isOld && patchType === undefined))
     throw new Error(`response.patchType must be JSONPatch, got ${JSON.stringify(patchType)}`);
-  return JSON.parse(Buffer.from(patch, 'base64').toString('utf8'));
+  return parseExactJson(Buffer.from(patch, 'base64').toString('utf8'));
 }
 
 function fieldsOf(value: unknown): Fields {

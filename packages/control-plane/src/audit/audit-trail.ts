@@ -7,6 +7,7 @@ import {
   decodeProtobufBody,
   formatMicroTime,
   type Kind,
+  parseExactJson,
 } from '@berth/api';
 import type { KindDirectory, Requester } from '@berth/registry';
 import type { Clock } from '@berth/world';
@@ -115,7 +116,7 @@ export class AuditTrail {
         const kind = this.#kindOf(request);
         return kind === undefined ? undefined : decodeProtobufBody(kind.message, body, bodyBounds);
       }
-      return JSON.parse(readBodyText(type.endsWith('yaml') ? 'yaml' : 'json', body).json);
+      return parseExactJson(readBodyText(type.endsWith('yaml') ? 'yaml' : 'json', body).json);
     } catch {
       return undefined;
     }
@@ -157,7 +158,7 @@ function objectRefOf(
 function parsed(payload: unknown): unknown {
   if (typeof payload !== 'string' && !Buffer.isBuffer(payload)) return undefined;
   try {
-    return JSON.parse(String(payload));
+    return parseExactJson(String(payload));
   } catch {
     return undefined;
   }

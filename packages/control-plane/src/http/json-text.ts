@@ -1,4 +1,4 @@
-import { badRequest, endOfString } from '@berth/api';
+import { badRequest, endOfString, parseExactJson } from '@berth/api';
 
 const utf8 = new TextDecoder('utf-8', { fatal: true });
 
@@ -31,7 +31,7 @@ export function boundedJson(text: string): string {
 /** Such a text as plain values; `what` says in the message what it should have been. */
 export function parseJson(text: string, what: string): unknown {
   try {
-    return JSON.parse(text);
+    return parseExactJson(text);
   } catch (error) {
     throw badRequest(`${what}: json parse error: ${(error as Error).message}`, { cause: error });
   }

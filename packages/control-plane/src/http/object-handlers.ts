@@ -1,4 +1,4 @@
-import { ApiError, badRequest, FaultList, invalid, type Kind, type ObjectMeta } from '@berth/api';
+import { ApiError, badRequest, FaultList, invalid, type Kind, type ObjectMeta, parseExactJson } from '@berth/api';
 import {
   type ChangedPart,
   type ObjectName,
@@ -111,7 +111,7 @@ async function applyPatch(call: ApiCall, part: SentPart): Promise<Answer> {
   const { kind, server } = call;
   const { fieldManager: _, ...context } = writeContext(call);
   const { json, repeatedKeys } = textOf(call, 'yaml');
-  const patch = { ...applierOf(call), value: JSON.parse(json) as unknown };
+  const patch = { ...applierOf(call), value: parseExactJson(json) };
   const name = objectNameOf(call);
   const { written, isNew } = await server.registry.apply(kind, name, part, patch, { ...context, repeatedKeys });
   return objectAnswer(call, written, isNew ? 201 : 200);

@@ -1,4 +1,4 @@
-import { badRequest, decodeProtobufBody, type Message, unsupportedMediaType } from '@berth/api';
+import { badRequest, decodeProtobufBody, type Message, parseExactJson, unsupportedMediaType } from '@berth/api';
 import type { RepeatedKeys } from '@berth/registry';
 import type { FastifyRequest } from 'fastify';
 import type { ApiCall } from './api-call.ts';
@@ -32,7 +32,7 @@ const parsers: Readonly<Record<string, BodyParser>> = {
   },
   'application/yaml': (call) => {
     const { json, repeatedKeys } = textOf(call, 'yaml');
-    return { value: JSON.parse(json), repeatedKeys };
+    return { value: parseExactJson(json), repeatedKeys };
   },
   'application/vnd.kubernetes.protobuf': (call, { message }) => ({
     value: decodeProtobufBody(message, bodyBytes(call), bodyBounds),

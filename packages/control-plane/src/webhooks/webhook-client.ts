@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { request as httpRequest } from 'node:http';
 import { request as httpsRequest, type RequestOptions } from 'node:https';
 import { connect as openTls } from 'node:tls';
+import { parseExactJson } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 import type { World } from '@berth/world';
 import { answerText } from '../http/answer-text.ts';
@@ -61,7 +62,7 @@ export async function callWebhook(
   );
   try {
     const answer = await post(reach, address, url, Buffer.from(JSON.stringify(review)), ending.signal);
-    return JSON.parse(answer);
+    return parseExactJson(answer);
   } catch (error) {
     const cause = ending.signal.aborted ? ending.signal.reason : error;
     throw new WebhookError(

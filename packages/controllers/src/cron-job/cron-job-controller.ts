@@ -9,6 +9,7 @@ import {
   parseTime,
   resources,
   type Stored,
+  secondsToMs,
 } from '@berth/api';
 import type { AnyObject, Controller, EventDraft, NewObject, Now, ObjectKey, Plan, Write } from '../controller.ts';
 import { endCondition } from '../job/job-pods.ts';
@@ -73,7 +74,7 @@ function dueTime(cronJob: Stored<CronJob>, now: Now): Due {
   const sinceMs = parseTime(status?.lastScheduleTime ?? metadata.creationTimestamp) ?? now.wallMs;
   const latest = latestCronTime(schedule, spec.timeZone ?? 'UTC', sinceMs, now.wallMs);
   if (latest === undefined) return { kind: 'none' };
-  const deadlineMs = latest.ms + (spec.startingDeadlineSeconds ?? Number.POSITIVE_INFINITY) * 1000;
+  const deadlineMs = latest.ms + secondsToMs(spec.startingDeadlineSeconds ?? Number.POSITIVE_INFINITY);
   if (now.wallMs <= deadlineMs) return { kind: 'due', ms: latest.ms };
   const message = `Missed scheduled time to start a job: ${formatTime(latest.ms)}`;
   return { kind: 'late', event: { kind: 'event', about: cronJob, type: 'Warning', reason: 'MissSchedule', message } };

@@ -1,4 +1,4 @@
-import { type Job, parseTime, type Stored } from '@berth/api';
+import { type Job, parseTime, type Stored, secondsToMs } from '@berth/api';
 import { findCondition } from '../conditions.ts';
 import type { Now } from '../controller.ts';
 import { parseIndexes } from './completion-indexes.ts';
@@ -47,7 +47,7 @@ function decidedVerdict({ status }: Job): Verdict | undefined {
 export function deadlineOf({ spec, status }: Job, now: Now): number | undefined {
   const startMs = parseTime(status?.startTime ?? '');
   if (spec.activeDeadlineSeconds === undefined || startMs === undefined) return undefined;
-  return startMs + spec.activeDeadlineSeconds * 1000 - now.wallMs;
+  return startMs + secondsToMs(spec.activeDeadlineSeconds) - now.wallMs;
 }
 
 /** Containers that are started again in their pod fail without the pod failing. */

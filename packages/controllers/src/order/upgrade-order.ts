@@ -1,4 +1,12 @@
-import { type DaemonSet, type Deployment, type Pod, resources, type StatefulSet, type Stored } from '@berth/api';
+import {
+  type DaemonSet,
+  type Deployment,
+  type Int64,
+  type Pod,
+  resources,
+  type StatefulSet,
+  type Stored,
+} from '@berth/api';
 import type { AnyObject, View } from '../controller.ts';
 import { revisionOf } from '../deployment/deployment-annotations.ts';
 import { keyOf } from '../object-key.ts';
@@ -41,7 +49,7 @@ export function isUpgrade(pod: Stored<Pod>, view: View): boolean {
       .ownedBy(owner.uid)
       .map((each) => [labelOf(each), each.revision]),
   );
-  const numberOf = (copy: Stored<Pod>): number => numbers.get(revisionOfPod(copy)) ?? 0;
+  const numberOf = (copy: Stored<Pod>): Int64 => numbers.get(revisionOfPod(copy)) ?? 0;
   return view
     .of(pods)
     .ownedBy(owner.uid)

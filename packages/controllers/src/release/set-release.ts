@@ -120,7 +120,7 @@ function isMonitored({ metadata, spec }: RevisedSet): boolean {
 
 /** The latest that was rolled out to its end, or else the oldest that serves. */
 function lastGood(revisions: readonly Revision[], pods: readonly Stored<Pod>[]): Revision | undefined {
-  const inOrder = revisions.toSorted((left, right) => left.revision - right.revision);
+  const inOrder = revisions.toSorted((left, right) => Number(BigInt(left.revision) - BigInt(right.revision)));
   const serves = (revision: Revision): boolean =>
     pods.some((pod) => revisionOfPod(pod) === labelOf(revision) && isActive(pod) && isReady(pod));
   return inOrder.findLast(isProven) ?? inOrder.find(serves);

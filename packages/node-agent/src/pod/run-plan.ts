@@ -1,4 +1,4 @@
-import type { Pod } from '@berth/api';
+import { type Pod, secondsToMs } from '@berth/api';
 import { groupLimits } from '../container/resource-settings.ts';
 import { configHash } from './config-hash.ts';
 import { isRunningMember, type ObservedSandbox } from './observed-container.ts';
@@ -227,7 +227,9 @@ function planUpkeep(
 /** A probe may grant another grace period than the pod. */
 function probeGraceMs(spec: TrackedContainer['spec'], started: boolean): number | undefined {
   const probe = spec.startupProbe !== undefined && !started ? spec.startupProbe : spec.livenessProbe;
-  return probe?.terminationGracePeriodSeconds === undefined ? undefined : probe.terminationGracePeriodSeconds * 1000;
+  return probe?.terminationGracePeriodSeconds === undefined
+    ? undefined
+    : secondsToMs(probe.terminationGracePeriodSeconds);
 }
 
 /** Keeps the newest ended run of each container for its log; older attempts and older sandboxes go. */

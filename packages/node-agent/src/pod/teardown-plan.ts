@@ -1,4 +1,4 @@
-import type { Pod } from '@berth/api';
+import { type Pod, secondsToMs } from '@berth/api';
 import { isMounted } from '../volume/volume-mounter.ts';
 import { isRunningMember, type ObservedMember, type RunningMember } from './observed-container.ts';
 import type { PlanDraft } from './pod-action.ts';
@@ -25,7 +25,7 @@ export const evicted = 'Evicted';
 export function podGraceMs(pod: Pod): number {
   if (pod.status?.reason === evicted) return 0;
   const ofDeletion = isBeingDeleted(pod) ? pod.metadata.deletionGracePeriodSeconds : undefined;
-  return (ofDeletion ?? pod.spec.terminationGracePeriodSeconds ?? 30) * 1000;
+  return secondsToMs(ofDeletion ?? pod.spec.terminationGracePeriodSeconds ?? 30);
 }
 
 /** One running container of a pod is to end. */

@@ -1,4 +1,4 @@
-import type { LifecycleHandler, Pod, ProbeHandler } from '@berth/api';
+import { type LifecycleHandler, type Pod, type ProbeHandler, secondsToMs } from '@berth/api';
 import type { World } from '@berth/world';
 import type { Engine } from '../engine/engine.ts';
 import { messageOf } from '../engine/engine-error.ts';
@@ -63,7 +63,7 @@ export class MachineHealthChecker implements HealthChecker {
     }
     if (tcpSocket !== undefined) return checkTcp(tcpSocket.host || target.address, port(tcpSocket.port), timeoutMs);
     if (grpc !== undefined) return checkGrpc(target.address, grpc.port, grpc.service ?? '', timeoutMs);
-    if (sleep !== undefined) return this.#world.timers.sleep(sleep.seconds * 1000).then(() => ({ ok: true }));
+    if (sleep !== undefined) return this.#world.timers.sleep(secondsToMs(sleep.seconds)).then(() => ({ ok: true }));
     return Promise.resolve({ ok: false, message: 'missing probe handler' });
   }
 

@@ -1,4 +1,4 @@
-import type { ApiObject, Stored } from '@berth/api';
+import { type ApiObject, parseExactJson, type Stored } from '@berth/api';
 import type { StoredObject } from '../registry.ts';
 import type { StoredBytes } from './stored-bytes.ts';
 
@@ -15,7 +15,7 @@ export function decodeStored<T extends ApiObject = ApiObject>(kv: StoredBytes): 
   const resourceVersion = String(kv.modRevision);
   const known = decodedByValue.get(kv.value);
   if (known?.metadata.resourceVersion === resourceVersion) return known as Stored<T> & StoredObject;
-  const object = JSON.parse(text.decode(kv.value)) as Stored<T> & StoredObject;
+  const object = parseExactJson(text.decode(kv.value)) as Stored<T> & StoredObject;
   // 0 is a dry run's: nothing was stored.
   if (kv.modRevision > 0) (object.metadata as { resourceVersion: string }).resourceVersion = resourceVersion;
   freezeDeeply(object);

@@ -1,4 +1,14 @@
-import { type ApiObject, deepEqual, formatTime, type Kind, notFound, parseTime, preconditionFailed } from '@berth/api';
+import {
+  type ApiObject,
+  deepEqual,
+  formatTime,
+  type Int64,
+  type Kind,
+  notFound,
+  parseTime,
+  preconditionFailed,
+  secondsToMs,
+} from '@berth/api';
 import type { DeleteRequest, ObjectName, Outcome, StoredObject, WriteContext } from '../registry.ts';
 import { decodeStored } from '../stored/stored-object.ts';
 import { guardedWrite } from './guarded-write.ts';
@@ -69,20 +79,20 @@ function mark(
   { ending }: Kind,
   { metadata }: ObjectDraft,
   before: StoredObject,
-  graceSeconds: number,
+  graceSeconds: Int64,
   nowMs: number,
 ): void {
   const { deletionTimestamp, deletionGracePeriodSeconds: promised = 0, generation } = before.metadata;
   if (deletionTimestamp === undefined) {
-    metadata.deletionTimestamp = formatTime(nowMs + graceSeconds * 1000);
+    metadata.deletionTimestamp = formatTime(nowMs + secondsToMs(graceSeconds));
     metadata.deletionGracePeriodSeconds = graceSeconds;
     if (generation !== undefined && generation > 0 && ending?.keepsGeneration !== true)
       metadata.generation = generation + 1;
     return;
   }
   if (graceSeconds >= promised) return;
-  const markedMs = (parseTime(deletionTimestamp) ?? nowMs) - promised * 1000;
-  metadata.deletionTimestamp = formatTime(markedMs + graceSeconds * 1000);
+  const markedMs = (parseTime(deletionTimestamp) ?? nowMs) - secondsToMs(promised);
+  metadata.deletionTimestamp = formatTime(markedMs + secondsToMs(graceSeconds));
   metadata.deletionGracePeriodSeconds = graceSeconds;
 }
 

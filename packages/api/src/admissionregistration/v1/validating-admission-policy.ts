@@ -7,6 +7,7 @@ import { type Condition, condition } from '../../meta/v1/condition.ts';
 import { required } from '../../schema/field.ts';
 import { int64, list, nested, text } from '../../schema/field-builder.ts';
 import { atomicList, mergedBy } from '../../schema/field-facts.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { type MatchResources, matchResources } from './match-resources.ts';
@@ -117,7 +118,7 @@ const typeChecking: Message<TypeChecking> = message({
 });
 
 export interface ValidatingAdmissionPolicyStatus {
-  readonly observedGeneration?: number;
+  readonly observedGeneration?: Int64;
   readonly typeChecking?: TypeChecking;
   readonly conditions?: readonly Condition[];
 }

@@ -3,12 +3,13 @@ import { allVerbs, type Kind, kind } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, none, numberColumn, textColumn } from '../../kind/table-column.ts';
 import { required } from '../../schema/field.ts';
 import { int64, json } from '../../schema/field-builder.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 
 export interface ControllerRevision extends ApiObject {
   readonly data?: Readonly<Record<string, unknown>>;
-  readonly revision: number;
+  readonly revision: Int64;
 }
 
 const controllerRevisionMessage: Message<ControllerRevision> = message({

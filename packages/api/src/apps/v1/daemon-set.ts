@@ -6,6 +6,7 @@ import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.
 import { filled, required } from '../../schema/field.ts';
 import { int32, int64, intOrString, list, nested, text, time } from '../../schema/field-builder.ts';
 import { mergedBy } from '../../schema/field-facts.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { checkRolloutAnnotations } from './rollout-annotations.ts';
@@ -109,7 +110,7 @@ export interface DaemonSetStatus {
   readonly numberMisscheduled: number;
   readonly desiredNumberScheduled: number;
   readonly numberReady: number;
-  readonly observedGeneration?: number;
+  readonly observedGeneration?: Int64;
   readonly updatedNumberScheduled?: number;
   readonly numberAvailable?: number;
   readonly numberUnavailable?: number;

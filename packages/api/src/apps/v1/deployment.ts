@@ -5,6 +5,7 @@ import { deepEqual } from '../../schema/deep-equal.ts';
 import { filled, required } from '../../schema/field.ts';
 import { int32, int64, list, nested, text, time } from '../../schema/field-builder.ts';
 import { mergedBy } from '../../schema/field-facts.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { type DeploymentSpec, deploymentSpec } from './deployment-spec.ts';
@@ -35,7 +36,7 @@ const deploymentCondition: Message<DeploymentCondition> = message({
 });
 
 export interface DeploymentStatus {
-  readonly observedGeneration?: number;
+  readonly observedGeneration?: Int64;
   readonly replicas?: number;
   readonly updatedReplicas?: number;
   readonly availableReplicas?: number;

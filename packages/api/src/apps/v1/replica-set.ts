@@ -6,6 +6,7 @@ import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.
 import { filled, required } from '../../schema/field.ts';
 import { int32, int64, list, nested, text, time } from '../../schema/field-builder.ts';
 import { mergedBy } from '../../schema/field-facts.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { templateColumns } from './template-columns.ts';
@@ -53,7 +54,7 @@ const replicaSetSpec: Message<ReplicaSetSpec> = message({
 export interface ReplicaSetStatus {
   readonly replicas: number;
   readonly fullyLabeledReplicas?: number;
-  readonly observedGeneration?: number;
+  readonly observedGeneration?: Int64;
   readonly readyReplicas?: number;
   readonly availableReplicas?: number;
   readonly conditions?: readonly ReplicaSetCondition[];

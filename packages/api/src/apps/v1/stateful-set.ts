@@ -6,6 +6,7 @@ import { deepEqual } from '../../schema/deep-equal.ts';
 import { filled, required } from '../../schema/field.ts';
 import { int32, int64, list, nested, text, time } from '../../schema/field-builder.ts';
 import { mergedBy } from '../../schema/field-facts.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { checkRolloutAnnotations } from './rollout-annotations.ts';
@@ -33,7 +34,7 @@ const statefulSetCondition: Message<StatefulSetCondition> = message({
 });
 
 export interface StatefulSetStatus {
-  readonly observedGeneration?: number;
+  readonly observedGeneration?: Int64;
   readonly replicas: number;
   readonly readyReplicas?: number;
   readonly currentReplicas?: number;

@@ -4,6 +4,7 @@ import { conversionBetween } from '../../kind/kind-conversion.ts';
 import { ageColumn, nameColumn, numberColumn, textColumn } from '../../kind/table-column.ts';
 import { required } from '../../schema/field.ts';
 import { int32, int64, nested, time } from '../../schema/field-builder.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { checkAutoscaler } from '../v2/autoscaler-rules.ts';
@@ -34,7 +35,7 @@ const horizontalPodAutoscalerSpec: Message<HorizontalPodAutoscalerSpec> = messag
 });
 
 export interface HorizontalPodAutoscalerStatus {
-  readonly observedGeneration?: number;
+  readonly observedGeneration?: Int64;
   readonly lastScaleTime?: string;
   readonly currentReplicas: number;
   readonly desiredReplicas: number;

@@ -4,6 +4,7 @@ import { ageColumn, nameColumn, numberColumn, textColumn } from '../../kind/tabl
 import { required } from '../../schema/field.ts';
 import { int32, int64, list, nested, text, time } from '../../schema/field-builder.ts';
 import { atomicList, mergedBy } from '../../schema/field-facts.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { checkAutoscaler, fillAutoscaler, metricTexts } from './autoscaler-rules.ts';
@@ -59,7 +60,7 @@ const horizontalPodAutoscalerCondition: Message<HorizontalPodAutoscalerCondition
 });
 
 export interface HorizontalPodAutoscalerStatus {
-  readonly observedGeneration?: number;
+  readonly observedGeneration?: Int64;
   readonly lastScaleTime?: string;
   readonly currentReplicas?: number;
   readonly desiredReplicas: number;

@@ -6,6 +6,7 @@ import { ageColumn, nameColumn, none, numberColumn, textColumn } from '../../kin
 import { required } from '../../schema/field.ts';
 import { flag, int32, int64, list, nested, text, time } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { formatAge } from '../../text/age.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
@@ -14,7 +15,7 @@ import { type JobTemplateSpec, jobTemplateSpec } from './job-spec.ts';
 
 export interface CronJobSpec {
   readonly schedule: string;
-  readonly startingDeadlineSeconds?: number;
+  readonly startingDeadlineSeconds?: Int64;
   readonly concurrencyPolicy?: string;
   readonly suspend?: boolean;
   readonly jobTemplate: JobTemplateSpec;

@@ -3,6 +3,7 @@ import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.
 import { type ObjectMeta, objectMeta } from '../../meta/v1/object-meta.ts';
 import { filled, required } from '../../schema/field.ts';
 import { flag, int32, int64, nested, text } from '../../schema/field-builder.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkJobSpec, fillJobSpec } from './job-rules.ts';
 import { type PodFailurePolicy, podFailurePolicy } from './pod-failure-policy.ts';
@@ -11,7 +12,7 @@ import { type SuccessPolicy, successPolicy } from './success-policy.ts';
 export interface JobSpec {
   readonly parallelism?: number;
   readonly completions?: number;
-  readonly activeDeadlineSeconds?: number;
+  readonly activeDeadlineSeconds?: Int64;
   readonly selector?: LabelSelector;
   readonly manualSelector?: boolean;
   readonly template: PodTemplateSpec;

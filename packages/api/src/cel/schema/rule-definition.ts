@@ -1,4 +1,5 @@
 import type { FaultList } from '../../errors/fault-list.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import type { DataType } from '../check/data-type.ts';
 import type { Program } from '../expression-program.ts';
 import { rulePath } from './rule-path.ts';
@@ -75,12 +76,12 @@ class DefinitionCheck {
       this.#faults.within('x-kubernetes-validations', () =>
         this.#faults.within(index, () => this.#rule(rule, place, data)),
       );
-    const inner = (part: RuleSchema, known: DataType | undefined, count: number | undefined): Place => ({
+    const inner = (part: RuleSchema, known: DataType | undefined, count: Int64 | undefined): Place => ({
       schema: part,
       data: known,
       isRoot: part['x-kubernetes-embedded-resource'] === true,
       isRuled,
-      count: place.count === undefined || count === undefined ? undefined : place.count * count,
+      count: place.count === undefined || count === undefined ? undefined : place.count * Number(count),
       ...(place.uncorrelated === undefined ? {} : { uncorrelated: true }),
     });
     // Beside `additionalProperties: true`, Kubernetes counts each field like the values of a map.

@@ -1,3 +1,5 @@
+import type { Int64 } from '../../schema/int64.ts';
+
 /** One entry of `x-kubernetes-validations`. */
 export interface ValidationRule {
   readonly rule: string;
@@ -19,9 +21,9 @@ export interface RuleSchema {
   readonly required?: readonly string[];
   readonly enum?: readonly unknown[];
   readonly default?: unknown;
-  readonly maxLength?: number;
-  readonly maxItems?: number;
-  readonly maxProperties?: number;
+  readonly maxLength?: Int64;
+  readonly maxItems?: Int64;
+  readonly maxProperties?: Int64;
   readonly allOf?: readonly RuleSchema[];
   readonly 'x-kubernetes-int-or-string'?: boolean;
   readonly 'x-kubernetes-embedded-resource'?: boolean;

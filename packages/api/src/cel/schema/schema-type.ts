@@ -48,7 +48,7 @@ function simple(type: CelType, bytesMin: number, sizeMax = 0): DataType {
  */
 export function schemaType(schema: RuleSchema, isRoot: boolean, name = 'self'): DataType | undefined {
   if (schema['x-kubernetes-int-or-string'] === true)
-    return simple(dynType, 1, schema.maxLength === undefined ? requestBytesMax - 2 : schema.maxLength * 4);
+    return simple(dynType, 1, schema.maxLength === undefined ? requestBytesMax - 2 : Number(schema.maxLength) * 4);
   switch (schema.type) {
     case 'array':
       return schema.items === undefined ? undefined : listData(schema, schema.items, name);
@@ -94,7 +94,7 @@ function listData(schema: RuleSchema, items: RuleSchema, name: string): DataType
     type: listType(element.type),
     element,
     bytesMin: 2,
-    sizeMax: schema.maxItems ?? Math.floor((requestBytesMax - 2) / (element.bytesMin + 1)),
+    sizeMax: Number(schema.maxItems ?? Math.floor((requestBytesMax - 2) / (element.bytesMin + 1))),
     ...(itemKeys === undefined ? {} : { itemKeys }),
   };
 }
@@ -103,7 +103,7 @@ function mapData(schema: RuleSchema, values: RuleSchema, name: string): DataType
   const element = partType(values, `${name}.@elem`);
   if (element === undefined) return undefined;
   // A key, its quotes, a colon and a comma stand with each value.
-  const sizeMax = schema.maxProperties ?? Math.floor((requestBytesMax - 2) / (element.bytesMin + 6));
+  const sizeMax = Number(schema.maxProperties ?? Math.floor((requestBytesMax - 2) / (element.bytesMin + 6)));
   return { type: mapType(stringType, element.type), element, bytesMin: 2, sizeMax };
 }
 
@@ -129,7 +129,7 @@ function objectData(schema: RuleSchema, isRoot: boolean, name: string): DataType
 function textData({ enum: values, format, maxLength }: RuleSchema): DataType {
   switch (format) {
     case 'byte':
-      return simple(bytesType, 2, maxLength ?? requestBytesMax - 2);
+      return simple(bytesType, 2, Number(maxLength ?? requestBytesMax - 2));
     case 'duration':
       return simple(durationType, 3, 32);
     case 'date':
@@ -139,7 +139,7 @@ function textData({ enum: values, format, maxLength }: RuleSchema): DataType {
     default: {
       const longest = Math.max(0, ...(values ?? []).map((value) => (typeof value === 'string' ? value.length : 0)));
       const open = values === undefined || values.length === 0 ? requestBytesMax - 2 : longest;
-      return simple(stringType, 2, maxLength === undefined ? open : maxLength * 4);
+      return simple(stringType, 2, maxLength === undefined ? open : Number(maxLength) * 4);
     }
   }
 }

@@ -1,5 +1,6 @@
 import { base64Decode, base64Encode, base64Fault } from '../../schema/base64.ts';
 import { deepEqual } from '../../schema/deep-equal.ts';
+import { int64Of, isInteger, isNumeric } from '../../schema/int64.ts';
 import type { DataType } from '../check/data-type.ts';
 import { type CelValue, Duration, Failure, ListValue, MapValue, Timestamp, typeNameOf, Uint } from './cel-value.ts';
 import { durationText, parseTimestamp, parseWordedDuration, timestampText } from './moment-text.ts';
@@ -21,6 +22,8 @@ export function jsonValue(value: unknown, data?: DataType): CelValue {
       return data === undefined ? value : textValue(value, data);
     case 'number':
       return Number.isInteger(value) && data?.type.kind !== 'double' ? BigInt(value) : value;
+    case 'bigint':
+      return data?.type.kind === 'double' ? Number(value) : value;
     case 'object':
       if (value === null) return null;
       if (Array.isArray(value)) return new JsonList(value, data);
@@ -36,15 +39,14 @@ function hasType(value: unknown, { isNullable, type: { kind } }: DataType): bool
   if (Array.isArray(value)) return kind === 'list';
   if (typeof value === 'object') return kind === 'map' || kind === 'object';
   if (typeof value === 'boolean') return kind === 'bool';
-  if (typeof value === 'number')
-    return kind === 'double' || (Number.isInteger(value) && (kind === 'int' || kind === 'dyn'));
+  if (isNumeric(value)) return kind === 'double' || (isInteger(value) && (kind === 'int' || kind === 'dyn'));
   return ['string', 'dyn', 'bytes', 'timestamp', 'duration'].includes(kind);
 }
 
 /** The way back; undefined for what JSON cannot say. */
 export function plainJson(value: CelValue): unknown {
-  if (typeof value === 'bigint') return Number(value);
-  if (value instanceof Uint) return Number(value.value);
+  if (typeof value === 'bigint') return int64Of(value);
+  if (value instanceof Uint) return int64Of(value.value);
   if (value instanceof Uint8Array) return base64Encode(value);
   if (value instanceof Timestamp) return timestampText(value);
   if (value instanceof Duration) return durationText(value);

@@ -1,5 +1,6 @@
 import { required } from '../../schema/field.ts';
 import { int64, nested, text } from '../../schema/field-builder.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { signalName } from '../../schema/text-formats.ts';
 import {
@@ -13,7 +14,7 @@ import {
 import { checkLifecycle } from './probe-validation.ts';
 
 export interface SleepAction {
-  readonly seconds: number;
+  readonly seconds: Int64;
 }
 
 const sleepAction: Message<SleepAction> = message({

@@ -1,6 +1,7 @@
 import { required } from '../../schema/field.ts';
 import { embedded, int32, int64, intOrString, list, nested, text, texts } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkProbe } from './probe-validation.ts';
 
@@ -105,7 +106,7 @@ export interface Probe extends ProbeHandler {
   readonly periodSeconds?: number;
   readonly successThreshold?: number;
   readonly failureThreshold?: number;
-  readonly terminationGracePeriodSeconds?: number;
+  readonly terminationGracePeriodSeconds?: Int64;
 }
 
 export const probe: Message<Probe> = message({

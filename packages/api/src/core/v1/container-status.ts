@@ -1,6 +1,7 @@
 import { filled } from '../../schema/field.ts';
 import { flag, int32, int64, integers, list, nested, quantityMap, text, time } from '../../schema/field-builder.ts';
 import { atomicList, mergedBy } from '../../schema/field-facts.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { type ResourceRequirements, resourceRequirements } from './container-resources.ts';
 
@@ -89,8 +90,8 @@ const volumeMountStatus: Message<VolumeMountStatus> = message({
 });
 
 export interface LinuxContainerUser {
-  readonly uid: number;
-  readonly gid: number;
+  readonly uid: Int64;
+  readonly gid: Int64;
   readonly supplementalGroups?: readonly number[];
 }
 

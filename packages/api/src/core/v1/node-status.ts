@@ -1,6 +1,7 @@
 import { filled, required } from '../../schema/field.ts';
 import { flag, int32, int64, list, nested, quantityMap, text, texts, time } from '../../schema/field-builder.ts';
 import { atomicList, mergedBy } from '../../schema/field-facts.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { fillNodeStatus } from './node-defaults.ts';
 
@@ -65,7 +66,7 @@ const nodeDaemonEndpoints: Message<NodeDaemonEndpoints> = message({
 });
 
 export interface NodeSwapStatus {
-  readonly capacity?: number;
+  readonly capacity?: Int64;
 }
 
 const nodeSwapStatus: Message<NodeSwapStatus> = message({
@@ -110,7 +111,7 @@ const nodeSystemInfo: Message<NodeSystemInfo> = message({
 
 export interface ContainerImage {
   readonly names?: readonly string[];
-  readonly sizeBytes?: number;
+  readonly sizeBytes?: Int64;
 }
 
 const containerImage: Message<ContainerImage> = message({

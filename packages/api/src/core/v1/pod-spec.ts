@@ -1,6 +1,7 @@
 import { required } from '../../schema/field.ts';
 import { flag, int32, int64, list, nested, quantityMap, text, textMap } from '../../schema/field-builder.ts';
 import { atomicList, mergedBy, notServed } from '../../schema/field-facts.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { dnsLabel, dnsSubdomain, qualifiedName } from '../../schema/text-formats.ts';
 import { type Container, container } from './container.ts';
@@ -73,7 +74,7 @@ export interface PodSpec {
   readonly volumes?: readonly Volume[];
   readonly containers: readonly Container[];
   readonly restartPolicy?: string;
-  readonly terminationGracePeriodSeconds?: number;
+  readonly terminationGracePeriodSeconds?: Int64;
   readonly activeDeadlineSeconds?: number;
   readonly dnsPolicy?: string;
   readonly nodeSelector?: Readonly<Record<string, string>>;

@@ -1,6 +1,7 @@
 import { required } from '../../schema/field.ts';
 import { int64, list, nested, quantityMap, text, time } from '../../schema/field-builder.ts';
 import { atomicList, mergedBy } from '../../schema/field-facts.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { type ResourceRequirements, resourceRequirements } from './container-resources.ts';
 import { type ContainerStatus, containerStatus } from './container-status.ts';
@@ -12,7 +13,7 @@ export interface PodCondition {
   readonly lastTransitionTime?: string;
   readonly reason?: string;
   readonly message?: string;
-  readonly observedGeneration?: number;
+  readonly observedGeneration?: Int64;
 }
 
 const podCondition: Message<PodCondition> = message({
@@ -84,7 +85,7 @@ export interface PodStatus {
   readonly resize?: string;
   readonly resourceClaimStatuses?: readonly PodResourceClaimStatus[];
   readonly hostIPs?: readonly HostIP[];
-  readonly observedGeneration?: number;
+  readonly observedGeneration?: Int64;
   readonly allocatedResources?: Readonly<Record<string, string>>;
   readonly resources?: ResourceRequirements;
 }

@@ -3,6 +3,7 @@ import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, proxySubresource, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { filled } from '../../schema/field.ts';
 import { nested } from '../../schema/field-builder.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { debugContainers } from './debug-container-validation.ts';
@@ -111,7 +112,7 @@ export const pod: Kind<Pod> = kind({
 const defaultGraceSeconds = 30;
 
 /** A pod that no agent runs, or that has ended, needs nobody's farewell. */
-function graceSeconds({ metadata, spec, status }: Pod, asked: number | undefined): number {
+function graceSeconds({ metadata, spec, status }: Pod, asked: Int64 | undefined): Int64 {
   if ((spec.nodeName ?? '') === '' || isFinalPhase(status?.phase)) return 0;
   const seconds =
     asked ?? metadata.deletionGracePeriodSeconds ?? spec.terminationGracePeriodSeconds ?? defaultGraceSeconds;

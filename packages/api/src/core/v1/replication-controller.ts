@@ -4,6 +4,7 @@ import { ageColumn, nameColumn, numberColumn } from '../../kind/table-column.ts'
 import { filled, required } from '../../schema/field.ts';
 import { int32, int64, list, nested, text, textMap, time } from '../../schema/field-builder.ts';
 import { mergedBy } from '../../schema/field-facts.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { type PodTemplateSpec, podTemplateSpec } from './pod-template.ts';
@@ -49,7 +50,7 @@ const replicationControllerSpec: Message<ReplicationControllerSpec> = message({
 export interface ReplicationControllerStatus {
   readonly replicas: number;
   readonly fullyLabeledReplicas?: number;
-  readonly observedGeneration?: number;
+  readonly observedGeneration?: Int64;
   readonly readyReplicas?: number;
   readonly availableReplicas?: number;
   readonly conditions?: readonly ReplicationControllerCondition[];

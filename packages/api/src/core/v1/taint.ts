@@ -1,5 +1,6 @@
 import { required } from '../../schema/field.ts';
 import { int64, text, time } from '../../schema/field-builder.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { labelValue, qualifiedName } from '../../schema/text-formats.ts';
 import { checkToleration } from './toleration-validation.ts';
@@ -31,7 +32,7 @@ export interface Toleration {
   readonly operator?: string;
   readonly value?: string;
   readonly effect?: string;
-  readonly tolerationSeconds?: number;
+  readonly tolerationSeconds?: Int64;
 }
 
 export const toleration: Message<Toleration> = message({

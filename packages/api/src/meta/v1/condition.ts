@@ -1,11 +1,12 @@
 import { filled, required } from '../../schema/field.ts';
 import { int64, text, time } from '../../schema/field-builder.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 
 export interface Condition {
   readonly type: string;
   readonly status: string;
-  readonly observedGeneration?: number;
+  readonly observedGeneration?: Int64;
   /** Absent when whoever wrote it gave none, as Go clients do. */
   readonly lastTransitionTime?: string;
   readonly reason: string;

@@ -1,6 +1,7 @@
 import { typeFields } from '../../kind/api-object.ts';
 import { flag, int64, nested, text, texts } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 
 export interface Preconditions {
@@ -20,7 +21,7 @@ const preconditions: Message<Preconditions> = message({
 export interface DeleteOptions {
   readonly kind?: string;
   readonly apiVersion?: string;
-  readonly gracePeriodSeconds?: number;
+  readonly gracePeriodSeconds?: Int64;
   readonly preconditions?: Preconditions;
   readonly orphanDependents?: boolean;
   readonly propagationPolicy?: string;

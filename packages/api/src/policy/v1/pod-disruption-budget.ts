@@ -8,6 +8,7 @@ import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.
 import { filled } from '../../schema/field.ts';
 import { int32, int64, intOrString, list, nested, text, timeMap } from '../../schema/field-builder.ts';
 import { mergedBy } from '../../schema/field-facts.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 
@@ -46,7 +47,7 @@ const podDisruptionBudgetSpec: Message<PodDisruptionBudgetSpec> = message({
 });
 
 export interface PodDisruptionBudgetStatus {
-  readonly observedGeneration?: number;
+  readonly observedGeneration?: Int64;
   readonly disruptedPods?: Readonly<Record<string, string>>;
   readonly disruptionsAllowed: number;
   readonly currentHealthy: number;

@@ -2,6 +2,7 @@ import type { FaultList } from '../../errors/fault-list.ts';
 import { required } from '../../schema/field.ts';
 import { flag, int64, list, nested, quantityMap, text } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { dnsLabel, dnsSubdomain, labelValue, qualifiedName } from '../../schema/text-formats.ts';
 import { type DeviceSelector, deviceSelector } from './device-selector.ts';
@@ -11,7 +12,7 @@ export interface DeviceToleration {
   readonly operator?: string;
   readonly value?: string;
   readonly effect?: string;
-  readonly tolerationSeconds?: number;
+  readonly tolerationSeconds?: Int64;
 }
 
 export const deviceToleration: Message<DeviceToleration> = message({
@@ -46,7 +47,7 @@ interface DeviceChoice {
   readonly deviceClassName: string;
   readonly selectors?: readonly DeviceSelector[];
   readonly allocationMode?: string;
-  readonly count?: number;
+  readonly count?: Int64;
   readonly tolerations?: readonly DeviceToleration[];
   readonly capacity?: CapacityRequirements;
 }
@@ -124,7 +125,7 @@ export const deviceRequest: Message<DeviceRequest> = message({
   },
 });
 
-function fillCount(choice: { allocationMode?: string; count?: number }): void {
+function fillCount(choice: { allocationMode?: string; count?: Int64 }): void {
   if ((choice.allocationMode ?? 'ExactCount') === 'ExactCount') choice.count ??= 1;
 }
 

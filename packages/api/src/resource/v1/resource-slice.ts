@@ -6,6 +6,7 @@ import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
 import { required } from '../../schema/field.ts';
 import { flag, int64, list, nested, text } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { dnsSubdomain } from '../../schema/text-formats.ts';
 import type { TextFormat } from '../../schema/value-type.ts';
@@ -14,8 +15,8 @@ import { type CounterSet, counterSet, type SliceDevice, sliceDevice } from './sl
 
 export interface ResourcePool {
   readonly name: string;
-  readonly generation: number;
-  readonly resourceSliceCount: number;
+  readonly generation: Int64;
+  readonly resourceSliceCount: Int64;
 }
 
 const poolNameMax = 253;

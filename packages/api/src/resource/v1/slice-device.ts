@@ -13,11 +13,12 @@ import {
   time,
 } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { dnsLabel, labelValue, qualifiedName } from '../../schema/text-formats.ts';
 
 export interface DeviceAttribute {
-  readonly int?: number;
+  readonly int?: Int64;
   readonly bool?: boolean;
   readonly string?: string;
   readonly version?: string;

@@ -4,6 +4,7 @@ import { ageColumn, nameColumn, orNone, textColumn } from '../../kind/table-colu
 import { required } from '../../schema/field.ts';
 import { flag, int64, list, nested, text, texts } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 
@@ -30,7 +31,7 @@ export interface CSIDriverSpec {
   readonly tokenRequests?: readonly TokenRequest[];
   readonly requiresRepublish?: boolean;
   readonly seLinuxMount?: boolean;
-  readonly nodeAllocatableUpdatePeriodSeconds?: number;
+  readonly nodeAllocatableUpdatePeriodSeconds?: Int64;
 }
 
 const csiDriverSpec: Message<CSIDriverSpec> = message({

@@ -1,4 +1,4 @@
-import type { Status } from '@berth/api';
+import { parseExactJson, type Status } from '@berth/api';
 
 /** The API has answered, and said no; the message is its own. */
 export class Refusal extends Error {
@@ -51,7 +51,7 @@ export async function ask<T>(path: string, { body, contentType, method = 'GET', 
   const text = await response.text().catch((error: unknown) => {
     throw new Silence(error);
   });
-  if (response.ok) return (text === '' ? undefined : JSON.parse(text)) as T;
+  if (response.ok) return (text === '' ? undefined : parseExactJson(text)) as T;
   if (response.status === 401) for (const leave of leavers) leave();
   throw new Refusal(response.status, statusIn(text));
 }

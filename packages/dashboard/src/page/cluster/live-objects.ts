@@ -1,4 +1,4 @@
-import type { ApiObject, Stored } from '@berth/api';
+import { type ApiObject, parseExactJson, type Stored } from '@berth/api';
 import { openSocket, Refusal } from './api-request.ts';
 import { type Extent, listPages } from './object-pages.ts';
 import { type ObjectSource, type Objects, Published } from './object-source.ts';
@@ -99,7 +99,7 @@ export class LiveObjects<T extends Stored<ApiObject>> implements ObjectSource<T>
       const before = this.#published.read();
       if (before.state !== 'current') this.#published.publish({ items: before.items, state: 'current' });
     });
-    socket.addEventListener('message', ({ data }) => this.#take(JSON.parse(String(data)) as WatchEvent<T>));
+    socket.addEventListener('message', ({ data }) => this.#take(parseExactJson(String(data)) as WatchEvent<T>));
     socket.addEventListener('close', () => {
       signal.removeEventListener('abort', leave);
       resolve(wasOpen);

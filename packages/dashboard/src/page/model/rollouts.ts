@@ -210,7 +210,7 @@ function revisionsWithPods(
     revisions.map(({ data, metadata, revision }) => {
       const { template } = (data as { readonly spec: { readonly template: PodTemplateSpec } }).spec;
       return {
-        number: revision,
+        number: Number(revision),
         name: metadata.name,
         madeAt: metadata.creationTimestamp,
         images: imagesOf(template),
