@@ -1,5 +1,4 @@
-import { rm } from 'node:fs/promises';
-import { realWorld } from '@berth/world';
+import { messageOf, realWorld } from '@berth/world';
 import { DockerEngine } from './engine/docker-engine.ts';
 import { HostCommands } from './host/host-commands.ts';
 import { IdentityFiles } from './identity/node-identity.ts';
@@ -13,6 +12,8 @@ import { closeLoopback } from './network/node-routes.ts';
 import { SharedFolder } from './network/shared-folder.ts';
 import { readNodeRecord } from './node-record.ts';
 import { type NodeScope, scopeLabels } from './pod/container-identity.ts';
+import { removeFile } from './volume/files/agent-files.ts';
+import { removeTree } from './volume/files/remove-tree.ts';
 import { MountTool } from './volume/mount-tool.ts';
 import { PodFolders } from './volume/pod-folders.ts';
 
@@ -26,7 +27,9 @@ export interface CleanupOptions {
 /**
  * Removes everything that the agent of this node has made on this machine: containers, bridge, rules, mounts, folders of pods. Its agent
  * must not run any more. The node's identity stays, so that it can come back; whoever wants that gone too removes the data directory. Does
- * nothing when there is nothing; may be called again. Rejects when something could not be removed, after trying everything.
+ * nothing when there is nothing; may be called again.
+ * When the containers cannot be listed or removed, it rejects and changes nothing else, because they may still be running.
+ * Otherwise it tries every step, and rejects if one failed.
  */
 export async function cleanup({ nodeName, dataDir, machinePid }: CleanupOptions): Promise<void> {
   const record = await readNodeRecord(dataDir);
@@ -37,6 +40,11 @@ export async function cleanup({ nodeName, dataDir, machinePid }: CleanupOptions)
   const commands = new HostCommands(machinePid ?? record.machinePid);
   const folders = new PodFolders({ root: commands.filePrefix, dataDir, runtimeDir });
   const mounts = new MountTool(commands);
+  await removeContainers(engineSocket, scopeLabels(scope)).catch((cause: unknown) => {
+    const advice =
+      'Its containers may still be running, so their files and network were kept. Start the container engine and try again';
+    throw new Error(`node ${nodeName} was not cleaned up: ${messageOf(cause)}. ${advice}`, { cause });
+  });
   const failures: unknown[] = [];
   const attempt = async (step: () => Promise<unknown>) => {
     try {
@@ -45,18 +53,17 @@ export async function cleanup({ nodeName, dataDir, machinePid }: CleanupOptions)
       failures.push(error);
     }
   };
-  await attempt(() => removeContainers(engineSocket, scopeLabels(scope)));
   await attempt(() => removeNetwork(commands, folders.own(runtimeDir), scope, identity?.settings.podCidr));
   for (const path of [runtimeDir, folders.onDisk]) {
     await attempt(async () => {
       // Files of others may be mounted there: nothing is removed while they are.
       await mounts.unmountBelow(path);
-      await rm(folders.own(path), { recursive: true, force: true });
+      await removeTree(folders.own(path));
     });
   }
   if (failures.length > 0)
     throw new AggregateError(failures, `node ${nodeName} could not be removed completely: ${failures.join('; ')}`);
-  await rm(`${dataDir}/node.json`, { force: true });
+  await removeFile(`${dataDir}/node.json`);
 }
 
 async function removeContainers(socketPath: string, labels: Readonly<Record<string, string>>): Promise<void> {
@@ -69,6 +76,9 @@ async function removeContainers(socketPath: string, labels: Readonly<Record<stri
   for (const group of [others ?? [], sandboxes ?? []]) {
     await Promise.all(group.map(({ id }) => engine.remove(id)));
   }
+  // `remove` also succeeds while another client is still removing the container, and that may fail.
+  const running = (await engine.list(labels)).filter(({ state }) => state.kind === 'running');
+  if (running.length > 0) throw new Error(`the engine has not stopped ${running.map(({ name }) => name).join(', ')}`);
 }
 
 async function removeNetwork(

@@ -13,6 +13,7 @@ import { StartLimiter } from './pod/start-limiter.ts';
 import type { HealthChecker } from './probe/health-check.ts';
 import { LifecycleHooks } from './probe/lifecycle-hooks.ts';
 import { ensureSandboxImage } from './sandbox/sandbox-image.ts';
+import type { VolumeAccess } from './volume/files/volume-operations.ts';
 import type { MachinePodFiles } from './volume/pod-files.ts';
 
 /** More starts at once than this per core only make each of them slower. */
@@ -23,6 +24,7 @@ export interface OpenedParts {
   readonly config: ConfigStore;
   readonly network: NodeNetwork;
   readonly files: MachinePodFiles;
+  readonly access: VolumeAccess;
   readonly events: EventSink;
   readonly checker: HealthChecker;
 }
@@ -60,6 +62,7 @@ export function machinePodPorts(parts: NodeWorkOptions, opened: OpenedParts): Po
       sandboxImage,
       folders,
       mounts,
+      access: opened.access,
       config,
       groupKeeper: engineInfo.groupKeeper,
       inventory: devices,

@@ -6,11 +6,11 @@ import { DockerEngine } from './engine/docker-engine.ts';
 import type { Engine, EngineInfo } from './engine/engine.ts';
 import { messageOf } from './engine/engine-error.ts';
 import { HostCommands } from './host/host-commands.ts';
+import { ensureRuntimeFolder } from './host/runtime-folder.ts';
 import type { Log } from './logging/log.ts';
 import { NftTool } from './network/nft-tool.ts';
 import { MountTool } from './volume/mount-tool.ts';
 import { PodFolders } from './volume/pod-folders.ts';
-import { ensureRuntimeFolder } from './volume/runtime-folder.ts';
 
 /** The machine as the agent works with it. */
 export interface Machine {

@@ -7,6 +7,8 @@ import type { Log } from './logging/log.ts';
 import type { Machine } from './machine.ts';
 import type { EventSink } from './pod/pod-ports.ts';
 import type { ReportQueue } from './session/report-queue.ts';
+import type { VolumeAccess } from './volume/files/volume-operations.ts';
+import { VolumeWorker } from './volume/files/volume-worker.ts';
 import { FolderQuota } from './volume/folder-quota.ts';
 import { FolderVolumes } from './volume/folder-volumes.ts';
 import { VolumeMounter } from './volume/volume-mounter.ts';
@@ -25,6 +27,7 @@ export interface NodeStorageOptions extends Pick<DriverMounterOptions, 'onDue' |
 
 /** What this node has of volumes that outlive pods. */
 export interface NodeStorage extends Disposable {
+  readonly access: VolumeAccess;
   readonly folderVolumes: FolderVolumes;
   readonly drivers: DriverMounter;
   readonly mounter: VolumeMounter;
@@ -33,6 +36,7 @@ export interface NodeStorage extends Disposable {
 export async function openNodeStorage(options: NodeStorageOptions): Promise<NodeStorage> {
   const { config, events, kubeletDir, log, machine, onDrivers, onDue, reports, tokens, world } = options;
   const { folders, mounts } = machine;
+  const access = new VolumeWorker({ world });
   const folderVolumes = new FolderVolumes({
     folders,
     quota: new FolderQuota(machine.commands),
@@ -60,13 +64,15 @@ export async function openNodeStorage(options: NodeStorageOptions): Promise<Node
     onDue,
   });
   return {
+    access,
     folderVolumes,
     drivers,
-    mounter: new VolumeMounter({ folders, mounts, config, folderVolumes, drivers, events }),
+    mounter: new VolumeMounter({ folders, mounts, access, config, folderVolumes, drivers, events }),
     [Symbol.dispose]() {
       folderVolumes[Symbol.dispose]();
       drivers[Symbol.dispose]();
       registry[Symbol.dispose]();
+      access[Symbol.dispose]();
     },
   };
 }

@@ -120,7 +120,7 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
     log,
   });
   const files = openFiles(parts, network, config, { storage, tokens, certificates });
-  const { keeper, prober } = openPods(parts, { containers, config, network, files, reports });
+  const { keeper, prober } = openPods(parts, { containers, config, network, files, reports, access: storage.access });
   const watch = openWatch(parts, reports);
   const cleaner = new ImageCleaner({
     ...options.imageCleaning,
@@ -246,6 +246,7 @@ function openFiles(
     mounts,
     tokens,
     certificates,
+    access: storage.access,
     mounter: storage.mounter,
     drivers: storage.drivers,
     // No file of a volume may tell the pod's address (core/v1 DownwardAPIVolumeFile).
@@ -260,6 +261,7 @@ interface PodParts {
   readonly config: ConfigStore;
   readonly network: NodeNetwork;
   readonly files: MachinePodFiles;
+  readonly access: NodeStorage['access'];
   readonly reports: ReportQueue;
 }
 

@@ -16,10 +16,10 @@ import type { agentV1 } from '@berth/wire';
 import { realWorld } from '@berth/world';
 import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { directAccess } from '../src/volume/files/volume-operations.ts';
 import { FolderQuota } from '../src/volume/folder-quota.ts';
 import { FolderVolumes } from '../src/volume/folder-volumes.ts';
 import { PodFolders } from '../src/volume/pod-folders.ts';
-import { giveToGroup } from '../src/volume/volume-ownership.ts';
 
 let dataDir: string;
 let reports: agentV1.FolderReport[];
@@ -86,28 +86,26 @@ test('the group of a pod may read and write all that lies in its volume, and not
   symlinkSync(join(dataDir, 'outside'), join(root, 'link'));
   const group = statSync(root).gid;
   const mode = (path: string) => (statSync(join(dataDir, path)).mode & 0o7777).toString(8);
-  await giveToGroup(root, group, { onlyIfRootDiffers: false });
+  await directAccess().run('giveToGroup', root, { group, onlyIfRootDiffers: false });
   expect(['root', 'root/inner', 'root/inner/file', 'outside'].map(mode)).toEqual(['2775', '2775', '660', '600']);
   chmodSync(join(root, 'inner/file'), 0o600);
-  await giveToGroup(root, group, { onlyIfRootDiffers: true });
+  await directAccess().run('giveToGroup', root, { group, onlyIfRootDiffers: true });
   expect(mode('root/inner/file')).toBe('600');
 });
 
 test('the size is kept by a quota of the file system that the folder lies on, wherever links lead', async () => {
-  const mountTable = join(dataDir, 'mountinfo');
   const lines = [
     '1 0 8:1 / / rw - ext4 /dev/a rw',
     `2 1 8:2 / ${dataDir}/volumes rw - ext4 /dev/hidden-by-the-next rw`,
     `3 2 8:3 / ${dataDir}/volumes rw - xfs /dev/b rw,attr2,prjquota`,
   ];
-  writeFileSync(mountTable, lines.join('\n'));
   const ran: string[] = [];
   const runOnMachine = async (program: string, args: readonly string[]) => {
     if (program === 'readlink') return `${args[1]?.replace('/link/', '/volumes/')}\n`;
     ran.push([program, ...args].join(' ').replaceAll(/\b[12]\d{9}\b/g, 'PROJECT'));
     return '';
   };
-  const quota = new FolderQuota({ mountTable, runOnMachine });
+  const quota = new FolderQuota({ readMountTable: async () => lines.join('\n'), runOnMachine });
   const path = join(dataDir, 'link/pvc-1');
   expect(await quota.limit(path, 10 * 1024 ** 2)).toBeUndefined();
   expect(ran).toEqual([`chattr -p PROJECT +P ${path}`, `setquota -P PROJECT 0 10240 0 0 ${dataDir}/volumes`]);

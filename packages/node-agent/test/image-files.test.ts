@@ -6,6 +6,7 @@ import { realWorld } from '@berth/world';
 import { pack } from 'tar-stream';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { FakeEngine } from '../src/engine/fake-engine.ts';
+import { directAccess } from '../src/volume/files/volume-operations.ts';
 import { fillFromImage } from '../src/volume/image-files.ts';
 import { PodFolders } from '../src/volume/pod-folders.ts';
 
@@ -40,7 +41,7 @@ afterEach(() => rm(folder, { recursive: true }));
 function fill(target: string): Promise<void> {
   const folders = new PodFolders({ root: '', dataDir: '/none', runtimeDir: '/none' });
   const mount = { source: folder, target, readOnly: false, propagation: 'rprivate' } as const;
-  return fillFromImage({ engine, folders, image: 'db:1', labels: {} }, mount);
+  return fillFromImage({ engine, access: directAccess(), folders, image: 'db:1', labels: {} }, mount);
 }
 
 test('an empty volume gets the files of the image, and its owner and mode', async () => {

@@ -102,7 +102,7 @@ test('a record of the node that is damaged is named, with what helps', async () 
 
 test('everybody may write into an emptyDir volume, also when an agent was killed while it made it', async () => {
   const place = { folders, mounts: {} as MountTool, path: folders.volumeOnDisk('a', 'data'), group: undefined };
-  await killedAt('chmod', folder, () => makeEmptyDir(place, {}));
+  await killedAt('chmod', '', () => makeEmptyDir(place, {}));
   await makeEmptyDir(place, {});
   expect(statSync(place.path).mode & 0o777).toBe(0o777);
 });
@@ -118,7 +118,7 @@ test('everybody may write into the folder of a persistent volume, also when an a
   const quota = { limit: async () => undefined };
   const open = () =>
     new FolderVolumes({ folders, quota, world: new FakeWorld(), log: silentLog, report: () => undefined }).open(volume);
-  await killedAt('chmod', folder, open);
+  await killedAt('chmod', '', open);
   expect(statSync((await open()).path).mode & 0o777).toBe(0o777);
   expect(readdirSync(folders.persistent)).toEqual(['v']);
 });

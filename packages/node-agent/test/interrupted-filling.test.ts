@@ -3,6 +3,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   symlinkSync,
@@ -12,12 +13,14 @@ import { cp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { pack } from 'tar-stream';
+import { type Header, pack } from 'tar-stream';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { Engine } from '../src/engine/engine.ts';
+import { directAccess } from '../src/volume/files/volume-operations.ts';
 import { fillFromImage } from '../src/volume/image-files.ts';
 import { PodFolders } from '../src/volume/pod-folders.ts';
-import { intercept } from './support/file-faults.ts';
+import { dice } from './support/dice.ts';
+import { beforeEveryCall, intercept } from './support/file-faults.ts';
 
 const owner = { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0 };
 
@@ -39,11 +42,11 @@ async function* whole(): AsyncGenerator<Buffer> {
   yield await buffer(archive);
 }
 
-function fill(archive: () => AsyncIterable<Uint8Array>, source = volume): Promise<void> {
+function fill(archive: () => AsyncIterable<Uint8Array>, source = volume, node = 'n1'): Promise<void> {
   const engine = { imageFiles: async () => archive() } as unknown as Engine;
   const folders = new PodFolders({ root: '', dataDir: '/none', runtimeDir: '/none' });
   const mount = { source, target: '/data', readOnly: false, propagation: 'rprivate' } as const;
-  return fillFromImage({ engine, folders, image: 'db:1', labels: {} }, mount);
+  return fillFromImage({ engine, access: directAccess(), folders, image: 'db:1', labels: { node } }, mount);
 }
 
 test('the next agent fills a volume completely, wherever the one before was killed', async () => {
@@ -101,6 +104,80 @@ test('two containers that find one volume empty fill it once, by whatever path t
 test('a link that has the name of unpacked files is not followed', async () => {
   mkdirSync(join(root, 'outside/kept'), { recursive: true });
   symlinkSync(join(root, 'outside'), join(volume, '.berth-unpacked'));
-  await fill(whole).catch(() => undefined);
+  await fill(whole);
   expect(readdirSync(join(root, 'outside'))).toEqual(['kept']);
+  expect(readdirSync(volume)).toEqual(['a', 'b', 'c']);
 });
+
+test('a pod that replaces the staging directory with a link gets no file written outside the volume', async () => {
+  const outside = join(root, 'outside');
+  mkdirSync(outside, 0o700);
+  async function* swapping(): AsyncGenerator<Buffer> {
+    for await (const bytes of whole()) {
+      yield bytes.subarray(0, 512);
+      await expect.poll(() => readdirSync(volume)).not.toEqual([]);
+      const staging = join(volume, readdirSync(volume)[0] ?? '');
+      renameSync(staging, join(volume, 'moved'));
+      symlinkSync(outside, staging);
+      yield bytes.subarray(512);
+    }
+  }
+  await fill(swapping).catch(() => undefined);
+  expect([readdirSync(outside), statSync(outside).mode & 0o777]).toEqual([[], 0o700]);
+});
+
+test.each<[string, Partial<Header> & { name: string }]>([
+  ['a file below a link', { name: 'data/out/new' }],
+  ['a directory with the name of a link', { name: 'data/out/', type: 'directory', mode: 0o777 }],
+  ['a hard link to a file below a link', { name: 'data/hard', type: 'link', linkname: 'data/out/kept' }],
+  ['a path with ".."', { name: 'data/../../outside/new' }],
+])('an image with %s changes nothing outside the volume', async (_what, header) => {
+  const outside = join(root, 'outside');
+  mkdirSync(outside, 0o700);
+  writeFileSync(join(outside, 'kept'), '');
+  async function* archive(): AsyncGenerator<Buffer> {
+    const tar = pack();
+    tar.entry({ name: 'data/', type: 'directory', ...owner });
+    tar.entry({ name: 'data/out', type: 'symlink', linkname: outside, ...owner });
+    tar.entry({ ...header, ...owner }, '');
+    tar.finalize();
+    yield await buffer(tar);
+  }
+  await expect(fill(archive)).rejects.toThrow('cannot be copied into the volume');
+  expect(readdirSync(outside)).toEqual(['kept']);
+  expect([statSync(outside).mode & 0o777, statSync(join(outside, 'kept')).nlink]).toEqual([0o700, 1]);
+  expect(readdirSync(volume)).toEqual([]);
+});
+
+test.each([1, 2, 3, 4, 5, 6, 7, 8])(
+  'each of three nodes that share a volume finds it complete (seed %i)',
+  async (seed) => {
+    const names = Array.from({ length: 30 }, (_, at) => `file-${String(at).padStart(2, '0')}`);
+    async function* large(): AsyncGenerator<Buffer> {
+      const archive = pack();
+      archive.entry({ name: 'data/', type: 'directory', mode: 0o770, ...owner });
+      for (const name of names) archive.entry({ name: `data/${name}`, ...owner }, name);
+      archive.finalize();
+      yield await buffer(archive);
+    }
+    // The second and third node begin at a random file call of the others.
+    const draw = dice(seed);
+    const begins = [0, draw(130), draw(260)].map((atCall) => ({ atCall, ...Promise.withResolvers<void>() }));
+    let calls = 0;
+    using _calls = beforeEveryCall(() => {
+      calls += 1;
+      for (const { atCall, resolve } of begins) if (calls >= atCall) resolve();
+    });
+    begins[0]?.resolve();
+    const seen = begins.map(async ({ promise }, node) => {
+      await promise;
+      await fill(large, volume, `n${node}`).finally(() => {
+        for (const { resolve } of begins) resolve();
+      });
+      return readdirSync(volume).filter((name) => !name.startsWith('.berth-'));
+    });
+    await Promise.allSettled(seen);
+    expect(await Promise.all(seen)).toEqual([names, names, names]);
+    expect(readdirSync(volume)).toEqual(names);
+  },
+);

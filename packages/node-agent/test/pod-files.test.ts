@@ -44,6 +44,7 @@ test('nothing is left of a pod that is gone, in memory or on the disk, and all o
     'forget certificates gone',
     'unmount /memory/pods/gone',
     'release drivers gone',
+    'unmount /disk/pods/gone',
   ]);
 });
 

@@ -1,4 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Container, Pod, PodSpec, Volume, VolumeMount } from '@berth/api';
@@ -7,6 +7,7 @@ import { ConfigStore } from '../src/container/config-store.ts';
 import { MachineComposer } from '../src/container/machine-composer.ts';
 import { dockerContainerBody } from '../src/engine/docker-container-body.ts';
 import { FakeEngine } from '../src/engine/fake-engine.ts';
+import { directAccess } from '../src/volume/files/volume-operations.ts';
 import type { MountTool } from '../src/volume/mount-tool.ts';
 import { PodFolders } from '../src/volume/pod-folders.ts';
 import { aPod, scope } from './support/fake-node.ts';
@@ -24,6 +25,7 @@ beforeAll(async () => {
     folders: new PodFolders({ root, dataDir: '/disk', runtimeDir: '/memory' }),
     // Only parts of volumes are mounted by the agent itself.
     mounts: {} as MountTool,
+    access: directAccess(),
     config: new ConfigStore(),
     nodeMemoryBytes: 2 ** 34,
     groupKeeper: 'cgroupfs',
@@ -136,6 +138,28 @@ test('what an annotation asks of the engine reaches it, and a device is no mount
     Devices: [{ PathOnHost: '/dev/ttyUSB0', PathInContainer: '/dev/modem', CgroupPermissions: 'rwm' }],
   });
   expect(HostConfig?.Mounts?.map(({ Target }) => Target)).not.toContain('/dev/modem');
+});
+
+test.each<Omit<Volume, 'name'>>([
+  { emptyDir: {} },
+  { persistentVolumeClaim: { claimName: 'c' } },
+  { csi: { driver: 'd' } },
+])('a volume in which a pod can create device nodes is not accepted as a device: %j', async (source) => {
+  const body = bodyOf(
+    { volumeMounts: [{ name: 'v', mountPath: 'v' }] },
+    { volumes: [{ name: 'v', ...source }] },
+    { annotations: { 'engine.berth.dev/web': '{"devices":["/v"]}' } },
+  );
+  await expect(body).rejects.toThrow('must be the mount of a hostPath volume');
+});
+
+test('a claim that is a directory is not accepted in volumeDevices', async () => {
+  await mkdir(join(root, 'memory/pods/u1/volumes/directory'), { recursive: true });
+  const body = bodyOf(
+    { volumeDevices: [{ name: 'directory', devicePath: '/dev/d' }] },
+    { volumes: [{ name: 'directory', persistentVolumeClaim: { claimName: 'c' } }] },
+  );
+  await expect(body).rejects.toThrow('must have volumeMode Block, found Filesystem');
 });
 
 const hostPath = { path: '/mnt' };

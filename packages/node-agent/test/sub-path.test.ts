@@ -12,7 +12,8 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { openSubPath } from '../src/volume/sub-path.ts';
+import { OpenPath } from '../src/volume/files/open-path.ts';
+import { openSubPath } from '../src/volume/files/sub-path.ts';
 
 let folder: string;
 let root: string;
@@ -25,7 +26,10 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-const opened = (subPath: string) => openSubPath({ volume: 'v', root, ownRoot: root, subPath });
+async function opened(subPath: string): Promise<OpenPath> {
+  await using volume = await OpenPath.trusted(root);
+  return await openSubPath(volume, { root, subPath, create: 'directory' });
+}
 
 test('a missing subPath is made with the mode of its volume', async () => {
   const mode = statSync(root).mode;
@@ -40,7 +44,7 @@ test('a folder that is swapped for a link after it was opened is still the folde
   await using found = await opened('data');
   renameSync(join(root, 'data'), join(root, 'moved'));
   symlinkSync(join(folder, 'outside'), join(root, 'data'));
-  expect(readFileSync(`/proc/self/fd/${found.fd}/file`, 'utf8')).toBe('inside');
+  expect(readFileSync(`${found.pathForOtherProcess}/file`, 'utf8')).toBe('inside');
 });
 
 test.each([
@@ -66,7 +70,7 @@ test.each([
   { what: 'a link to itself', target: 'link', path: 'link', why: 'has too many links' },
 ])('$what is refused, and nothing is made outside', async ({ target, path, why }) => {
   symlinkSync(target.replace('FOLDER', folder), join(root, 'link'));
-  await expect(opened(path)).rejects.toThrow(`subPath ${JSON.stringify(path)} of volume "v" ${why}`);
+  await expect(opened(path)).rejects.toThrow(why);
   expect(existsSync(join(folder, 'outside', 'made'))).toBe(false);
 });
 

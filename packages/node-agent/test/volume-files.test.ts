@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { KeyToPath, Volume } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { ConfigStore } from '../src/container/config-store.ts';
+import { directAccess } from '../src/volume/files/volume-operations.ts';
 import { prepareHostPath } from '../src/volume/host-path.ts';
 import { PodFolders } from '../src/volume/pod-folders.ts';
 import { volumePayload } from '../src/volume/projected-payload.ts';
@@ -95,7 +96,7 @@ test.each([
   await mkdir(folders.own('/folder'));
   await writeFile(folders.own('/file'), '');
   const outcomes = ['/missing', '/folder', '/file'].map((path) =>
-    prepareHostPath(folders, 'v', { path, type }).then(
+    prepareHostPath({ access: directAccess(), folders }, 'v', { path, type }).then(
       async () => ((await stat(folders.own(path))).isDirectory() ? 'folder' : 'file'),
       ({ message }: Error) => (message.includes('hostPath type check failed') ? 'refused' : message),
     ),

@@ -1,8 +1,8 @@
-import { chmod, mkdir, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import type { BindMount, ContainerSpec } from '../engine/container-spec.ts';
 import type { Engine } from '../engine/engine.ts';
 import { startProgram } from '../sandbox/start-program.ts';
+import { writeInPlace } from '../volume/files/agent-files.ts';
 import type { PodFolders } from '../volume/pod-folders.ts';
 
 /** Where the engine itself looks for programs when neither pod nor image says. */
@@ -67,9 +67,6 @@ export async function binaryStart(
 }
 
 async function fileOf(folders: PodFolders, path: string, content: Uint8Array, mode: number): Promise<string> {
-  const own = folders.own(path);
-  await mkdir(dirname(own), { recursive: true });
-  await writeFile(own, content);
-  await chmod(own, mode);
+  await writeInPlace(folders.own(path), content, mode);
   return path;
 }

@@ -1,12 +1,14 @@
-import { chmod, mkdir, rm, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
-import type { Container, Pod, Volume, VolumeMount } from '@berth/api';
+import { join, relative } from 'node:path';
+import { type Container, engineSettingsKey, type Pod, type Volume, type VolumeMount } from '@berth/api';
 import type { BindMount, DeviceMapping } from '../engine/container-spec.ts';
+import { messageOf } from '../engine/engine-error.ts';
 import { PodStepError } from '../pod/pod-ports.ts';
-import type { MountTool } from '../volume/mount-tool.ts';
+import { bindMount, type VolumeTools } from '../volume/bind-mount.ts';
+import { ensureFile } from '../volume/files/agent-files.ts';
+import { removeTree } from '../volume/files/remove-tree.ts';
 import { isMadeFromObjects, volumePath } from '../volume/pod-files.ts';
 import type { PodFolders } from '../volume/pod-folders.ts';
-import { openSubPath } from '../volume/sub-path.ts';
+import { isMounted } from '../volume/volume-mounter.ts';
 import { expandVariables } from './variable-expansion.ts';
 
 const propagations: Readonly<Record<string, BindMount['propagation']>> = {
@@ -15,14 +17,9 @@ const propagations: Readonly<Record<string, BindMount['propagation']>> = {
   Bidirectional: 'rshared',
 };
 
-export interface ContainerPlaces {
-  readonly folders: PodFolders;
-  readonly mounts: MountTool;
-}
-
 /** Everything that is mounted into a container: its volumes, and the files that carry the pod's name and the container's last words. */
 export async function containerMounts(
-  places: ContainerPlaces,
+  places: VolumeTools,
   pod: Pod,
   container: Container,
   attempt: number,
@@ -47,25 +44,72 @@ export async function containerMounts(
     target: container.terminationMessagePath ?? '/dev/termination-log',
   };
   const files = [...identity, message].filter(({ target }) => !taken.has(target));
-  return [...volumes, ...files.map((file): BindMount => ({ ...file, readOnly: false, propagation: 'rprivate' }))];
+  const all = [...volumes, ...files.map((file): BindMount => ({ ...file, readOnly: false, propagation: 'rprivate' }))];
+  for (const mount of all) await makeNestedMountPoint(places, pod, wishes, mount);
+  return all;
+}
+
+/**
+ * The runtime creates mount points itself, but it cannot do so in the read-only volumes that the agent writes, such as a
+ * ConfigMap at `/etc/app` with a Secret at `/etc/app/tls`.
+ */
+async function makeNestedMountPoint(
+  { access, folders }: VolumeTools,
+  pod: Pod,
+  wishes: readonly VolumeWish[],
+  { source, target }: BindMount,
+): Promise<void> {
+  const [parent] = wishes
+    .map((wish) => ({ ...wish, below: relative(mountTarget(wish.mount), target) }))
+    .filter(({ below }) => below !== '' && below.split('/')[0] !== '..')
+    .sort((a, b) => a.below.length - b.below.length);
+  if (parent === undefined || !isMadeFromObjects(parent.volume)) return;
+  const root = volumePath(folders, pod, parent.volume);
+  const create = (await access.run('inspect', folders.own(source)))?.kind === 'directory' ? 'directory' : 'file';
+  const request = { root, subPath: join(parent.subPath, parent.below), create } as const;
+  await access
+    .run('pin', folders.own(root), request, async () => undefined)
+    .catch((error: unknown) => {
+      throw configError(`the mount point ${target} in volume "${parent.volume.name}" ${messageOf(error)}`);
+    });
+}
+
+/** A relative path is taken from the root, as engines do. */
+function mountTarget({ mountPath }: VolumeMount): string {
+  return mountPath.startsWith('/') ? mountPath : `/${mountPath}`;
+}
+
+/**
+ * Checks the mounts that the pod's engine annotation calls devices. Docker grants access to every device node in such
+ * a directory, and a container can create nodes in any volume that it can write. So only `hostPath` volumes qualify.
+ */
+export function checkDeviceVolumes(pod: Pod, container: Container, devices: readonly string[]): void {
+  for (const mount of container.volumeMounts ?? []) {
+    const volume = pod.spec.volumes?.find(({ name }) => name === mount.name);
+    if (devices.includes(mountTarget(mount)) && volume?.hostPath === undefined)
+      throw configError(
+        `annotation ${engineSettingsKey(container.name)}: "devices" names ${mount.mountPath}, which must be the mount of a hostPath volume, but volume "${mount.name}" is of another kind`,
+      );
+  }
 }
 
 /** The volumes that a container gets as block devices. */
 export function blockDevices(
-  folders: PodFolders,
+  { access, folders }: VolumeTools,
   pod: Pod,
   { volumeDevices = [] }: Container,
-): readonly DeviceMapping[] {
-  return volumeDevices.map(({ devicePath, name }) => {
+): Promise<readonly DeviceMapping[]> {
+  const deviceOf = async ({ devicePath, name }: (typeof volumeDevices)[number]): Promise<DeviceMapping> => {
     const volume = pod.spec.volumes?.find((each) => each.name === name);
     if (volume === undefined || (volume.persistentVolumeClaim ?? volume.ephemeral) === undefined)
       throw configError(`volume "${name}" of the device ${devicePath} must be a claim of the pod`);
-    return {
-      source: volumePath(folders, pod, volume),
-      target: join('/', devicePath),
-      permissions: isReadOnly(volume) ? 'r' : 'rwm',
-    };
-  });
+    const source = volumePath(folders, pod, volume);
+    // An ephemeral container is added after the volume was mounted and its mode was checked.
+    if ((await access.run('inspect', folders.own(source)))?.kind === 'directory')
+      throw configError(`volume "${name}" of the device ${devicePath} must have volumeMode Block, found Filesystem`);
+    return { source, target: join('/', devicePath), permissions: isReadOnly(volume) ? 'r' : 'rwm' };
+  };
+  return Promise.all(volumeDevices.map(deviceOf));
 }
 
 interface VolumeWish {
@@ -83,18 +127,22 @@ function volumeWish(pod: Pod, mount: VolumeMount, environment: ReadonlyMap<strin
 }
 
 async function volumeMount(
-  places: ContainerPlaces,
+  places: VolumeTools,
   pod: Pod,
   { mount, volume, subPath }: VolumeWish,
   part: string,
 ): Promise<BindMount> {
   const root = volumePath(places.folders, pod, volume);
   const propagation = propagations[mount.mountPropagation ?? 'None'] ?? 'rprivate';
-  if (subPath !== '') await mountSubPath(places, { volume: volume.name, root, subPath }, part, propagation);
+  // The engine would block on a file system that does not answer, and hold up the starts of other pods meanwhile.
+  if (isMounted(volume) || volume.hostPath !== undefined) await places.access.run('inspect', places.folders.own(root));
+  if (subPath !== '')
+    await bindMount(places, { root, subPath, create: 'directory' }, part, propagation).catch((error: unknown) => {
+      throw configError(`subPath ${JSON.stringify(subPath)} of volume "${volume.name}" ${messageOf(error)}`);
+    });
   return {
     source: subPath === '' ? root : part,
-    // Relative paths are taken from the root, as engines do.
-    target: mount.mountPath.startsWith('/') ? mount.mountPath : `/${mount.mountPath}`,
+    target: mountTarget(mount),
     readOnly: mount.readOnly === true || isReadOnly(volume),
     propagation,
   };
@@ -104,29 +152,11 @@ function isReadOnly(volume: Volume): boolean {
   return (volume.persistentVolumeClaim ?? volume.nfs ?? volume.csi)?.readOnly === true || isMadeFromObjects(volume);
 }
 
-/** What is opened is what is mounted at `target`: the engine is never told a name that the pod can change. */
-async function mountSubPath(
-  { folders, mounts }: ContainerPlaces,
-  wish: { readonly volume: string; readonly root: string; readonly subPath: string },
-  target: string,
-  propagation: BindMount['propagation'],
-): Promise<void> {
-  await using found = await openSubPath({ ...wish, ownRoot: folders.own(wish.root) });
-  const own = folders.own(target);
-  if ((await found.stat()).isDirectory()) {
-    await mkdir(own, { recursive: true });
-  } else {
-    await mkdir(dirname(own), { recursive: true });
-    await writeFile(own, '');
-  }
-  await mounts.mountOpen(found.fd, target, propagation);
-}
-
 /** The parts of volumes that earlier runs saw. */
-async function forgetSubPaths({ folders, mounts }: ContainerPlaces, uid: string, container: string): Promise<void> {
+async function forgetSubPaths({ folders, mounts }: VolumeTools, uid: string, container: string): Promise<void> {
   const path = folders.subPaths(uid, container);
   await mounts.unmountBelow(path);
-  await rm(folders.own(path), { recursive: true, force: true });
+  await removeTree(folders.own(path));
 }
 
 function mountedSubPath({ subPath, subPathExpr, name }: VolumeMount, environment: ReadonlyMap<string, string>): string {
@@ -158,10 +188,8 @@ async function makeTerminationFile(
   attempt: number,
 ): Promise<string> {
   const path = folders.terminationFile(uid, container, attempt);
-  await mkdir(dirname(folders.own(path)), { recursive: true });
-  await writeFile(folders.own(path), '', { flag: 'a' });
   // Whatever user the program runs as must be able to write it.
-  await chmod(folders.own(path), 0o666);
+  await ensureFile(folders.own(path), 0o666);
   return path;
 }
 

@@ -20,13 +20,12 @@ import { type ContainerComposer, type ContainerPlace, PodStepError } from '../po
 import type { SpecifiedContainer } from '../pod/pod-situation.ts';
 import { podGraceMs } from '../pod/teardown-plan.ts';
 import { hostNetworkArguments } from '../sandbox/sandbox-program.ts';
+import type { VolumeTools } from '../volume/bind-mount.ts';
 import { podHostname } from '../volume/identity-files.ts';
 import { fillFromImage } from '../volume/image-files.ts';
-import type { MountTool } from '../volume/mount-tool.ts';
-import type { PodFolders } from '../volume/pod-folders.ts';
 import { binaryStart } from './binary-start.ts';
 import type { ConfigView } from './config-store.ts';
-import { blockDevices, containerMounts } from './container-mounts.ts';
+import { blockDevices, checkDeviceVolumes, containerMounts } from './container-mounts.ts';
 import type { DownwardFacts } from './downward-value.ts';
 import { binaryVariables, environmentOf } from './environment.ts';
 import { groupLimits, resourceSettings } from './resource-settings.ts';
@@ -38,12 +37,10 @@ import { expandVariables } from './variable-expansion.ts';
 /** Kept of a container's output: five files of 10 MiB, the kubelet's defaults. */
 const log = { kind: 'file', maxBytes: 10 * 2 ** 20, maxFiles: 5 } as const;
 
-export interface MachineComposerOptions {
+export interface MachineComposerOptions extends VolumeTools {
   readonly engine: Engine;
   readonly scope: NodeScope;
   readonly sandboxImage: string;
-  readonly folders: PodFolders;
-  readonly mounts: MountTool;
   readonly config: ConfigView;
   readonly nodeMemoryBytes: number;
   /** See `EngineInfo`. */
@@ -107,7 +104,7 @@ export class MachineComposer implements ContainerComposer {
   }
 
   async container(pod: Pod, container: SpecifiedContainer, place: ContainerPlace): Promise<ContainerSpec> {
-    const { engine, scope, folders, mounts, config, nodeMemoryBytes, facts, inventory, services } = this.#options;
+    const { engine, scope, folders, access, config, nodeMemoryBytes, facts, inventory, services } = this.#options;
     const { spec } = container;
     const { attempt, sandboxId, podIp, runtime, targetId } = place;
     const sources = { config, facts: { ...facts(), podIp }, services: serviceEnvironment(pod, services()) };
@@ -116,8 +113,9 @@ export class MachineComposer implements ContainerComposer {
     const identity = memberIdentity(pod, container, place);
     const stopSignal = spec.lifecycle?.stopSignal;
     const { devices = [], fill = [], init, ulimits } = engineSettings(pod, spec.name);
-    const allMounts = [...(await containerMounts({ folders, mounts }, pod, spec, attempt, environment))];
-    const request = { engine, folders, image: spec.image ?? '', labels: scopeLabels(scope) };
+    checkDeviceVolumes(pod, spec, devices);
+    const allMounts = [...(await containerMounts(this.#options, pod, spec, attempt, environment))];
+    const request = { engine, access, folders, image: spec.image ?? '', labels: scopeLabels(scope) };
     for (const mount of allMounts)
       if (fill.includes(mount.target) && !mount.readOnly) await fillFromImage(request, mount);
     const start = entry(spec.command?.map(expand), spec.args?.map(expand));
@@ -142,7 +140,7 @@ export class MachineComposer implements ContainerComposer {
       pid: targetId === undefined ? processNamespace(pod, sandboxId) : { kind: 'container', containerId: targetId },
       mounts: allMounts.filter((mount) => !isDevice(mount)),
       ...deviceSettings(
-        [...allMounts.filter(isDevice), ...blockDevices(folders, pod, spec)],
+        [...allMounts.filter(isDevice), ...(await blockDevices(this.#options, pod, spec))],
         containerDevices(pod, spec, place.devices, inventory),
       ),
       ...this.#group(pod),

@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto';
-import { mkdir, readdir, readFile, rm, rmdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { csiV1 } from '@berth/wire';
-import { unfinishedSuffix, unlessMissing, writeWhole } from '../host/whole-file.ts';
+import { Turns } from '../host/turns.ts';
+import { unfinishedSuffix, writeWhole } from '../host/whole-file.ts';
+import { listNames, makeDirectory, readText, removeFile, removeIfEmpty } from '../volume/files/agent-files.ts';
 import type { PodFolders } from '../volume/pod-folders.ts';
 import { answerOf, unlessUnknownVolume } from './driver-call.ts';
 import type { DriverRegistry, StorageDriver } from './driver-registry.ts';
@@ -55,8 +56,7 @@ export interface DriverVolumesOptions {
 /** Volumes that storage drivers mount. What they are told is what they were written for: paths and order are the kubelet's. */
 export class DriverVolumes {
   readonly #options: DriverVolumesOptions;
-  /** By driver and volume: the last of what is being done with it. */
-  readonly #turns = new Map<string, Promise<unknown>>();
+  readonly #turns = new Turns();
 
   constructor(options: DriverVolumesOptions) {
     this.#options = options;
@@ -69,10 +69,10 @@ export class DriverVolumes {
     const note = await this.#noteOf(mount, driver);
     await this.#inTurn(mount, async () => {
       const file = this.#noteFile(mount.podUid, mount.name);
-      await mkdir(dirname(file), { recursive: true });
+      await makeDirectory(dirname(file));
       await writeWhole(file, JSON.stringify(note));
       if (note.staging === '') return;
-      await mkdir(folders.own(note.staging), { recursive: true });
+      await makeDirectory(folders.own(note.staging));
       await answerOf(driver.node.nodeStageVolume.bind(driver.node), {
         ...volumeOf(mount, driver, note),
         publishContext: mount.publishContext,
@@ -89,7 +89,7 @@ export class DriverVolumes {
     const driver = this.#driver(mount.driver);
     const note = await this.#noteOf(mount, driver);
     await this.#inTurn(mount, async () => {
-      await mkdir(this.#options.folders.own(dirname(note.target)), { recursive: true });
+      await makeDirectory(this.#options.folders.own(dirname(note.target)));
       await answerOf(driver.node.nodePublishVolume.bind(driver.node), {
         ...volumeOf(mount, driver, note),
         publishContext: mount.publishContext,
@@ -127,7 +127,7 @@ export class DriverVolumes {
     for (const [file, note] of notes) {
       await this.#inTurn(note, async () => {
         await this.#undo(note, file);
-        await rm(file, { force: true });
+        await removeFile(file);
       });
     }
     const volumes = this.#volumesOf(podUid);
@@ -136,14 +136,7 @@ export class DriverVolumes {
 
   /** One thing at a time for a volume: drivers expect that, and of two pods that leave together one must be the last. */
   async #inTurn({ driver, volumeHandle }: DriverMount | MountNote, work: () => Promise<unknown>): Promise<void> {
-    const key = `${driver} ${volumeHandle}`;
-    const turn = (this.#turns.get(key) ?? Promise.resolve()).then(work, work);
-    this.#turns.set(key, turn);
-    try {
-      await turn;
-    } finally {
-      if (this.#turns.get(key) === turn) this.#turns.delete(key);
-    }
+    await this.#turns.run(`${driver} ${volumeHandle}`, work);
   }
 
   #volumesOf(podUid: string): string {
@@ -185,7 +178,7 @@ export class DriverVolumes {
     const { folders } = this.#options;
     const folder = folders.own(folders.driverNotes(podUid));
     const notes = new Map<string, MountNote>();
-    for (const name of (await readdir(folder).catch(unlessMissing)) ?? []) {
+    for (const name of await listNames(folder)) {
       if (name.endsWith(unfinishedSuffix)) continue;
       const note = await readNote(join(folder, name));
       if (note !== undefined) notes.set(join(folder, name), note);
@@ -206,12 +199,12 @@ export class DriverVolumes {
 
   /** Only empty folders: whatever is still mounted belongs to somebody. */
   async #removeEmpty(...paths: readonly string[]): Promise<void> {
-    for (const path of paths) await rmdir(this.#options.folders.own(path)).catch(() => undefined);
+    for (const path of paths) await removeIfEmpty(this.#options.folders.own(path));
   }
 
   async #isStagedForOthers(staging: string, file: string): Promise<boolean> {
     const { folders } = this.#options;
-    for (const uid of await readdir(folders.own(folders.onDisk))) {
+    for (const uid of await listNames(folders.own(folders.onDisk))) {
       for (const [other, note] of await this.#notesOf(uid)) if (other !== file && note.staging === staging) return true;
     }
     return false;
@@ -225,7 +218,7 @@ export class DriverVolumes {
 }
 
 async function readNote(file: string): Promise<MountNote | undefined> {
-  const text = await readFile(file, 'utf8').catch(unlessMissing);
+  const text = await readText(file);
   if (text === undefined) return undefined;
   try {
     return JSON.parse(text) as MountNote;

@@ -1,3 +1,4 @@
+import type { IncomingMessage } from 'node:http';
 import type { World } from '@berth/world';
 import type Docker from 'dockerode';
 import type { DockerConnection } from './docker-connection.ts';
@@ -31,14 +32,17 @@ export class DockerImageFiles {
       if (container !== undefined) await remove(container);
     };
     try {
-      container = await this.#docker.streams.createContainer({
+      container = await this.#docker.work.createContainer({
         Image: reference,
         // Some images name no program.
         Cmd: ['-'],
         Labels: { ...labels, [readingLabel]: reading },
         HostConfig: { NetworkMode: 'none' },
       });
-      return untilEnd(await container.getArchive({ path }), finish);
+      const archive = await directoryArchive(container, path);
+      if (archive !== undefined) return untilEnd(archive, finish);
+      await finish();
+      return undefined;
     } catch (thrown) {
       await finish();
       if (container !== undefined && isNotFound(engineErrorOf(thrown, `reading ${path}`))) return undefined;
@@ -55,6 +59,26 @@ export class DockerImageFiles {
         await remove(this.#docker.work.getContainer(Id)).catch(() => undefined);
     }
   }
+}
+
+/** The bits of Go's `os.FileMode` in which Docker reports the kind of a file. */
+const [directoryBit, linkBit] = [2 ** 31, 2 ** 27];
+
+/** Undefined when the path is not a directory. A link is resolved within the image, as Docker does for its own volumes. */
+async function directoryArchive(container: Docker.Container, path: string): Promise<IncomingMessage | undefined> {
+  const archive = (await container.getArchive({ path })) as IncomingMessage;
+  const header = archive.headers['x-docker-container-path-stat'];
+  if (typeof header !== 'string') return archive;
+  const { linkTarget = '', mode = 0 } = JSON.parse(Buffer.from(header, 'base64').toString()) as PathStat;
+  if ((mode & directoryBit) !== 0) return archive;
+  archive.destroy();
+  // Docker reports the end of a chain of links, so one more request is enough.
+  return (mode & linkBit) === 0 || linkTarget === path ? undefined : await directoryArchive(container, linkTarget);
+}
+
+interface PathStat {
+  readonly mode?: number;
+  readonly linkTarget?: string;
 }
 
 async function remove(container: Docker.Container): Promise<void> {

@@ -40,6 +40,10 @@ export class HostCommands {
     return `/proc/${this.#machinePid ?? 'self'}/mountinfo`;
   }
 
+  readMountTable(): Promise<string> {
+    return readFile(this.mountTable, 'utf8');
+  }
+
   /** A file below `/proc` that names control groups: where they lie depends on who reads it, and this is what the machine's own processes read. */
   readGroups(path: string): Promise<string> {
     return this.#machinePid === undefined ? readFile(path, 'utf8') : this.runOnMachine('cat', [path]);

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
-import { chmod, chown, lstat, mkdir, readdir, readlink, rename, rm, symlink, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { makeDirectory } from './files/agent-files.ts';
+import { ignoring, OpenPath, partsOf } from './files/open-path.ts';
+import { removeEntry } from './files/remove-tree.ts';
 import type { Payload } from './volume-payload.ts';
 
 const current = '..data';
@@ -12,63 +13,58 @@ const next = '..data_next';
  * (Kubernetes' layout, which programs that watch their configuration know). Nothing is touched when nothing has changed.
  */
 export async function writeAtomically(folder: string, payload: Payload, group: number | undefined): Promise<void> {
-  await mkdir(folder, { recursive: true });
+  await makeDirectory(folder);
+  await using volume = await OpenPath.trusted(folder);
   const version = `..${digest(payload, group)}`;
-  if ((await linkTarget(join(folder, current))) !== version) {
-    await writeVersion(join(folder, version), payload, group);
-    await rm(join(folder, next), { force: true });
-    await symlink(version, join(folder, next));
-    await rename(join(folder, next), join(folder, current));
+  if ((await volume.linkTarget(current)) !== version) {
+    await removeEntry(volume, version);
+    await using files = await openDirectory(volume, version, group);
+    for (const [path, file] of payload) await writeFile(files, partsOf(path), file, group);
+    await volume.unlink(next);
+    await volume.createSymbolicLink(next, version);
+    await volume.move(next, volume, current);
   }
-  const visible = new Set([...payload.keys()].map((path) => path.split('/')[0] ?? path));
-  for (const name of visible) await linkVisible(folder, name);
-  for (const name of await readdir(folder)) {
-    const stale = name.startsWith('..') ? name !== version && name !== current : !visible.has(name);
-    if (stale) await rm(join(folder, name), { recursive: true, force: true });
+  const visible = new Set([...payload.keys()].map((path) => partsOf(path)[0] ?? path));
+  // Visible entries that are not links are the mount points of nested volumes. Removing one would unmount its volume.
+  for (const name of visible) await volume.createSymbolicLink(name, `${current}/${name}`).catch(ignoring('EEXIST'));
+  for (const name of (await volume.names()).map(String)) {
+    if (visible.has(name) || name === version || name === current) continue;
+    if (name.startsWith('..') || (await volume.linkTarget(name)) !== undefined) await removeEntry(volume, name);
   }
 }
 
 /** Whether `writeAtomically` has ever come to its end there. */
 export async function hasFiles(folder: string): Promise<boolean> {
-  return (await linkTarget(join(folder, current))) !== undefined;
+  await using volume = await OpenPath.trusted(folder).catch(() => undefined);
+  return (await volume?.linkTarget(current)) !== undefined;
 }
 
-async function writeVersion(target: string, payload: Payload, group: number | undefined): Promise<void> {
-  await rm(target, { recursive: true, force: true });
-  await makeFolder(target, group);
-  for (const [path, { bytes, mode }] of payload) {
-    const file = join(target, path);
-    await makeFolders(target, dirname(path), group);
-    await writeFile(file, bytes);
-    // The group of the pod may read whatever its owner may (the kubelet's rule for volumes that are read only).
-    await chmod(file, group === undefined ? mode : mode | 0o440);
-    if (group !== undefined) await chown(file, 0, group);
+async function writeFile(
+  directory: OpenPath,
+  [name = '', ...rest]: readonly string[],
+  file: { readonly bytes: Uint8Array; readonly mode: number },
+  group: number | undefined,
+): Promise<void> {
+  if (rest.length > 0) {
+    await using child = await openDirectory(directory, name, group);
+    return await writeFile(child, rest, file, group);
   }
+  // Two paths may name one file, such as `a` and `./a`. The last one counts.
+  await directory.unlink(name);
+  await using written = await directory.createFile(name, [file.bytes]);
+  // The group of the pod may read whatever its owner may (the kubelet's rule for volumes that are read only).
+  await written.chmod(group === undefined ? file.mode : file.mode | 0o440);
+  if (group !== undefined) await written.chown(0, group);
 }
 
-async function makeFolders(target: string, relative: string, group: number | undefined): Promise<void> {
-  if (relative === '.') return;
-  await makeFolders(target, dirname(relative), group);
-  await makeFolder(join(target, relative), group);
-}
-
-async function makeFolder(path: string, group: number | undefined): Promise<void> {
-  await mkdir(path, { recursive: true });
-  await chmod(path, group === undefined ? 0o755 : 0o2775);
-  if (group !== undefined) await chown(path, 0, group);
-}
-
-async function linkVisible(folder: string, name: string): Promise<void> {
-  const path = join(folder, name);
-  const target = join(current, name);
-  if ((await linkTarget(path)) === target) return;
-  await rm(path, { recursive: true, force: true });
-  await symlink(target, path);
-}
-
-async function linkTarget(path: string): Promise<string | undefined> {
-  const found = await lstat(path).catch(() => undefined);
-  return found?.isSymbolicLink() === true ? await readlink(path) : undefined;
+/** Creates the directory if it is missing. */
+async function openDirectory(parent: OpenPath, name: string, group: number | undefined): Promise<OpenPath> {
+  if (await parent.makeDirectory(name, 0o755)) {
+    await using made = await parent.directory(name);
+    await made.chmod(group === undefined ? 0o755 : 0o2775);
+    if (group !== undefined) await made.chown(0, group);
+  }
+  return await parent.directory(name);
 }
 
 function digest(payload: Payload, group: number | undefined): string {

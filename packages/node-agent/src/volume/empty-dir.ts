@@ -1,7 +1,8 @@
-import { mkdir } from 'node:fs/promises';
 import { type EmptyDirVolumeSource, wholeAmount } from '@berth/api';
+import { makeDirectory } from './files/agent-files.ts';
+import { makeOpenDirectory, openToAll } from './files/open-directory.ts';
+import { OpenPath } from './files/open-path.ts';
 import type { MountTool } from './mount-tool.ts';
-import { makeOpenFolder, openToAll } from './open-folder.ts';
 import type { PodFolders } from './pod-folders.ts';
 
 export interface EmptyDirPlace {
@@ -16,10 +17,11 @@ export interface EmptyDirPlace {
 export async function makeEmptyDir(place: EmptyDirPlace, source: EmptyDirVolumeSource): Promise<void> {
   const { folders, mounts, path, group } = place;
   const own = folders.own(path);
-  if (source.medium !== 'Memory') return await makeOpenFolder(own, group);
-  await mkdir(own, { recursive: true });
+  if (source.medium !== 'Memory') return await makeOpenDirectory(own, group);
+  await makeDirectory(own);
   if (await mounts.isMounted(path)) return;
   const size = source.sizeLimit === undefined ? undefined : wholeAmount(source.sizeLimit);
   await mounts.mountMemory(path, size === undefined || size === 0 ? undefined : size);
-  await openToAll(own, group);
+  await using mounted = await OpenPath.trusted(own);
+  await openToAll(mounted, group);
 }

@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import { messageOf } from '../engine/engine-error.ts';
 import type { HostCommands } from '../host/host-commands.ts';
 
@@ -10,9 +9,9 @@ interface FileSystem {
 
 /** Keeps folders to a size by project quotas, which ext4 and XFS have when they are mounted with `prjquota`. */
 export class FolderQuota {
-  readonly #commands: Pick<HostCommands, 'mountTable' | 'runOnMachine'>;
+  readonly #commands: Pick<HostCommands, 'readMountTable' | 'runOnMachine'>;
 
-  constructor(commands: Pick<HostCommands, 'mountTable' | 'runOnMachine'>) {
+  constructor(commands: Pick<HostCommands, 'readMountTable' | 'runOnMachine'>) {
     this.#commands = commands;
   }
 
@@ -36,7 +35,7 @@ export class FolderQuota {
 
   /** The mount that a path lies on is the last one of the deepest mount point above it (proc(5)). */
   async #fileSystemOf(path: string): Promise<FileSystem> {
-    const table = await readFile(this.#commands.mountTable, 'utf8');
+    const table = await this.#commands.readMountTable();
     let found: FileSystem = { mountPoint: '/', hasQuotas: false };
     for (const line of table.split('\n')) {
       const [left = '', right = ''] = line.split(' - ');

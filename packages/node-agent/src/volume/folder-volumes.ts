@@ -1,5 +1,3 @@
-import { rename, rm, stat } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
 import {
   checkDnsSubdomain,
   folderMadeAnnotation,
@@ -11,8 +9,10 @@ import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';
+import { makeOpenDirectory } from './files/open-directory.ts';
+import { ignoring, OpenPath } from './files/open-path.ts';
+import { removeEntry } from './files/remove-tree.ts';
 import type { FolderQuota } from './folder-quota.ts';
-import { makeOpenFolder } from './open-folder.ts';
 import type { PodFolders } from './pod-folders.ts';
 
 /** Pause before a folder that could not be removed is tried again. */
@@ -57,7 +57,7 @@ export class FolderVolumes implements Disposable {
     const own = folders.own(path);
     const wasMade = annotations?.[folderMadeAnnotation] !== undefined;
     // Whoever the program runs as must be able to write; the folder above lets nobody else in.
-    if (!wasMade) await makeOpenFolder(own, undefined);
+    if (!wasMade) await makeOpenDirectory(own, undefined);
     else if (!(await exists(own)))
       throw new Error(
         `the folder of volume ${name} is missing: ${path} held its data; was it removed, or its disk not mounted?`,
@@ -88,11 +88,12 @@ export class FolderVolumes implements Disposable {
     const { signal } = this.#closing;
     while (!signal.aborted) {
       try {
-        const own = folders.own(this.#pathOf(folder));
-        // Away at once under its name: half a volume must never be taken for a whole one.
-        const ending = join(dirname(own), `.ending-${folder}`);
-        if (await exists(own)) await rename(own, ending);
-        await rm(ending, { recursive: true, force: true });
+        this.#pathOf(folder);
+        await using volumes = await OpenPath.trusted(folders.own(folders.persistent));
+        // Renamed first, so that a partly removed volume is never taken for a whole one.
+        const ending = `.ending-${folder}`;
+        await volumes.move(folder, volumes, ending).catch(ignoring('ENOENT'));
+        await removeEntry(volumes, ending);
         this.#sizes.delete(folder);
         log.info({ volume: name }, 'the folder of a persistent volume was removed');
         report({ name, uid, gone: true });
@@ -115,10 +116,6 @@ export class FolderVolumes implements Disposable {
 }
 
 async function exists(path: string): Promise<boolean> {
-  try {
-    return (await stat(path)).isDirectory();
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false;
-    throw error;
-  }
+  await using found = await OpenPath.trusted(path).catch(ignoring('ENOENT'));
+  return (await found?.stat())?.isDirectory() === true;
 }

@@ -1,4 +1,3 @@
-import { readFile } from 'node:fs/promises';
 import type { NFSVolumeSource } from '@berth/api';
 import type { BindMount } from '../engine/container-spec.ts';
 import { messageOf } from '../engine/engine-error.ts';
@@ -28,9 +27,8 @@ export class MountTool {
     await this.#commands.runOnMachine('mount', ['-n', '-t', 'tmpfs', '-o', options, 'tmpfs', path]);
   }
 
-  /** Mounts an open file or folder at `path`, whatever its name leads to by now. */
-  async mountOpen(descriptor: number, path: string, propagation: BindMount['propagation']): Promise<void> {
-    const source = `/proc/${process.pid}/fd/${descriptor}`;
+  /** Mounts an open file or directory at `path`. `source` names its descriptor below `/proc`. */
+  async mountOpen(source: string, path: string, propagation: BindMount['propagation']): Promise<void> {
     const options = ['-n', '--no-canonicalize', '--rbind', `--make-${propagation}`];
     await this.#commands.runOnMachine('mount', [...options, source, path]);
   }
@@ -59,15 +57,16 @@ export class MountTool {
     if (points.length === 0) return;
     // What lies inside of a shared mount would else be unmounted where it came from, too.
     for (const point of points.filter((outer) => points.some((inner) => inner.startsWith(`${outer}/`))))
-      await this.#commands.runOnMachine('mount', ['-n', '--make-private', point]);
-    await this.#commands.runOnMachine('umount', ['-n', '-l', ...points]);
+      await this.#commands.runOnMachine('mount', ['-n', '--no-canonicalize', '--make-private', point]);
+    // With -c and -i, `umount` does not access the file system, whose server may be unreachable.
+    await this.#commands.runOnMachine('umount', ['-n', '-l', '-c', '-i', ...points]);
     const [left] = await this.below(path);
     if (left !== undefined) throw new Error(`${left} is still mounted`);
   }
 
   /** `/proc/PID/mountinfo`, fifth field, with its octal escapes undone (proc(5)). */
   async #points(): Promise<readonly string[]> {
-    const table = await readFile(this.#commands.mountTable, 'utf8');
+    const table = await this.#commands.readMountTable();
     return table.split('\n').map((line) =>
       (line.split(' ')[4] ?? '').replace(/\\([0-7]{3})/g, (_, octal: string) => {
         return String.fromCharCode(Number.parseInt(octal, 8));

@@ -1,5 +1,3 @@
-import { mkdir, open, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { dirname } from 'node:path';
 import type { Pod, Volume } from '@berth/api';
 import type { DriverMounter } from '../csi/driver-mounter.ts';
 import { formatResolverSettings, podResolverSettings, type ResolverSettings } from '../dns/resolver-settings.ts';
@@ -8,6 +6,9 @@ import { type PodFiles, PodStepError } from '../pod/pod-ports.ts';
 import { hasFiles, writeAtomically } from './atomic-folder.ts';
 import type { CertificateBook } from './certificate-book.ts';
 import { makeEmptyDir } from './empty-dir.ts';
+import { listNames, readStart, readText, writeInPlace } from './files/agent-files.ts';
+import { removeTree } from './files/remove-tree.ts';
+import type { VolumeAccess } from './files/volume-operations.ts';
 import { prepareHostPath } from './host-path.ts';
 import { hostsFile, machineHostsFile, podHostname } from './identity-files.ts';
 import type { MountTool } from './mount-tool.ts';
@@ -23,6 +24,7 @@ const terminationBytesMax = 4096;
 export interface MachinePodFilesOptions {
   readonly folders: PodFolders;
   readonly mounts: MountTool;
+  readonly access: VolumeAccess;
   readonly sources: Omit<PayloadSources, 'certificates' | 'tokens'>;
   readonly tokens: TokenBook;
   readonly certificates: CertificateBook;
@@ -75,7 +77,7 @@ export class MachinePodFiles implements PodFiles {
       else if (volume.emptyDir !== undefined) {
         await makeEmptyDir({ folders, mounts, path: volumePath(folders, pod, volume), group }, volume.emptyDir);
       } else if (isMounted(volume)) await mounter.mount(pod, volume);
-      else if (volume.hostPath !== undefined) await prepareHostPath(folders, volume.name, volume.hostPath);
+      else if (volume.hostPath !== undefined) await prepareHostPath(this.#options, volume.name, volume.hostPath);
       else return mountError(volume.name, 'this kind of volume is not served by this node');
       return undefined;
     } catch (error) {
@@ -91,7 +93,7 @@ export class MachinePodFiles implements PodFiles {
     const resolver = podResolverSettings(pod, cluster(), await machineResolver());
     const hosts =
       pod.spec.hostNetwork === true
-        ? machineHostsFile(pod, await readFile(folders.own('/etc/hosts'), 'utf8').catch(() => ''))
+        ? machineHostsFile(pod, (await readText(folders.own('/etc/hosts')).catch(() => '')) ?? '')
         : hostsFile(pod, podIp, clusterDomain);
     const wanted = {
       hosts,
@@ -99,17 +101,14 @@ export class MachinePodFiles implements PodFiles {
       'resolv.conf': formatResolverSettings(resolver),
     } as const;
     for (const file of ['hosts', 'hostname', 'resolv.conf'] as const) {
-      await writeInPlace(folders.own(folders.identityFile(uid, file)), wanted[file]);
+      await writeInPlace(folders.own(folders.identityFile(uid, file)), Buffer.from(wanted[file]), 0o644);
     }
   }
 
   async readTermination(uid: string, container: string, attempt: number): Promise<string> {
     const { folders } = this.#options;
-    const file = await open(folders.own(folders.terminationFile(uid, container, attempt)), 'r').catch(() => undefined);
-    if (file === undefined) return '';
-    await using _file = file;
-    const { buffer, bytesRead } = await file.read(Buffer.alloc(terminationBytesMax));
-    return buffer.subarray(0, bytesRead).toString('utf8');
+    const path = folders.own(folders.terminationFile(uid, container, attempt));
+    return (await readStart(path, terminationBytesMax))?.toString('utf8') ?? '';
   }
 
   async unmount(uid: string): Promise<void> {
@@ -121,19 +120,19 @@ export class MachinePodFiles implements PodFiles {
   }
 
   async release(uid: string): Promise<void> {
-    const { folders } = this.#options;
+    const { folders, mounts } = this.#options;
     // Before the notes of what drivers have mounted go with the rest.
     await this.unmount(uid);
-    for (const path of [folders.podInMemory(uid), folders.podOnDisk(uid)]) {
-      await rm(folders.own(path), { recursive: true, force: true });
-    }
+    // A container with bidirectional propagation can leave mounts in an emptyDir volume.
+    await mounts.unmountBelow(folders.podOnDisk(uid));
+    for (const path of [folders.podInMemory(uid), folders.podOnDisk(uid)]) await removeTree(folders.own(path));
   }
 
   /** Pods of which files are left here. */
   async uids(): Promise<readonly string[]> {
     const { folders } = this.#options;
     const found = await Promise.all(
-      [folders.onDisk, folders.inMemory].map((path) => readdir(folders.own(path)).catch(() => [])),
+      [folders.onDisk, folders.inMemory].map((path) => listNames(folders.own(path)).catch(() => [])),
     );
     return [...new Set(found.flat())];
   }
@@ -160,11 +159,4 @@ export function volumePath(folders: PodFolders, pod: Pod, volume: Volume): strin
  */
 export function isMadeFromObjects({ configMap, secret, downwardAPI, projected }: Volume): boolean {
   return [configMap, secret, downwardAPI, projected].some((source) => source !== undefined);
-}
-
-/** The file is mounted into containers: it keeps its inode, and is left alone when it says what it should. */
-async function writeInPlace(path: string, text: string): Promise<void> {
-  if ((await readFile(path, 'utf8').catch(() => undefined)) === text) return;
-  await mkdir(dirname(path), { recursive: true });
-  await writeFile(path, text, { mode: 0o644 });
 }

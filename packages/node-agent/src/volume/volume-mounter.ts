@@ -1,5 +1,3 @@
-import { mkdir, open, writeFile } from 'node:fs/promises';
-import { dirname } from 'node:path';
 import {
   type NFSVolumeSource,
   type PersistentVolume,
@@ -13,18 +11,18 @@ import {
 import type { ConfigView } from '../container/config-store.ts';
 import type { Claimed, DriverMounter, VolumeUse } from '../csi/driver-mounter.ts';
 import type { EventSink } from '../pod/pod-ports.ts';
+import { bindMount } from './bind-mount.ts';
+import { makeDirectory } from './files/agent-files.ts';
+import type { VolumeAccess } from './files/volume-operations.ts';
 import type { FolderVolumes } from './folder-volumes.ts';
 import { prepareHostPath } from './host-path.ts';
 import type { MountTool } from './mount-tool.ts';
 import type { PodFolders } from './pod-folders.ts';
-import { giveToGroup } from './volume-ownership.ts';
-
-/** Linux' O_PATH (fcntl.h), which Node does not name. */
-const pathOnly = 0o10000000;
 
 export interface VolumeMounterOptions {
   readonly folders: PodFolders;
   readonly mounts: MountTool;
+  readonly access: VolumeAccess;
   readonly config: ConfigView;
   readonly folderVolumes: Pick<FolderVolumes, 'grow' | 'open'>;
   readonly drivers: DriverMounter;
@@ -66,22 +64,23 @@ export class VolumeMounter {
   }
 
   async #mountAt(target: string, use: VolumeUse): Promise<void> {
-    const { folders, mounts } = this.#options;
+    const { access, folders, mounts } = this.#options;
     const { claimed, pod, volume } = use;
     const behind = claimed?.volume;
     if (behind !== undefined) checkVolumeMode(use, behind);
     const origin = behind === undefined ? await this.#inline(use) : await this.#originOf(use, behind);
     if ('nfs' in origin) {
-      await mkdir(folders.own(target), { recursive: true });
+      await makeDirectory(folders.own(target));
       await mounts.mountNfs(origin.nfs, target, behind?.spec?.mountOptions ?? []);
       return;
     }
     const { fsGroup, fsGroupChangePolicy } = pod.spec.securityContext ?? {};
     if (fsGroup !== undefined && origin.isOwnable && volume.persistentVolumeClaim?.readOnly !== true)
-      await giveToGroup(folders.own(origin.path), fsGroup, {
+      await access.run('giveToGroup', folders.own(origin.path), {
+        group: fsGroup,
         onlyIfRootDiffers: fsGroupChangePolicy === 'OnRootMismatch',
       });
-    await this.#bind(origin.path, target);
+    await bindMount(this.#options, { root: origin.path, subPath: '', create: 'nothing' }, target, 'rslave');
   }
 
   #claimed({ metadata }: Pod, { isEphemeral, name }: PodClaim): Claimed {
@@ -100,7 +99,7 @@ export class VolumeMounter {
   }
 
   async #originOf(use: VolumeUse, volume: PersistentVolume): Promise<Origin> {
-    const { drivers, folders, folderVolumes } = this.#options;
+    const { drivers, folderVolumes } = this.#options;
     const { name } = use.volume;
     const { hostPath, local, nfs, volumeMode } = volume.spec ?? {};
     if (volumeFolder(volume) !== undefined) {
@@ -110,12 +109,12 @@ export class VolumeMounter {
     }
     if (nfs !== undefined) return { nfs };
     if (hostPath !== undefined) {
-      await prepareHostPath(folders, name, hostPath);
+      await prepareHostPath(this.#options, name, hostPath);
       return { path: hostPath.path, isOwnable: false };
     }
     if (local !== undefined) {
       const isBlock = volumeMode === 'Block';
-      await prepareHostPath(folders, name, { path: local.path, type: isBlock ? 'BlockDevice' : 'Directory' });
+      await prepareHostPath(this.#options, name, { path: local.path, type: isBlock ? 'BlockDevice' : 'Directory' });
       return { path: local.path, isOwnable: !isBlock };
     }
     if (volume.spec?.csi !== undefined) return await drivers.mount(use);
@@ -133,20 +132,6 @@ export class VolumeMounter {
   async #inline(use: VolumeUse): Promise<Origin> {
     const { nfs } = use.volume;
     return nfs === undefined ? await this.#options.drivers.mount(use) : { nfs };
-  }
-
-  /** By an open file: what is mounted is what was looked at. */
-  async #bind(source: string, target: string): Promise<void> {
-    const { folders, mounts } = this.#options;
-    const own = folders.own(target);
-    await using found = await open(folders.own(source), pathOnly);
-    if ((await found.stat()).isDirectory()) {
-      await mkdir(own, { recursive: true });
-    } else {
-      await mkdir(dirname(own), { recursive: true });
-      await writeFile(own, '');
-    }
-    await mounts.mountOpen(found.fd, target, 'rslave');
   }
 }
 

@@ -1,7 +1,7 @@
 import files from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 
-type Call = 'chmod' | 'chown' | 'readdir' | 'readFile' | 'rename' | 'writeFile';
+type Call = keyof typeof files;
 
 /** Stands in for a call; `real` carries it out. */
 type StandIn = (path: string, real: () => Promise<unknown>) => Promise<unknown>;
@@ -17,11 +17,29 @@ export function intercept(call: Call, standIn: StandIn): Disposable {
   return { [Symbol.dispose]: () => put(real) };
 }
 
+/** Until it is disposed of, `before` runs ahead of every function of `node:fs/promises` that this process calls. */
+export function beforeEveryCall(before: () => void): Disposable {
+  const stack = new DisposableStack();
+  for (const call of Object.keys(files) as Call[]) {
+    if (typeof files[call] !== 'function') continue;
+    stack.use(
+      intercept(call, (_path, real) => {
+        before();
+        return real();
+      }),
+    );
+  }
+  return stack;
+}
+
 /** Such calls fail for paths that hold `part`, as they do when the process has too many files open. */
 export function failing(call: Call, part = ''): Disposable {
   const error = Object.assign(new Error('EMFILE: too many open files'), { code: 'EMFILE' });
   return intercept(call, (path, real) => (path.includes(part) ? Promise.reject(error) : real()));
 }
+
+/** Keeps the stopped work reachable, because Node warns when it collects an open file. */
+const never = new Promise<never>(() => undefined);
 
 /** Runs `work` as a process that is killed right before its first such call for a path that holds `part`: it never goes on. */
 export async function killedAt(call: Call, part: string, work: () => Promise<unknown>): Promise<void> {
@@ -29,7 +47,7 @@ export async function killedAt(call: Call, part: string, work: () => Promise<unk
   using _call = intercept(call, (path, real) => {
     if (!path.includes(part)) return real();
     reached.resolve();
-    return new Promise(() => undefined);
+    return never;
   });
   await Promise.race([reached.promise, work()]);
 }

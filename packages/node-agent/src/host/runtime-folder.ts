@@ -1,6 +1,6 @@
 import { chmod, mkdir, statfs } from 'node:fs/promises';
-import type { MountTool } from './mount-tool.ts';
-import type { PodFolders } from './pod-folders.ts';
+import type { MountTool } from '../volume/mount-tool.ts';
+import type { PodFolders } from '../volume/pod-folders.ts';
 
 const tmpfsMagic = 0x01021994;
 const ramfsMagic = 0x858458f6;

@@ -1,0 +1,65 @@
+import { constants } from 'node:fs';
+import { chmod, mkdir, open, readdir, readFile, rmdir, unlink } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { unlessMissing } from '../../host/whole-file.ts';
+import { ignoring } from './open-path.ts';
+
+// These functions take paths. Use them only for entries of directories that no pod can write, such as `pods/UID`.
+// Inside a volume, use `OpenPath`.
+
+const { O_CREAT, O_NOFOLLOW, O_RDONLY, O_RDWR } = constants;
+
+/** Creates missing parents too. Does not access what is mounted at `path`, which may be an unreachable NFS server. */
+export async function makeDirectory(path: string, mode = 0o755): Promise<void> {
+  await mkdir(dirname(path), { recursive: true });
+  await mkdir(path, mode).catch(ignoring('EEXIST'));
+}
+
+/** Creates a directory or an empty file on which something of the same kind can be mounted. */
+export async function makeMountTarget(path: string, { isDirectory }: { readonly isDirectory: boolean }): Promise<void> {
+  await (isDirectory ? makeDirectory(path) : ensureFile(path, 0o644));
+}
+
+/** Creates the file if it is missing, and keeps its content otherwise. */
+export async function ensureFile(path: string, mode: number): Promise<void> {
+  await makeDirectory(dirname(path));
+  await (await open(path, O_RDONLY | O_CREAT | O_NOFOLLOW)).close();
+  await chmod(path, mode);
+}
+
+/** For a file that is mounted into containers: it keeps its inode, and is not written when it has this content. */
+export async function writeInPlace(path: string, content: Uint8Array, mode: number): Promise<void> {
+  if ((await readStart(path, content.length + 1))?.equals(content) !== true) {
+    await makeDirectory(dirname(path));
+    await using file = await open(path, O_RDWR | O_CREAT | O_NOFOLLOW, mode);
+    await file.truncate();
+    await file.writeFile(content);
+  }
+  await chmod(path, mode);
+}
+
+/** The first bytes of a file that a container may have made very large. Undefined when it is missing. */
+export async function readStart(path: string, bytesMax: number): Promise<Buffer | undefined> {
+  await using file = await open(path, O_RDONLY | O_NOFOLLOW).catch(unlessMissing);
+  const read = await file?.read(Buffer.alloc(bytesMax));
+  return read?.buffer.subarray(0, read.bytesRead);
+}
+
+/** Undefined when the file is missing. */
+export function readText(path: string): Promise<string | undefined> {
+  return readFile(path, 'utf8').catch(unlessMissing);
+}
+
+/** Empty when the directory is missing. Rejects when it cannot be read. */
+export async function listNames(path: string): Promise<readonly string[]> {
+  return (await readdir(path).catch(unlessMissing)) ?? [];
+}
+
+export function removeFile(path: string): Promise<void> {
+  return unlink(path).catch(unlessMissing);
+}
+
+/** Does nothing when the directory has entries or something is mounted on it. */
+export function removeIfEmpty(path: string): Promise<void> {
+  return rmdir(path).catch(() => undefined);
+}

@@ -1,0 +1,108 @@
+import { basename, dirname } from 'node:path';
+import { makeDirectory } from './agent-files.ts';
+import { fillVolume } from './fill-volume.ts';
+import { ignoring, OpenPath, type Stats } from './open-path.ts';
+import { removeTree } from './remove-tree.ts';
+import { openSubPath, type SubPath } from './sub-path.ts';
+import { giveToGroup } from './volume-ownership.ts';
+
+export type FileKind = 'directory' | 'file' | 'socket' | 'character device' | 'block device';
+
+/** A file that is kept open while the caller mounts it. */
+export interface PinnedFile {
+  /** Below `/proc`; valid until the callback returns. */
+  readonly path: string;
+  readonly isDirectory: boolean;
+}
+
+/** What each operation takes and returns. `callback` is what it asks of its caller while it runs. */
+interface Signatures {
+  /** Undefined when the path is missing. `id` is the same for all paths of one file. */
+  readonly inspect: { result: { readonly kind: FileKind; readonly id: string } | undefined };
+  readonly create: { input: { readonly kind: 'directory' | 'file' } };
+  readonly giveToGroup: { input: Parameters<typeof giveToGroup>[1] };
+  readonly pin: { input: SubPath; callback: (file: PinnedFile) => Promise<void> };
+  /** The callback returns the next bytes of the archive, and undefined after the last. */
+  readonly fill: { input: { readonly nodeKey: string }; callback: () => Promise<Uint8Array | undefined> };
+  readonly remove: object;
+}
+
+export type OperationName = keyof Signatures;
+type Part<N extends OperationName, K extends string> = Signatures[N] extends Record<K, infer T> ? T : undefined;
+export type OperationInput<N extends OperationName> = Part<N, 'input'>;
+export type OperationCallback<N extends OperationName> = Part<N, 'callback'>;
+export type OperationResult<N extends OperationName> = Part<N, 'result'>;
+
+/** Runs operations on volumes, which may lie on a server that does not answer. */
+export interface VolumeAccess {
+  /** `path` is the agent's own path of a volume. No pod can change it, but pods can change everything below it. */
+  run<N extends OperationName>(
+    name: N,
+    path: string,
+    input?: OperationInput<N>,
+    callback?: OperationCallback<N>,
+  ): Promise<OperationResult<N>>;
+}
+
+interface Call<N extends OperationName> {
+  readonly path: string;
+  readonly input: OperationInput<N>;
+  readonly callback: OperationCallback<N>;
+  readonly onProgress: () => void;
+}
+
+const operations: { readonly [N in OperationName]: (call: Call<N>) => Promise<OperationResult<N>> } = {
+  async inspect({ path }) {
+    await using found = await OpenPath.trusted(path).catch(ignoring('ENOENT', 'ENOTDIR'));
+    if (found === undefined) return undefined;
+    await found.contactFileSystem();
+    const stats = await found.stat();
+    return { kind: kindOf(stats), id: `${stats.dev} ${stats.ino}` };
+  },
+  async create({ input, path }) {
+    if (input.kind === 'directory') return void (await makeDirectory(path));
+    await using parent = await OpenPath.trusted(dirname(path));
+    await using file = await parent.createFile(basename(path), []).catch(ignoring('EEXIST'));
+    await file?.chmod(0o644);
+  },
+  async giveToGroup({ input, onProgress, path }) {
+    await using volume = await OpenPath.trusted(path, onProgress);
+    await giveToGroup(volume, input);
+  },
+  async pin({ callback, input, onProgress, path }) {
+    await using volume = await OpenPath.trusted(path, onProgress);
+    await using found = await openSubPath(volume, input);
+    await callback({ path: found.pathForOtherProcess, isDirectory: (await found.stat()).isDirectory() });
+  },
+  async fill({ callback, input, onProgress, path }) {
+    await using volume = await OpenPath.trusted(path, onProgress);
+    await fillVolume(volume, { ...input, openArchive: () => readChunks(callback) });
+  },
+  async remove({ onProgress, path }) {
+    await removeTree(path, onProgress);
+  },
+};
+
+/** Runs operations in this process. `onProgress` is called whenever a file system has answered. */
+export function directAccess(onProgress: () => void = () => {}): VolumeAccess {
+  return {
+    run: <N extends OperationName>(name: N, path: string, input?: OperationInput<N>, callback?: OperationCallback<N>) =>
+      operations[name]({ path, input, callback, onProgress } as Call<N>),
+  };
+}
+
+/** Undefined when there is not even one chunk. */
+async function readChunks(next: () => Promise<Uint8Array | undefined>): Promise<AsyncIterable<Uint8Array> | undefined> {
+  const first = await next();
+  async function* chunks(): AsyncGenerator<Uint8Array> {
+    for (let chunk = first; chunk !== undefined; chunk = await next()) yield chunk;
+  }
+  return first === undefined ? undefined : chunks();
+}
+
+function kindOf(stats: Stats): FileKind {
+  if (stats.isDirectory()) return 'directory';
+  if (stats.isSocket()) return 'socket';
+  if (stats.isCharacterDevice()) return 'character device';
+  return stats.isBlockDevice() ? 'block device' : 'file';
+}
