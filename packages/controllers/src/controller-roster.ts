@@ -51,7 +51,7 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     extensionAuthenticationController(settings),
     kubernetesServiceController(settings),
     serviceAddressController(settings),
-    deploymentController,
+    deploymentController(settings),
     daemonSetController,
     statefulSetController,
     jobController,

@@ -136,6 +136,17 @@ export interface NodeSession {
   readonly connected: boolean;
   /** Of the change to `connected`, in milliseconds on the clock of `now.monotonicMs`. */
   readonly sinceMonotonicMs: number;
+  /** The latest periods without a session from which the node has returned, oldest first. */
+  readonly absences?: readonly NodeAbsence[];
+  /** No server reports a session, but one set the node to `Ready` at `sinceMonotonicMs`: its reports may not reach the leader. */
+  readonly isUnreported?: true;
+}
+
+export interface NodeAbsence {
+  readonly durationMs: number;
+  readonly endMonotonicMs: number;
+  /** Another agent process returned: the agent or its machine was restarted. */
+  readonly isRestart: boolean;
 }
 
 export interface ApiServerAddress {

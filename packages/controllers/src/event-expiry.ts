@@ -2,6 +2,7 @@ import { type Event, parseTime, resources, type Stored } from '@berth/api';
 import type { Controller, Plan } from './controller.ts';
 import { objectKey } from './object-key.ts';
 import type { ControllerSettings } from './settings.ts';
+import { remainingDelayMs } from './stored-time.ts';
 
 const allEvents = '*events';
 
@@ -22,7 +23,7 @@ export function eventExpiryController(settings: Pick<ControllerSettings, 'eventL
       const dated = view
         .of(resources.events)
         .list()
-        .map((event) => ({ event, remainingMs: lastSeenMs(event) + settings.eventLifetimeMs - now.wallMs }));
+        .map((event) => ({ event, remainingMs: remainingDelayMs(lastSeenMs(event), settings.eventLifetimeMs, now) }));
       const expired = dated.filter(({ remainingMs }) => remainingMs <= 0);
       const next = dated.reduce(
         (least, { remainingMs }) => (remainingMs > 0 ? Math.min(least, remainingMs) : least),

@@ -2,6 +2,7 @@ export type * from './controller.ts';
 export { everyKind } from './controller.ts';
 export { allControllers } from './controller-roster.ts';
 export { holdsOwner, isOwnerOver } from './garbage-collector/premises.ts';
+export { wasReadyWhenDisconnected } from './pod-disconnection.ts';
 export { type ControllerSettings, defaultTimings, type NodeLossSettings } from './settings.ts';
 export { claimSharing } from './volume/claim-sharing.ts';
 export { folderFault, newFolderVolume } from './volume/folder-provisioning.ts';

@@ -1,11 +1,13 @@
 import { formatTime, type Pod, parseTime, resources, type Stored } from '@berth/api';
 import { withCondition } from './conditions.ts';
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write } from './controller.ts';
+import { evictionDelayMs } from './node-lifecycle/eviction-pace.ts';
 import { compareAge, objectKey } from './object-key.ts';
 import { isDeleting } from './ownership.ts';
 import { commonSilenceMs, disconnection } from './pod-disconnection.ts';
 import { isFinished } from './pod-state.ts';
 import type { ControllerSettings } from './settings.ts';
+import { remainingDelayMs } from './stored-time.ts';
 import { toleratedMs, unreachableTaint } from './toleration.ts';
 import { writesAlone } from './volume/claim-sharing.ts';
 
@@ -51,6 +53,7 @@ function collect(pod: Stored<Pod>, view: View, now: Now, settings: Settings): Pl
   const end = { writes: [...failure(pod, now), ...(isRemoved(pod) ? [] : [removal(pod)])] };
   const nodeName = pod.spec.nodeName ?? '';
   if (nodeName === '') return isDeleting(pod) ? end : { writes: [] };
+  // No pod can be bound to a node that does not exist, so this one was deleted.
   if (view.of(resources.nodes).get(nodeName) === undefined) return end;
   const disconnected = disconnection(pod);
   if (disconnected === undefined) return { writes: [] };
@@ -59,10 +62,10 @@ function collect(pod: Stored<Pod>, view: View, now: Now, settings: Settings): Pl
   // Whoever took over its volume would be the second to write it: only its node can say that it has ended, or an administrator that the node has.
   if (tolerated === Number.POSITIVE_INFINITY || writesAlone(pod, view)) return { writes: [] };
   const since = parseTime(disconnected.lastTransitionTime ?? '') ?? now.wallMs;
-  const remainingMs = Math.max(
-    since + Math.max(settings.lostPodLifetimeMs, tolerated ?? 0) - now.wallMs,
-    commonSilenceMs(view, now, settings.lostPodLifetimeMs),
-  );
+  const lifetimeMs = Math.max(settings.lostPodLifetimeMs, tolerated ?? 0);
+  const remainingMs =
+    Math.max(remainingDelayMs(since, lifetimeMs, now), commonSilenceMs(view, now, lifetimeMs)) ||
+    evictionDelayMs(nodeName, lifetimeMs, view, now);
   return remainingMs <= 0 ? end : { writes: [], requeueAfterMs: remainingMs };
 }
 

@@ -2,6 +2,7 @@ import { isFinalPhase, type Pod, type PodCondition, parseTime, type Stored } fro
 import { findCondition } from './conditions.ts';
 import type { Now } from './controller.ts';
 import { isDeleting } from './ownership.ts';
+import { remainingDelayMs } from './stored-time.ts';
 
 /** All containers have ended and none will start again. */
 export function isFinished(pod: Stored<Pod>): boolean {
@@ -14,7 +15,7 @@ const failureRestMs = 2_000;
 /** Until a pod that has ended may be replaced; 0: now. */
 export function restAfterEndMs(pod: Stored<Pod>, now: Now): number {
   const madeMs = parseTime(pod.metadata.creationTimestamp) ?? 0;
-  return isFinished(pod) ? Math.max(0, madeMs + failureRestMs - now.wallMs) : 0;
+  return isFinished(pod) ? remainingDelayMs(madeMs, failureRestMs, now) : 0;
 }
 
 /** Counts for whoever asked for it: neither finished nor on its way out. */
@@ -36,5 +37,5 @@ export function availableInMs(pod: Stored<Pod>, minReadySeconds: number, now: No
   if (ready?.status !== 'True') return undefined;
   if (minReadySeconds === 0) return 0;
   const since = parseTime(ready.lastTransitionTime ?? '') ?? now.wallMs;
-  return Math.max(0, since + minReadySeconds * 1000 - now.wallMs);
+  return remainingDelayMs(since, minReadySeconds * 1000, now);
 }

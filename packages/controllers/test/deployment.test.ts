@@ -3,15 +3,16 @@ import { expect, test } from 'vitest';
 import { deploymentController } from '../src/deployment/deployment-controller.ts';
 import { gatherFamily } from '../src/deployment/family.ts';
 import { cleanupWrites } from '../src/deployment/revision-history.ts';
-import { condition, replicaSet } from './fixtures.ts';
+import { condition, replicaSet, settings } from './fixtures.ts';
 import { runTwice } from './loops.ts';
 import { Rollout, revision } from './rollout.ts';
 
+const controller = deploymentController(settings);
 const key = 'default/web';
 
 test('makes a ReplicaSet named after the hash of the template, at revision 1', () => {
   const rollout = new Rollout(3);
-  rollout.cluster.apply(deploymentController.reconcile(rollout.cluster, key, rollout.cluster.now));
+  rollout.cluster.apply(controller.reconcile(rollout.cluster, key, rollout.cluster.now));
   const [set] = rollout.sets;
   const hash = podTemplateHash(rollout.deployment.spec.template);
   expect(set).toMatchObject({
@@ -64,7 +65,7 @@ test('a complete Deployment says so, and then there is nothing to do', () => {
     status: 'True',
     reason: 'MinimumReplicasAvailable',
   });
-  const plan = runTwice(rollout.cluster, deploymentController, key);
+  const plan = runTwice(rollout.cluster, controller, key);
   expect(plan).toEqual({ writes: [] });
 });
 
@@ -185,10 +186,10 @@ test('a paused Deployment can be scaled, but a new template waits until it is re
 test('a rollout that does not move is called stuck after progressDeadlineSeconds', () => {
   const rollout = new Rollout(2, { progressDeadlineSeconds: 60 });
   rollout.settle();
-  const waiting = deploymentController.reconcile(rollout.cluster, key, rollout.cluster.now);
+  const waiting = controller.reconcile(rollout.cluster, key, rollout.cluster.now);
   expect(waiting.requeueAfterMs).toBe(61_000);
   rollout.cluster.advance(61_000);
-  runTwice(rollout.cluster, deploymentController, key);
+  runTwice(rollout.cluster, controller, key);
   expect(condition(rollout.deployment, 'Progressing')).toMatchObject({
     status: 'False',
     reason: 'ProgressDeadlineExceeded',
@@ -268,10 +269,10 @@ test('annotations of the Deployment reach the current ReplicaSet, but not what k
 
 test('a ReplicaSet that the registry refuses is shown on the Deployment', () => {
   const rollout = new Rollout(1);
-  const [write] = deploymentController.reconcile(rollout.cluster, key, rollout.cluster.now).writes;
-  if (write === undefined || deploymentController.refused === undefined) throw new Error('a creation was expected');
+  const [write] = controller.reconcile(rollout.cluster, key, rollout.cluster.now).writes;
+  if (write === undefined || controller.refused === undefined) throw new Error('a creation was expected');
   const refusal = { write, reason: 'Invalid', message: 'spec.template: Invalid value' };
-  rollout.cluster.apply(deploymentController.refused(rollout.cluster, key, rollout.cluster.now, refusal));
+  rollout.cluster.apply(controller.refused(rollout.cluster, key, rollout.cluster.now, refusal));
   expect(condition(rollout.deployment, 'Progressing')).toMatchObject({
     status: 'False',
     reason: 'ReplicaSetCreateError',

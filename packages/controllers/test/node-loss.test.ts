@@ -113,6 +113,8 @@ test('an original that came back broken does not cost its running replacement', 
     });
   }
   pass(10);
+  expect(present()).toHaveLength(9);
+  pass(120_000);
   expect(replacements()).toHaveLength(3);
   for (const name of originals) expect(namesOf(present())).not.toContain(name);
 });

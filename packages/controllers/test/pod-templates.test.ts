@@ -39,7 +39,7 @@ test.each<[kind: string, group: string, spec: object]>([
   const loops = new Loops(cluster, [
     cronJobController,
     daemonSetController,
-    deploymentController,
+    deploymentController(settings),
     jobController,
     replicaSetController(settings),
     statefulSetController,

@@ -17,7 +17,7 @@ export class Rollout {
 
   constructor(replicas: number, spec: object = {}) {
     this.#replicaSets = replicaSetController(settings);
-    this.loops = new Loops(this.cluster, [deploymentController, this.#replicaSets, garbageCollector]);
+    this.loops = new Loops(this.cluster, [deploymentController(settings), this.#replicaSets, garbageCollector]);
     this.cluster.create('deployments.apps', deployment(replicas, spec));
   }
 

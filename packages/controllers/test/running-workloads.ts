@@ -19,7 +19,7 @@ export const imageOf = ({ spec }: Loose): string => spec.containers?.[0]?.image 
 export class RunningWorkloads {
   readonly cluster: FakeCluster = new FakeCluster();
   readonly loops: Loops = new Loops(this.cluster, [
-    deploymentController,
+    deploymentController(settings),
     replicaSetController(settings),
     statefulSetController,
     daemonSetController,

@@ -38,7 +38,7 @@ test.each([
   const controllers = [
     daemonSetController,
     statefulSetController,
-    deploymentController,
+    deploymentController(settings),
     replicaSetController(settings),
   ];
   const loops = new Loops(cluster, controllers);

@@ -62,7 +62,7 @@ const deployment: Contract = {
   resource: 'deployments.apps',
   kind: 'Deployment',
   apiVersion: 'apps/v1',
-  controllers: [deploymentController, replicaSetController(settings)],
+  controllers: [deploymentController(settings), replicaSetController(settings)],
   wish(dice) {
     const [replicas, image, maxUnavailable] = [dice.roll(6), `image:${dice.roll(3)}`, dice.roll(2)];
     const strategy = { type: 'RollingUpdate', rollingUpdate: { maxSurge: 1 + dice.roll(2), maxUnavailable } };

@@ -26,6 +26,8 @@ const services = [
         [
           endpoint('10.244.1.3', { hostname: 'db-0' }),
           endpoint('10.244.1.4'),
+          // Its node has no contact with the servers.
+          endpoint('10.244.1.6', { hostname: 'db-1', ready: false, serving: true }),
           endpoint('10.244.1.5', { ready: false }),
         ],
         { name: 'sql', port: 5432 },
@@ -58,6 +60,7 @@ test.each<[string, RecordType, string[]]>([
   ['WEB.Default.svc.CLUSTER.local', 'A', ['A 10.96.0.10']],
   ['db.default.svc.cluster.local', 'A', ['A 10.244.1.3', 'A 10.244.1.4']],
   ['db-0.db.default.svc.cluster.local', 'A', ['A 10.244.1.3']],
+  ['db-1.db.default.svc.cluster.local', 'A', ['A 10.244.1.6']],
   ['10-244-1-4.db.default.svc.cluster.local', 'A', ['A 10.244.1.4']],
   ['10-244-1-4.default.pod.cluster.local', 'A', ['A 10.244.1.4']],
   ['portless.default.svc.cluster.local', 'A', ['A 10.244.1.9']],

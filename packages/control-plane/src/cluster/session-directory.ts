@@ -1,17 +1,25 @@
-import type { NodeSession } from '@berth/controllers';
+import type { NodeAbsence, NodeSession } from '@berth/controllers';
 import type { Clock } from '@berth/world';
 
 /** One agent's session as its server tells of it. */
 export interface ReportedSession {
   readonly nodeName: string;
   readonly connected: boolean;
+  readonly processId?: string;
 }
 
 interface KnownNode {
   /** Servers that say they have a session of this node; two while an agent moves. */
   readonly servers: Set<string>;
   sinceMonotonicMs: number;
+  /** Of the agent that was connected last. */
+  processId: string | undefined;
+  absences: readonly NodeAbsence[];
+  isUnreported: boolean;
 }
+
+/** Kept of each node; older ones are forgotten. */
+const absencesMax = 32;
 
 /**
  * Which agents are connected anywhere, as the leader has heard since it reigns. Only in memory: a new leader learns
@@ -31,9 +39,24 @@ export class SessionDirectory {
   /** Undefined: not heard of since this reign began. */
   get(nodeName: string): NodeSession | undefined {
     const node = this.#nodes.get(nodeName);
-    return node === undefined
-      ? undefined
-      : { connected: node.servers.size > 0, sinceMonotonicMs: node.sinceMonotonicMs };
+    if (node === undefined) return undefined;
+    const { absences, isUnreported, servers, sinceMonotonicMs } = node;
+    return {
+      connected: servers.size > 0,
+      sinceMonotonicMs,
+      ...(absences.length === 0 ? {} : { absences }),
+      ...(isUnreported ? { isUnreported } : {}),
+    };
+  }
+
+  /** A lost node was set to `Ready` again. If no server reports a session of it, one has a session that it cannot report: the silence starts anew. */
+  noteReady(nodeName: string): void {
+    const known = this.#nodes.get(nodeName);
+    if (known !== undefined && known.servers.size > 0) return;
+    if (known !== undefined) this.#endAbsence(known, known.processId);
+    const node = known ?? this.#add(nodeName);
+    node.sinceMonotonicMs = this.#clock.monotonicMs();
+    node.isUnreported = true;
   }
 
   /** Since when at least one agent has been connected at any time, on the monotonic clock; undefined while none is. */
@@ -51,12 +74,12 @@ export class SessionDirectory {
   replace(serverName: string, sessions: readonly ReportedSession[]): void {
     const present = new Set(sessions.filter(({ connected }) => connected).map(({ nodeName }) => nodeName));
     for (const [nodeName, { servers }] of this.#nodes)
-      if (servers.has(serverName) && !present.has(nodeName)) this.#set(serverName, nodeName, false);
-    for (const nodeName of present) this.#set(serverName, nodeName, true);
+      if (servers.has(serverName) && !present.has(nodeName)) this.#set(serverName, { nodeName, connected: false });
+    for (const session of sessions) if (session.connected) this.#set(serverName, session);
   }
 
   update(serverName: string, sessions: readonly ReportedSession[]): void {
-    for (const { nodeName, connected } of sessions) this.#set(serverName, nodeName, connected);
+    for (const session of sessions) this.#set(serverName, session);
   }
 
   /** A server is not heard of any more: neither are its agents, until they turn up elsewhere. */
@@ -71,12 +94,33 @@ export class SessionDirectory {
     this.#heardSinceMs = undefined;
   }
 
-  #set(serverName: string, nodeName: string, connected: boolean): void {
-    let node = this.#nodes.get(nodeName);
-    const wasConnected = node === undefined ? undefined : node.servers.size > 0;
-    if (node === undefined) {
-      node = { servers: new Set(), sinceMonotonicMs: 0 };
-      this.#nodes.set(nodeName, node);
+  #add(nodeName: string): KnownNode {
+    const node: KnownNode = {
+      servers: new Set(),
+      sinceMonotonicMs: 0,
+      processId: undefined,
+      absences: [],
+      isUnreported: false,
+    };
+    this.#nodes.set(nodeName, node);
+    return node;
+  }
+
+  #endAbsence(node: KnownNode, processId: string | undefined): void {
+    const endMonotonicMs = this.#clock.monotonicMs();
+    const durationMs = endMonotonicMs - node.sinceMonotonicMs;
+    const absence = { durationMs, endMonotonicMs, isRestart: processId !== node.processId };
+    node.absences = [...node.absences, absence].slice(-absencesMax);
+  }
+
+  #set(serverName: string, { connected, nodeName, processId }: ReportedSession): void {
+    const known = this.#nodes.get(nodeName);
+    const wasConnected = known === undefined ? undefined : known.servers.size > 0;
+    const node = known ?? this.#add(nodeName);
+    if (connected) {
+      if (wasConnected === false) this.#endAbsence(node, processId);
+      node.processId = processId;
+      node.isUnreported = false;
     }
     if (connected) node.servers.add(serverName);
     else node.servers.delete(serverName);

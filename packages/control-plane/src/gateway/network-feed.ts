@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type Node, resources } from '@berth/api';
+import { type Node, type Pod, resources, type Stored } from '@berth/api';
+import { wasReadyWhenDisconnected } from '@berth/controllers';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
@@ -8,7 +9,7 @@ import { networkTable, nodeRoute } from './network-table.ts';
 /** A burst of changes, such as the slices of a rolling update, becomes one table. */
 const coalesceMs = 20;
 
-const { endpointSlices, nodes, services } = resources;
+const { endpointSlices, nodes, pods, services } = resources;
 const shown: ReadonlySet<string> = new Set([services, endpointSlices, nodes].map(({ resource }) => resource));
 
 /** The one network table of the cluster, made anew when something in it changes; all sessions share it. */
@@ -31,7 +32,9 @@ export class NetworkFeed implements Disposable {
   }
 
   consider({ resource, before, after }: ObjectChange): void {
-    if (!shown.has(resource) || this.#pending !== undefined || this.#table === undefined) return;
+    const isShown =
+      resource === pods.resource ? isDisconnectedHost(before) !== isDisconnectedHost(after) : shown.has(resource);
+    if (!isShown || this.#pending !== undefined || this.#table === undefined) return;
     if (resource === nodes.resource && sameRoute(before, after)) return;
     this.#pending = this.#world.timers.after(coalesceMs, () => {
       this.#pending = undefined;
@@ -50,12 +53,18 @@ export class NetworkFeed implements Disposable {
       services: this.#cache.of(services).list(),
       slices: this.#cache.of(endpointSlices).list(),
       nodes: this.#cache.of(nodes).list(),
+      isDisconnected: (key) => isDisconnectedHost(this.#cache.of(pods).get(key)),
     });
     const known = this.#table;
     if (known !== undefined && isDeepStrictEqual({ ...content, version: known.version }, known)) return known;
     this.#table = { ...content, version: this.#cache.revision };
     return this.#table;
   }
+}
+
+function isDisconnectedHost(object: unknown): boolean {
+  const pod = object as Stored<Pod> | undefined;
+  return pod?.spec.subdomain !== undefined && wasReadyWhenDisconnected(pod);
 }
 
 /** Node objects change often, the way to their pods hardly ever. */

@@ -8,12 +8,15 @@ export interface NetworkState {
   readonly services: readonly Service[];
   readonly slices: readonly EndpointSlice[];
   readonly nodes: readonly Node[];
+  /** Whether a pod is unready only because its node has no contact with the servers. Default: none is. */
+  isDisconnected?(podKey: string): boolean;
 }
 
 /** The table without its version: equal states give equal tables, whatever the order of their lists. */
 export function networkTable(state: NetworkState): Omit<agentV1.NetworkTable, 'version'> {
   const slices = state.slices
     .filter((slice) => slice.addressType === 'IPv4')
+    .map((slice) => withDisconnectedHosts(slice, state))
     .sort((a, b) => order(a.metadata.name ?? '', b.metadata.name ?? ''));
   const slicesOf = Map.groupBy(
     slices,
@@ -24,6 +27,21 @@ export function networkTable(state: NetworkState): Omit<agentV1.NetworkTable, 'v
     services: services.toSorted((a, b) => order(`${a.namespace}/${a.name}`, `${b.namespace}/${b.name}`)),
     routes: state.nodes.flatMap(nodeRoute).toSorted((a, b) => order(a.nodeName, b.nodeName)),
   };
+}
+
+/** A disconnected pod with a host name counts as serving, though not as ready: no other pod can answer for its name, so DNS keeps it. */
+function withDisconnectedHosts(slice: EndpointSlice, state: NetworkState): EndpointSlice {
+  const isKept = ({ conditions, hostname, targetRef }: Endpoint): boolean =>
+    hostname !== undefined &&
+    conditions?.ready === false &&
+    conditions.terminating !== true &&
+    targetRef?.kind === 'Pod' &&
+    state.isDisconnected?.(`${slice.metadata.namespace}/${targetRef.name}`) === true;
+  if (slice.endpoints?.some(isKept) !== true) return slice;
+  const endpoints = slice.endpoints.map((endpoint) =>
+    isKept(endpoint) ? { ...endpoint, conditions: { ...endpoint.conditions, serving: true } } : endpoint,
+  );
+  return { ...slice, endpoints };
 }
 
 function serviceEntry(service: Service, slices: readonly EndpointSlice[]): agentV1.ServiceEntry {

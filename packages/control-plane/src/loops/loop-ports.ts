@@ -15,6 +15,8 @@ export interface NodeSessions {
   get(nodeName: string): NodeSession | undefined;
   /** Since when at least one agent has been connected at any time; undefined while none is. */
   readonly heardSinceMs: number | undefined;
+  /** Somebody has set a node that was `Unknown` to `Ready`. */
+  noteReady?(nodeName: string): void;
   /** Called with the name of a node whose `connected` has changed. */
   onChange(listener: (nodeName: string) => void): Disposable;
 }

@@ -1,4 +1,4 @@
-import { type Kind, resources, storedKinds } from '@berth/api';
+import { type Kind, type Node, resources, storedKinds } from '@berth/api';
 import {
   allControllers,
   type Controller,
@@ -7,7 +7,7 @@ import {
   type Resource,
   type View,
 } from '@berth/controllers';
-import { selectionOf } from '@berth/registry';
+import { type ObjectChange, selectionOf } from '@berth/registry';
 import type { Fence } from '@berth/store';
 import type { World } from '@berth/world';
 import type { Logger } from 'pino';
@@ -89,7 +89,12 @@ export function startControllers(options: ControllersOptions): AsyncDisposable {
       loops.push(loop);
       if (controller.seesExtensions && extensions !== undefined) listening.use(offerExtensions(wide, extensions, loop));
     }
-    listening.use(cache.onChange((change) => offerToAll(loops, change)));
+    listening.use(
+      cache.onChange((change) => {
+        if (isReturnOfNode(change)) sessions.noteReady?.(change.key);
+        offerToAll(loops, change);
+      }),
+    );
     listening.use(
       sessions.onChange((nodeName) => {
         for (const loop of loops) loop.nodeSessionChanged(nodeName);
@@ -117,6 +122,14 @@ export function startControllers(options: ControllersOptions): AsyncDisposable {
       awake[Symbol.dispose]();
     },
   };
+}
+
+function isReturnOfNode({ after, before, resource }: ObjectChange): boolean {
+  if (resource !== resources.nodes.resource) return false;
+  const [was, is] = [before, after].map(
+    (node) => (node as Node | undefined)?.status?.conditions?.find(({ type }) => type === 'Ready')?.status,
+  );
+  return was === 'Unknown' && is === 'True';
 }
 
 function offerToAll(loops: readonly ControlLoop[], change: Parameters<ControlLoop['offer']>[0]): void {

@@ -81,6 +81,25 @@ describe('services', () => {
     expect(entry?.ports).toMatchObject([{ port: 0, endpoints: [{ ip: '10.244.1.5', port: 0, hostname: 'db-0' }] }]);
   });
 
+  test('a disconnected pod with a host name is serving but not ready, so that DNS keeps its name', () => {
+    const conditions = { ready: false, serving: false, terminating: false };
+    const endpoints = ['db-0', 'db-1'].map((name, at) => ({
+      addresses: [`10.244.1.${at}`],
+      hostname: name,
+      conditions,
+      targetRef: { kind: 'Pod', name },
+    }));
+    const [entry] = table({
+      services: [service('db', { clusterIP: 'None' })],
+      slices: [slice('db-1', 'db', { endpoints })],
+      isDisconnected: (key) => key === 'default/db-0',
+    }).services;
+    expect(entry?.ports[0]?.endpoints).toMatchObject([
+      { ready: false, serving: true },
+      { ready: false, serving: false },
+    ]);
+  });
+
   test('an external name has nothing but its name', () => {
     const [entry] = table({ services: [service('x', { type: 'ExternalName', externalName: 'a.example' })] }).services;
     expect(entry).toMatchObject({ externalName: 'a.example', clusterIp: '', ports: [] });

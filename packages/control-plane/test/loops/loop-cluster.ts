@@ -43,6 +43,8 @@ export interface LoopClusterOptions {
   readonly podUsage?: PodUsages;
   /** Servers of other APIs; default: none. */
   readonly apis?: ExtensionObjectsOptions['apis'];
+  /** In place of `sessions`, which a test sets by hand. */
+  readonly directory?: (world: ManualWorld) => NodeSessions;
   /** Stands between the loops and the registry. */
   readonly around?: (registry: Registry, world: ManualWorld) => LoopRegistry;
 }
@@ -121,7 +123,7 @@ export class LoopCluster implements AsyncDisposable {
           ...(apis && { extensions: reign.use(new ExtensionObjects({ apis, cache, registry, world, log })) }),
           registry: this.#options.around?.(registry, world) ?? registry,
           cache,
-          sessions,
+          sessions: this.#options.directory?.(world) ?? sessions,
           apiServers: () => [{ ip: '192.0.2.10', port: 6443 }],
           podUsage: (pod) => this.#options.podUsage?.(pod),
           readings: { ofPod: () => undefined, ofObject: () => undefined, external: () => [] },

@@ -15,6 +15,7 @@ import { copyLimits, looksTroubled } from '../release/copy-trouble.ts';
 import { waitEvents } from '../release/copy-wait.ts';
 import { isProven } from '../release/release-marks.ts';
 import { judge, notJudged, type Verdict } from '../release/release-verdict.ts';
+import type { NodeLossSettings } from '../settings.ts';
 import { revisionOf } from './deployment-annotations.ts';
 import {
   deadlineInMs,
@@ -32,7 +33,7 @@ import { deploymentStatus, statusWrites } from './deployment-status.ts';
 import { domainTurn } from './domain-turn.ts';
 import { type ClaimedFamily, type Family, gatherFamily, specSize } from './family.ts';
 import { isScalingEvent, proportionalSizes } from './proportional-scaling.ts';
-import { recreationSizes } from './recreation.ts';
+import { type RolloutStep, recreationStep } from './recreation.ts';
 import { creationWrite, currentHash, nextRevision, updateWrites } from './replica-set-writes.ts';
 import { cleanupWrites } from './revision-history.ts';
 import { rollingSizes, type Sizing } from './rolling-update.ts';
@@ -44,30 +45,37 @@ const { deployments } = resources;
 const { replicaSets } = resources;
 
 /** Moves pods from one template to the next by sizing one ReplicaSet per template. */
-export const deploymentController: Controller = {
-  name: 'deployment',
-  watches: [
-    { resource: deployments.resource, keys: (object) => [objectKey(object)] },
-    { resource: replicaSets.resource, keys: deploymentsOfReplicaSet },
-    { resource: 'pods', keys: concernedDeploymentOfPod },
-  ],
-  reconcile(view, key, now): Plan {
-    const deployment = view.of(deployments).get(key);
-    if (deployment === undefined) return { writes: [] };
-    const family = gatherFamily(view, deployment);
-    if (isDeleting(deployment)) return withoutRollout(family, { sized: [], cleaned: [] }, view, now);
-    if (deployment.spec.paused === true || isScalingEvent(family)) {
-      const course = courseOf(family);
-      const sized = updateWrites(family, sizesOf(family, course, proportionalSizes(course.family)));
-      return withoutRollout(family, { sized, cleaned: deployment.spec.paused ? cleanupWrites(family) : [] }, view, now);
-    }
-    return rollout(family, view, now);
-  },
-  refused(view, key, now, refusal): Plan {
-    const deployment = view.of(deployments).get(key);
-    return deployment === undefined ? { writes: [] } : creationRefused(gatherFamily(view, deployment), now, refusal);
-  },
-};
+export function deploymentController(settings: NodeLossSettings): Controller {
+  return {
+    name: 'deployment',
+    watches: [
+      { resource: deployments.resource, keys: (object) => [objectKey(object)] },
+      { resource: replicaSets.resource, keys: deploymentsOfReplicaSet },
+      { resource: 'pods', keys: concernedDeploymentOfPod },
+    ],
+    reconcile(view, key, now): Plan {
+      const deployment = view.of(deployments).get(key);
+      if (deployment === undefined) return { writes: [] };
+      const family = gatherFamily(view, deployment);
+      if (isDeleting(deployment)) return withoutRollout(family, { sized: [], cleaned: [] }, view, now);
+      if (deployment.spec.paused === true || isScalingEvent(family)) {
+        const course = courseOf(family);
+        const sized = updateWrites(family, sizesOf(family, course, proportionalSizes(course.family)));
+        return withoutRollout(
+          family,
+          { sized, cleaned: deployment.spec.paused ? cleanupWrites(family) : [] },
+          view,
+          now,
+        );
+      }
+      return rollout(family, view, now, settings);
+    },
+    refused(view, key, now, refusal): Plan {
+      const deployment = view.of(deployments).get(key);
+      return deployment === undefined ? { writes: [] } : creationRefused(gatherFamily(view, deployment), now, refusal);
+    },
+  };
+}
 
 /** Pausing and scaling size what exists; a new template waits. */
 function withoutRollout(
@@ -94,16 +102,17 @@ function withoutRollout(
   };
 }
 
-function rollout(family: ClaimedFamily, view: View, now: Now): Plan {
+function rollout(family: ClaimedFamily, view: View, now: Now, settings: NodeLossSettings): Plan {
   const { deployment, current } = family;
   const course = courseOf(family);
   const verdict = verdictOn(family, course, view, now);
   if (verdict.kind === 'failed') return { writes: [...family.claims, ...undoWrites(family, verdict)] };
   const isRolling = isRollingUpdate(deployment);
   const isSuspect = verdict.kind === 'suspect';
-  const sizing = isRolling
-    ? rollingSizes(course.family, isSuspect ? new Map() : domainTurn(course.family, view))
-    : recreationSizes(course.family, view);
+  const step: RolloutStep = isRolling
+    ? { sizing: rollingSizes(course.family, isSuspect ? new Map() : domainTurn(course.family, view)) }
+    : recreationStep(course.family, view, now, settings);
+  const { sizing } = step;
   // While a recreation waits for old pods to end, the current set keeps its size, and is not made if it does not exist.
   const kept: Sizing = { current: specSize(course.family.current), old: new Map() };
   const created = current === undefined && sizing !== undefined && (isRolling || sizing.old.size === 0);
@@ -124,7 +133,7 @@ function rollout(family: ClaimedFamily, view: View, now: Now): Plan {
     conditions: waits,
   };
   const sized = updateWrites(family, sizesOf(family, course, sizing ?? kept));
-  const lookAgainMs = soonest(deadlineInMs(family, progress, now), verdict.lookAgainMs);
+  const lookAgainMs = soonest(deadlineInMs(family, progress, now), verdict.lookAgainMs, step.lookAgainMs);
   return {
     writes: [
       ...family.claims,

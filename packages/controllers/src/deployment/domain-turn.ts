@@ -1,5 +1,6 @@
 import { resources } from '@berth/api';
 import type { View } from '../controller.ts';
+import { disconnection } from '../pod-disconnection.ts';
 import { isActive } from '../pod-state.ts';
 import { fitsNowhere } from '../release/copy-wait.ts';
 import { ofFirstDomain, upgradeDomains } from '../upgrade-domains.ts';
@@ -13,7 +14,12 @@ export function domainTurn(family: Family, view: View): ReadonlyMap<string, numb
   const { current, deployment, old } = family;
   const domainOf = upgradeDomains(deployment, view);
   if (domainOf === undefined) return undefined;
-  const copiesOf = (uid: string) => view.of(resources.pods).ownedBy(uid).filter(isActive);
+  // Pods of a lost node belong to no turn: nobody knows when they will be ready or gone.
+  const copiesOf = (uid: string) =>
+    view
+      .of(resources.pods)
+      .ownedBy(uid)
+      .filter((pod) => isActive(pod) && disconnection(pod) === undefined);
   // What has gone is to be replaced first.
   if (total(allSets(family), specSize) < wantedReplicas(deployment)) return new Map();
   // One that fits nowhere may be waiting for the room of an old one.

@@ -9,6 +9,8 @@ import {
 } from '@berth/api';
 import { findCondition, withoutCondition } from '../conditions.ts';
 import type { Now, View } from '../controller.ts';
+import { isDeleting } from '../ownership.ts';
+import { disconnection } from '../pod-disconnection.ts';
 import { isActive, isReady } from '../pod-state.ts';
 import { copyLimits, looksTroubled } from '../release/copy-trouble.ts';
 import {
@@ -19,6 +21,7 @@ import {
   type Wait,
   waitCondition,
   waitForAdmission,
+  waitForLostNode,
   waitForProbes,
   waitForProof,
   waitForReadiness,
@@ -27,6 +30,8 @@ import {
 import { rolledBack } from '../release/release-marks.ts';
 import { deadlineInMs } from './deployment-progress.ts';
 import { type Family, possibleSize, specSize, total, wantedReplicas } from './family.ts';
+import { unfinishedOldPods } from './recreation.ts';
+import { isRollingUpdate } from './rollout-bounds.ts';
 
 type Conditions = readonly DeploymentCondition[];
 
@@ -63,14 +68,23 @@ function waitOf(family: Family, view: View, now: Now): Wait | undefined {
   if (readyReplicas < replicas) {
     const own = view.of(resources.pods).ownedBy(current?.metadata.uid ?? '');
     const unready = own.filter((pod) => isActive(pod) && !isReady(pod));
-    return waitForReadiness(unready, copyLimits(deployment), view, now);
+    const starting = unready.filter((pod) => disconnection(pod) === undefined);
+    const lost = starting.length === 0 ? waitForLostNode(unready) : undefined;
+    return lost ?? waitForReadiness(starting, copyLimits(deployment), view, now);
   }
   if (availableReplicas < replicas) return waitForProof(replicas - availableReplicas);
-  if (specSize(current) < wanted || total(old, possibleSize) > 0)
-    return { reason: 'CopiesReplaced', what: `for ${copies(total(old, possibleSize), 'old')} to end` };
+  if (specSize(current) < wanted || total(old, possibleSize) > 0) return waitForOldPods(family, view);
   return replicas === wanted
     ? undefined
     : { reason: 'CopiesStarting', what: `for ${copies(wanted - replicas, 'new')} to be made` };
+}
+
+function waitForOldPods(family: Family, view: View): Wait {
+  const pods = isRollingUpdate(family.deployment) ? [] : unfinishedOldPods(family, view);
+  const ending = pods.filter((pod) => isDeleting(pod) && disconnection(pod) === undefined).length;
+  const count = Math.max(ending, total(family.old, possibleSize));
+  const lost = ending === 0 ? waitForLostNode(pods) : undefined;
+  return lost ?? { reason: 'CopiesReplaced', what: `for ${copies(count, 'old')} to end` };
 }
 
 /** Whether what this pod tells may be what a rollout waits for: none of it befalls pods that just start. */

@@ -18,6 +18,7 @@ import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
 import { isFinished, isReady } from '../pod-state.ts';
 import { statusWrites } from '../status-write.ts';
+import { remainingDelayMs } from '../stored-time.ts';
 
 const { podDisruptionBudgets, pods } = resources;
 
@@ -65,7 +66,7 @@ function underWay(
 ): Readonly<Record<string, string>> {
   const known = Object.entries(status?.disruptedPods ?? {}).filter(([name, time]) => {
     const pod = chosen.find(({ metadata }) => metadata.name === name);
-    const isFresh = (parseTime(time) ?? 0) + evictionTimeoutMs > now.wallMs;
+    const isFresh = remainingDelayMs(parseTime(time) ?? 0, evictionTimeoutMs, now) > 0;
     return pod !== undefined && !isDeleting(pod) && isFresh;
   });
   return Object.fromEntries(known);

@@ -13,8 +13,7 @@ import {
 import type { AnyObject, Controller, ObjectKey, Plan, View } from '../controller.ts';
 import { keyOf, objectKey, splitKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
-import { isReady } from '../pod-state.ts';
-import { hasSelector, podsBehind, servicesOfPod, servicesOnNode, targetPort } from './service-pods.ts';
+import { hasSelector, podsBehind, servicesOfPod, servicesOnNode, servingTest, targetPort } from './service-pods.ts';
 import {
   headlessLabel,
   managedByLabel,
@@ -80,8 +79,10 @@ function sliceLabels({ metadata, spec }: Stored<Service>): Readonly<Record<strin
 
 /** At least one group, so that a service without endpoints is told from one that nobody has looked at yet. */
 function groupsOf(service: Stored<Service>, view: View): readonly SliceGroup[] {
-  const found = podsBehind(service, view).map((pod) => ({
-    endpoint: endpointOf(pod, service, view),
+  const pods = podsBehind(service, view);
+  const isServing = servingTest(pods);
+  const found = pods.map((pod) => ({
+    endpoint: endpointOf(pod, { serving: isServing(pod) }, service, view),
     ports: portsOf(pod, service.spec.ports ?? []),
   }));
   const groups = ['IPv4', 'IPv6'].flatMap((family) =>
@@ -109,8 +110,12 @@ function portsOf(pod: Stored<Pod>, ports: readonly ServicePort[]): readonly Endp
   });
 }
 
-function endpointOf(pod: Stored<Pod>, service: Stored<Service>, view: View): Endpoint {
-  const serving = isReady(pod);
+function endpointOf(
+  pod: Stored<Pod>,
+  { serving }: { readonly serving: boolean },
+  service: Stored<Service>,
+  view: View,
+): Endpoint {
   const terminating = isDeleting(pod);
   const { nodeName, hostname, subdomain } = pod.spec;
   const zone = view.of(resources.nodes).get(nodeName ?? '')?.metadata.labels?.[zoneLabel];

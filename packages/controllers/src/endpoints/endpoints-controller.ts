@@ -11,9 +11,8 @@ import {
 import type { Controller, Plan, Write } from '../controller.ts';
 import { compareText, objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
-import { isReady } from '../pod-state.ts';
 import { sameValue } from '../sameness.ts';
-import { hasSelector, podsBehind, servicesOfPod, targetPort } from './service-pods.ts';
+import { hasSelector, podsBehind, servicesOfPod, servingTest, targetPort } from './service-pods.ts';
 import { headlessLabel } from './slice-labels.ts';
 
 const endpointsManagedBy = 'endpoints.kubernetes.io/managed-by';
@@ -83,11 +82,12 @@ function subsetsOf(service: Stored<Service>, pods: readonly Stored<Pod>[]): read
     string,
     { ports: readonly EndpointPort[]; ready: EndpointAddress[]; notReady: EndpointAddress[] }
   >();
+  const isServing = servingTest(pods);
   for (const pod of pods) {
     const ports = portsOf(pod, service);
     const id = JSON.stringify(ports);
     const group = byPorts.get(id) ?? { ports, ready: [], notReady: [] };
-    const isServed = service.spec.publishNotReadyAddresses === true || isReady(pod);
+    const isServed = service.spec.publishNotReadyAddresses === true || isServing(pod);
     (isServed ? group.ready : group.notReady).push(addressOf(pod, service));
     byPorts.set(id, group);
   }

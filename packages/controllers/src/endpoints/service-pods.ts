@@ -10,7 +10,8 @@ import {
 } from '@berth/api';
 import type { AnyObject, ObjectKey, View } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
-import { isFinished } from '../pod-state.ts';
+import { wasReadyWhenDisconnected } from '../pod-disconnection.ts';
+import { isFinished, isReady } from '../pod-state.ts';
 
 /** Whether the endpoints of a service follow from its selector; otherwise its user makes them by hand. */
 export function hasSelector({ spec }: Stored<Service>): boolean {
@@ -23,6 +24,14 @@ export function podsBehind(service: Stored<Service>, view: View): readonly Store
     .of(resources.pods)
     .labelled(service.metadata.namespace ?? '', service.spec.selector ?? {})
     .filter((pod) => !isFinished(pod) && isReachable(pod.status?.podIP ?? ''));
+}
+
+/**
+ * Which of the pods behind a service serve it: the ready ones. Without any, those serve whose nodes have only lost contact with the servers, because
+ * trying them is better than refusing every request.
+ */
+export function servingTest(pods: readonly Stored<Pod>[]): (pod: Stored<Pod>) => boolean {
+  return pods.some(isReady) ? isReady : wasReadyWhenDisconnected;
 }
 
 /** One pod with an address that no endpoint may have would keep all others of its service out. */

@@ -17,6 +17,7 @@ import { controllerOf, isDeleting } from '../ownership.ts';
 import { disconnection } from '../pod-disconnection.ts';
 import { failedCreateEvents } from '../refused-creation.ts';
 import { statusWrites } from '../status-write.ts';
+import { remainingDelayMs } from '../stored-time.ts';
 import { creation, deletion, endCondition, indexOf, isBeyondEnd, isIndexed, isTracked, untracked } from './job-pods.ts';
 import { countsOf, type Failures, type JobTally, notedStatus, tallyOf, withLastFailuresHeld } from './job-tally.ts';
 import { deadlineOf, type Verdict, verdictOn } from './job-verdict.ts';
@@ -198,7 +199,7 @@ function freeIndexes(
 function pauseOf({ count, lastMs }: Failures, now: Now): number {
   if (count === 0) return 0;
   const pauseMs = Math.min(firstPauseMs * 2 ** (count - 1), longestPauseMs);
-  return lastMs + pauseMs - now.wallMs;
+  return remainingDelayMs(lastMs, pauseMs, now);
 }
 
 /** Nobody works for a Job whose end is decided. Pods that a failure ends have failed with it. */

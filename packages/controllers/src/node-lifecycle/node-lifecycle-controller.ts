@@ -5,8 +5,9 @@ import { commonSilenceMs, disconnection } from '../pod-disconnection.ts';
 import { sameValue } from '../sameness.ts';
 import type { NodeLossSettings } from '../settings.ts';
 import { wantedTaints } from './condition-taints.ts';
+import { evictionDelayMs } from './eviction-pace.ts';
 import { type Liveness, livenessOf, lostConditions, returnCheckInMs, returnedConditions } from './node-liveness.ts';
-import { markDisconnected, unmarkReported } from './pod-marking.ts';
+import { markDisconnected, markingDelayMs, unmarkReported } from './pod-marking.ts';
 import { evictions } from './taint-eviction.ts';
 
 /** Judges by the agents' sessions which nodes are there, and writes down what follows for the node and its pods. */
@@ -44,12 +45,24 @@ function judge(node: Stored<Node>, view: View, now: Now, settings: NodeLossSetti
   const pods = view.of(resources.pods).by('node', node.metadata.name);
   const judged = withConditions(node, conditionsFor(node, liveness, now));
   const taints = wantedTaints(judged, now);
-  const evicted = evictions(pods, taints, now, commonSilenceMs(view, now, settings.newLeaderGraceMs));
-  const marked = liveness.kind === 'lost' ? markDisconnected(node, pods, now) : [];
-  const unmarked = liveness.kind === 'connected' ? unmarkReported(pods) : [];
+  const { name } = node.metadata;
+  const heldMs = liveness.kind === 'lost' ? markingDelayMs(name, liveness.sinceMonotonicMs, view, now, settings) : 0;
+  const evicted = evictions(
+    pods,
+    taints,
+    now,
+    (toleratedMs) =>
+      heldMs || commonSilenceMs(view, now, settings.newLeaderGraceMs) || evictionDelayMs(name, toleratedMs, view, now),
+  );
+  const marks = liveness.kind === 'lost' ? markDisconnected(node, pods, now) : [];
+  const marked = heldMs > 0 ? [] : marks;
+  const isHeardOf =
+    liveness.kind === 'connected' || (liveness.kind === 'silent' && view.nodeSession(name)?.isUnreported);
+  const unmarked = isHeardOf ? unmarkReported(pods) : [];
   const requeueAfterMs = Math.min(
     evicted.requeueAfterMs ?? Number.POSITIVE_INFINITY,
     nextJudgementInMs(judged, liveness) ?? Number.POSITIVE_INFINITY,
+    marks.length > marked.length ? heldMs : Number.POSITIVE_INFINITY,
   );
   return {
     writes: [

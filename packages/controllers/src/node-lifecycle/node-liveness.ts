@@ -2,13 +2,14 @@ import { formatTime, type Node, type NodeCondition, type Stored } from '@berth/a
 import { findCondition, withCondition } from '../conditions.ts';
 import type { Now, View } from '../controller.ts';
 import type { NodeLossSettings } from '../settings.ts';
+import { nodeGraceMs } from './node-grace.ts';
 
 /** What the servers' sessions say of a node. */
 export type Liveness =
   | { readonly kind: 'connected'; readonly connectedForMs: number }
   /** Silent, but not for long enough to be judged. */
   | { readonly kind: 'silent'; readonly judgedInMs: number }
-  | { readonly kind: 'lost'; readonly silentForMs: number };
+  | { readonly kind: 'lost'; readonly silentForMs: number; readonly sinceMonotonicMs: number };
 
 /** How long the gateway has to write `Ready` itself after a session begins. */
 const gatewayWritesWithinMs = 1_000;
@@ -21,9 +22,12 @@ export function livenessOf(nodeName: string, view: View, now: Now, settings: Nod
   }
   const graceEndsMs = now.hearingSinceMonotonicMs + settings.newLeaderGraceMs;
   const judgedAtMs =
-    session === undefined ? graceEndsMs : Math.max(graceEndsMs, session.sinceMonotonicMs + settings.nodeLossAfterMs);
+    session === undefined
+      ? graceEndsMs
+      : Math.max(graceEndsMs, session.sinceMonotonicMs + nodeGraceMs(session, settings));
   if (now.monotonicMs < judgedAtMs) return { kind: 'silent', judgedInMs: judgedAtMs - now.monotonicMs };
-  return { kind: 'lost', silentForMs: now.monotonicMs - (session?.sinceMonotonicMs ?? now.hearingSinceMonotonicMs) };
+  const silentForMs = now.monotonicMs - (session?.sinceMonotonicMs ?? now.hearingSinceMonotonicMs);
+  return { kind: 'lost', silentForMs, sinceMonotonicMs: judgedAtMs };
 }
 
 /** The node's conditions once it is lost; the same ones when that is written down already. */

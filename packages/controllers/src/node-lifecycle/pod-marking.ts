@@ -1,8 +1,33 @@
-import { formatTime, type Node, type Pod, type PodCondition, type PodStatus, type Stored } from '@berth/api';
+import { formatTime, type Node, type Pod, type PodCondition, type PodStatus, resources, type Stored } from '@berth/api';
 import { withCondition, withoutCondition } from '../conditions.ts';
-import type { Now, Write } from '../controller.ts';
-import { disconnectedCondition, disconnection, nodeLostReason } from '../pod-disconnection.ts';
+import type { Now, View, Write } from '../controller.ts';
+import { commonSilenceMs, disconnectedCondition, disconnection, nodeLostReason } from '../pod-disconnection.ts';
 import { isFinished, readyCondition } from '../pod-state.ts';
+import type { NodeLossSettings } from '../settings.ts';
+
+/** After an outage of all nodes, the others have so long after the first one to reconnect. */
+const outageRecoveryMs = 30_000;
+
+/**
+ * How long the pods of a lost node are left as they are. When all nodes are unreachable at once the fault is probably the control plane's, and the pods
+ * still serve. `lostSinceMs` is on the monotonic clock.
+ */
+export function markingDelayMs(
+  nodeName: string,
+  lostSinceMs: number,
+  view: View,
+  now: Now,
+  settings: NodeLossSettings,
+): number {
+  // If the unreported session still exists, its server sets the node to Ready again within this time.
+  const isUnreported = view.nodeSession(nodeName)?.isUnreported === true;
+  const unreportedMs = isUnreported ? lostSinceMs + settings.nodeLossAfterMs - now.monotonicMs : 0;
+  // The loss of the only node says nothing about the control plane.
+  const isCommonOutage =
+    lostSinceMs <= (view.agentsHeardSinceMs() ?? Number.POSITIVE_INFINITY) &&
+    view.of(resources.nodes).list().length > 1;
+  return Math.max(0, unreportedMs, isCommonOutage ? commonSilenceMs(view, now, outageRecoveryMs) : 0);
+}
 
 /** Writes on every unfinished pod of a lost node that nobody knows how it is. */
 export function markDisconnected(node: Stored<Node>, pods: readonly Stored<Pod>[], now: Now): readonly Write[] {

@@ -2,22 +2,31 @@ import { type Pod, parseTime, type Stored, type Taint } from '@berth/api';
 import type { Now, Plan, Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { isActive } from '../pod-state.ts';
+import { remainingDelayMs } from '../stored-time.ts';
 import { toleratedMs } from '../toleration.ts';
 import { isManagedTaint } from './condition-taints.ts';
 
+/** For a pod that tolerates the failure of its node for so long: how long its eviction still has to wait for other reasons. */
+export type EvictionDelay = (toleratedMs: number) => number;
+
 /**
  * Deletes pods that do not tolerate the `NoExecute` taints of their node, or no longer do. The taints that say that the node
- * itself is in trouble evict only pods that set themselves a limit with `tolerationSeconds`: all others are
- * replaced elsewhere without being deleted, and kept if the node comes back. For the next `heldMs` no node is judged by such a taint.
+ * itself is failing evict only pods that set themselves a limit with `tolerationSeconds`, and only after `delay`: all others are
+ * replaced elsewhere without being deleted, and kept if the node comes back.
  */
-export function evictions(pods: readonly Stored<Pod>[], taints: readonly Taint[], now: Now, heldMs: number): Plan {
+export function evictions(
+  pods: readonly Stored<Pod>[],
+  taints: readonly Taint[],
+  now: Now,
+  delay: EvictionDelay,
+): Plan {
   const executing = taints.filter(({ effect }) => effect === 'NoExecute');
   if (executing.length === 0) return { writes: [] };
   const writes: Write[] = [];
   let nextMs = Number.POSITIVE_INFINITY;
   for (const pod of pods) {
     if (!isActive(pod)) continue;
-    const remainingMs = Math.min(...executing.map((taint) => stayMs(pod, taint, now, heldMs)));
+    const remainingMs = Math.min(...executing.map((taint) => stayMs(pod, taint, now, delay)));
     if (remainingMs <= 0) writes.push(eviction(pod));
     else nextMs = Math.min(nextMs, remainingMs);
   }
@@ -25,12 +34,14 @@ export function evictions(pods: readonly Stored<Pod>[], taints: readonly Taint[]
 }
 
 /** How long the pod may still stay as far as this taint is concerned. */
-function stayMs(pod: Stored<Pod>, taint: Taint, now: Now, heldMs: number): number {
+function stayMs(pod: Stored<Pod>, taint: Taint, now: Now, delay: EvictionDelay): number {
   const allowed = toleratedMs(pod.spec.tolerations, taint);
   if (allowed === undefined) return isManagedTaint(taint) ? Number.POSITIVE_INFINITY : 0;
   const tainted = parseTime(taint.timeAdded ?? '') ?? now.wallMs;
   const started = parseTime(pod.status?.startTime ?? pod.metadata.creationTimestamp) ?? tainted;
-  return Math.max(Math.max(tainted, started) + allowed - now.wallMs, isManagedTaint(taint) ? heldMs : 0);
+  const sinceMs = Math.max(tainted, started);
+  if (!isManagedTaint(taint) || allowed === Number.POSITIVE_INFINITY) return sinceMs + allowed - now.wallMs;
+  return remainingDelayMs(sinceMs, allowed, now) || delay(allowed);
 }
 
 function eviction(pod: Stored<Pod>): Write {

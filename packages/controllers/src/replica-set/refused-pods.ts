@@ -1,5 +1,6 @@
 import { type Pod, parseTime, type Stored } from '@berth/api';
 import type { Now } from '../controller.ts';
+import { remainingDelayMs } from '../stored-time.ts';
 
 const firstRestMs = 1_000;
 const longestRestMs = 300_000;
@@ -13,7 +14,7 @@ export function restAfterRefusalsMs(pods: readonly Stored<Pod>[], missing: numbe
   const rounds = Math.floor(refused.length / Math.max(1, missing));
   if (rounds === 0) return 0;
   const lastMs = Math.max(...refused.map(({ metadata }) => parseTime(metadata.creationTimestamp) ?? 0));
-  return Math.max(0, lastMs + Math.min(longestRestMs, firstRestMs * 2 ** (rounds - 1)) - now.wallMs);
+  return remainingDelayMs(lastMs, Math.min(longestRestMs, firstRestMs * 2 ** (rounds - 1)), now);
 }
 
 /** Its node says why it has failed, and nothing of it ever ran. */

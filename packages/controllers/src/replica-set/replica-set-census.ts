@@ -16,11 +16,14 @@ export interface CountedPod {
 /** The pods of a ReplicaSet, sorted by what they mean for its count. */
 export interface Census {
   readonly counted: readonly CountedPod[];
-  /** On nodes that are lost: no longer counted, replaced, and kept in case they come back. */
+  /** On nodes that are lost, or starting again after that: not counted, replaced, and kept in case they come back. */
   readonly lost: readonly Stored<Pod>[];
   /** When the next pod changes its class by the mere passing of time; undefined: none does. */
   readonly changesInMs: number | undefined;
 }
+
+/** How long a pod has to become ready again after its node has returned, for example from a reboot, before its replacement stays for good. */
+const restartGraceMs = 120_000;
 
 export function takeCensus(
   replicaSet: Stored<ReplicaSet>,
@@ -52,5 +55,36 @@ export function takeCensus(
       disconnected: presence.kind === 'waited-for',
     });
   }
-  return { counted, lost, changesInMs: Number.isFinite(changesInMs) ? changesInMs : undefined };
+  const restarting = restartingOriginals(replicaSet, counted, view, now);
+  changesInMs = Math.min(changesInMs, ...restarting.values());
+  return {
+    counted: counted.filter(({ pod }) => !restarting.has(pod)),
+    lost: [...lost, ...restarting.keys()],
+    changesInMs: Number.isFinite(changesInMs) ? changesInMs : undefined,
+  };
+}
+
+/**
+ * Replaced pods that start again on their returned node, with the time that they have left. Counted now, they would be deleted as the unready surplus, and
+ * every reboot would move the pods of a node elsewhere for good.
+ */
+function restartingOriginals(
+  { spec }: Stored<ReplicaSet>,
+  counted: readonly CountedPod[],
+  view: View,
+  now: Now,
+): ReadonlyMap<Stored<Pod>, number> {
+  const surplus = counted.length - (spec.replicas ?? 1);
+  if (surplus <= 0) return new Map();
+  const replaced = new Set(
+    counted.filter(({ pod }) => (pod.spec.nodeName ?? '') !== '').map(({ pod }) => replacedPod(pod)),
+  );
+  const graceMs = restartGraceMs + (spec.minReadySeconds ?? 0) * 1_000;
+  const restarting = counted.flatMap(({ available, pod }) => {
+    if (available || !replaced.has(pod.metadata.name)) return [];
+    const session = view.nodeSession(pod.spec.nodeName ?? '');
+    const remainingMs = (session?.sinceMonotonicMs ?? now.hearingSinceMonotonicMs) + graceMs - now.monotonicMs;
+    return remainingMs > 0 ? [[pod, remainingMs] as const] : [];
+  });
+  return new Map(restarting.slice(0, surplus));
 }

@@ -3,6 +3,7 @@ import { claimDependents } from '../claim.ts';
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
+import { disconnection, wasReadyWhenDisconnected } from '../pod-disconnection.ts';
 import { availableInMs, isFinished, isReady, restAfterEndMs } from '../pod-state.ts';
 import { progressOf } from '../release/set-progress.ts';
 import { readySecondsOf, releaseOf, revisionWatch, revisionWrites, type SetRelease } from '../release/set-release.ts';
@@ -150,15 +151,21 @@ function nextSteps(
   const { end, first } = wantedOrdinals(statefulSet);
   const byOrdinal = new Map(replicas.map((replica) => [replica.ordinal, replica]));
   const steps: Write[] = [];
+  let waitsForNode = false;
   for (let ordinal = first; ordinal < end; ordinal += 1) {
     const replica = byOrdinal.get(ordinal);
     if (replica === undefined) steps.push(...missingPod(statefulSet, ordinal, release, view));
     else if (isFinished(replica.pod) && !isDeleting(replica.pod))
       steps.push(...(replica.restMs > 0 ? [] : [podDeletion(statefulSet, replica.pod)]));
     else if (replica.isAvailable || !isOrdered) continue;
-    else if (isStuckInOldRevision(statefulSet, replica, replicas)) steps.push(podDeletion(statefulSet, replica.pod));
+    else if (wasReadyWhenDisconnected(replica.pod)) {
+      // It has started in its turn, so missing pods after it may be created. Nothing is deleted until it is back.
+      waitsForNode = true;
+      continue;
+    } else if (isStuckInOldRevision(statefulSet, replica, replicas)) steps.push(podDeletion(statefulSet, replica.pod));
     if (isOrdered) return steps;
   }
+  if (waitsForNode) return steps;
   const condemned = replicas.filter(({ ordinal }) => ordinal < first || ordinal >= end).toReversed();
   // Those that have ended by themselves wait for nobody.
   const over = condemned.filter(({ pod }) => isFinished(pod) && !isDeleting(pod));
@@ -210,7 +217,13 @@ function isStuckInOldRevision(
   const { isUpdated, ordinal, pod } = replica;
   const isRolling = statefulSet.spec.updateStrategy?.type !== 'OnDelete';
   const isStuck = isRolling && !isUpdated && !isDeleting(pod) && !isReady(pod) && ordinal >= partitionOf(statefulSet);
-  return isStuck && revisionOfPod(pod) !== sparedRevision(statefulSet, replicas);
+  if (!isStuck || disconnection(pod) !== undefined) return false;
+  const revision = revisionOfPod(pod);
+  // A later pod was only created after this one had been ready: the revision that serves is not what holds it up.
+  const hasServed =
+    revision === statefulSet.status?.currentRevision &&
+    replicas.some((other) => other.ordinal > ordinal && other.isAvailable && revisionOfPod(other.pod) === revision);
+  return !hasServed && revision !== sparedRevision(statefulSet, replicas);
 }
 
 /**
@@ -241,6 +254,8 @@ function updates(
   const inTurn = copiesInTurn(old, domainOf, { isWell, nodeOf: ({ pod }) => pod.spec.nodeName });
   const spared = sparedRevision(statefulSet, replicas);
   for (const replica of old.toReversed()) {
+    // A disconnected pod may still serve, and could not be replaced before its node is back.
+    if (disconnection(replica.pod) !== undefined) continue;
     if (!replica.isAvailable && revisionOfPod(replica.pod) === spared) continue;
     if (replica.isAvailable) {
       if (!inTurn.includes(replica)) continue;

@@ -84,15 +84,22 @@ export class ClusterZone {
     const entry = this.#entry(name);
     for (const port of service.ports) {
       const records = usableEndpoints(port.endpoints).map((endpoint): ServiceRecord => {
-        const target =
-          `${endpoint.hostname === '' ? endpoint.ip.replaceAll('.', '-') : endpoint.hostname}.${name}`.toLowerCase();
         entry.addresses.add(endpoint.ip);
-        this.#entry(target).addresses.add(endpoint.ip);
-        if (endpoint.hostname !== '') this.#reverse.set(endpoint.ip, target);
-        return { port: endpoint.port, target };
+        return { port: endpoint.port, target: this.#addEndpoint(name, endpoint) };
       });
+      // Serving but not ready: its node has no contact with the servers. It keeps its own name, for which no other pod can answer.
+      for (const endpoint of port.endpoints)
+        if (endpoint.hostname !== '' && endpoint.serving && !endpoint.terminating) this.#addEndpoint(name, endpoint);
       this.#addPort(name, port, records);
     }
+  }
+
+  /** Returns the endpoint's own name. */
+  #addEndpoint(serviceName: string, { hostname, ip }: agentV1.Endpoint): string {
+    const name = `${hostname === '' ? ip.replaceAll('.', '-') : hostname}.${serviceName}`.toLowerCase();
+    this.#entry(name).addresses.add(ip);
+    if (hostname !== '') this.#reverse.set(ip, name);
+    return name;
   }
 
   #addPort(name: string, port: agentV1.ServicePort, records: readonly ServiceRecord[]): void {

@@ -37,10 +37,10 @@ export function quotaUsage(kind: Kind, object: ApiObject): Amounts {
   return usage;
 }
 
-/** A pod that has ended needs nothing any more, but is still there. */
+/** A pod that has ended needs nothing any more, but is still there. A pod of a lost node leaves its share to its replacement. */
 function addPod(usage: Map<string, Quantity>, pod: Pod): void {
   const { status } = pod;
-  if (isFinalPhase(status?.phase)) return;
+  if (isFinalPhase(status?.phase) || status?.reason === 'NodeLost') return;
   usage.set('pods', one);
   const spec = countedSpec(pod);
   for (const [name, amount] of podAmounts(spec, 'requests')) {
