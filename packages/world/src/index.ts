@@ -4,7 +4,7 @@ export { type CountedTimers, countedTimers } from './counted-timers.ts';
 export { messageOf } from './message-of.ts';
 export { raisePriority } from './raise-priority.ts';
 export type { Random } from './random.ts';
-export { realWorld } from './real-world.ts';
+export { realWorld, timerMsMax } from './real-world.ts';
 export { spreadPauseMs } from './spread-pause.ts';
 export type { Timers } from './timers.ts';
 export type { World } from './world.ts';

@@ -3,6 +3,9 @@ import { performance } from 'node:perf_hooks';
 import { setTimeout as sleepMs } from 'node:timers/promises';
 import type { World } from './world.ts';
 
+/** The longest delay that Node.js supports, about 24.8 days. A longer one would fire after 1 ms. */
+export const timerMsMax: number = 2 ** 31 - 1;
+
 /** The world of this process: its clock, its event loop, the kernel's random numbers. */
 export const realWorld: World = {
   clock: {
@@ -10,16 +13,17 @@ export const realWorld: World = {
     wallMs: () => Date.now(),
   },
   timers: {
-    after(delayMs, run) {
-      const timer = setTimeout(run, delayMs);
-      return { [Symbol.dispose]: () => clearTimeout(timer) };
-    },
+    after,
     every(intervalMs, run) {
+      if (intervalMs > timerMsMax) return everyLong(intervalMs, run);
       const timer = setInterval(run, intervalMs);
       return { [Symbol.dispose]: () => clearInterval(timer) };
     },
     async sleep(delayMs, signal) {
-      await sleepMs(delayMs, undefined, signal === undefined ? undefined : { signal });
+      const options = signal === undefined ? undefined : { signal };
+      let leftMs = delayMs;
+      for (; leftMs > timerMsMax; leftMs -= timerMsMax) await sleepMs(timerMsMax, undefined, options);
+      await sleepMs(leftMs, undefined, options);
     },
   },
   random: {
@@ -28,3 +32,21 @@ export const realWorld: World = {
     uuid: () => randomUUID(),
   },
 };
+
+function after(delayMs: number, run: () => void): Disposable {
+  let timer: NodeJS.Timeout;
+  const wait = (leftMs: number): void => {
+    timer = leftMs > timerMsMax ? setTimeout(wait, timerMsMax, leftMs - timerMsMax) : setTimeout(run, leftMs);
+  };
+  wait(delayMs);
+  return { [Symbol.dispose]: () => clearTimeout(timer) };
+}
+
+function everyLong(intervalMs: number, run: () => void): Disposable {
+  const again = (): void => {
+    timer = after(intervalMs, again);
+    run();
+  };
+  let timer = after(intervalMs, again);
+  return { [Symbol.dispose]: () => timer[Symbol.dispose]() };
+}

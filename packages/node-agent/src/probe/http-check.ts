@@ -1,7 +1,7 @@
 import { request as httpRequest, type IncomingMessage, type OutgoingHttpHeaders } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import type { HTTPGetAction } from '@berth/api';
-import { messageOf } from '@berth/world';
+import { messageOf, timerMsMax } from '@berth/world';
 import type { HealthVerdict } from './health-check.ts';
 
 const redirectsMax = 10;
@@ -17,7 +17,7 @@ export interface HttpTarget extends Omit<HTTPGetAction, 'port' | 'host'> {
  */
 export async function checkHttp(target: HttpTarget, timeoutMs: number): Promise<HealthVerdict> {
   let url = urlOf(target);
-  const signal = AbortSignal.timeout(timeoutMs);
+  const signal = AbortSignal.timeout(Math.min(timeoutMs, timerMsMax));
   const headers = headersOf(target);
   try {
     for (let step = 0; step <= redirectsMax; step += 1) {
