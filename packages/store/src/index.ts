@@ -13,11 +13,12 @@ export { type BoundedRange, boundedRange, inRange, prefixRange } from './key-ran
 export type { CoreTimings } from './link/core-messages.ts';
 export type { MemberRecord } from './member-record.ts';
 export { type MemoryStore, type MemoryStoreOptions, memoryStore } from './memory/memory-store.ts';
+export { clockResetCause, gapAt } from './mvcc/history-breaks.ts';
 export type { HistoryPage } from './mvcc/history-page.ts';
 export type { Transaction } from './mvcc/transaction.ts';
 export { type RecoverOptions, recoverMember, recoveryPrefix } from './recovery/recover-member.ts';
 export { type Restored, type RestoreOptions, restoreSnapshot } from './recovery/restore-snapshot.ts';
-export { inspectMember, type MemberInspection } from './recovery/stopped-member.ts';
+export { inspectMember, type MemberInspection, readStoppedMember } from './recovery/stopped-member.ts';
 export { chooseSurvivor, type Survivor, type SurvivorChoice } from './recovery/survivor-choice.ts';
 export { requestLimits } from './request-validation.ts';
 export { defaultRetention, type Retention } from './retention.ts';

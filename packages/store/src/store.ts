@@ -1,3 +1,4 @@
+import type { RevisionGap } from './mvcc/history-breaks.ts';
 import type { HistoryPage } from './mvcc/history-page.ts';
 import type { Revision } from './revision.ts';
 
@@ -106,6 +107,8 @@ export interface TxnRequest {
   readonly fence?: Fence;
   /** Who or what caused it, e.g. `user:berth-admin` or `controller:deployment`; kept with the revision, at most 256 bytes. */
   readonly cause?: string;
+  /** The transaction is a step in deleting something. It is accepted while a disk is almost full. */
+  readonly isDeletion?: true;
 }
 
 export interface TxnResponse {
@@ -178,6 +181,8 @@ export interface MemberAddress {
 export interface StoreStatus {
   readonly revision: Revision;
   readonly compactRevision: Revision;
+  /** Revisions within the kept history that a restore has skipped; absent when there are none. */
+  readonly gaps?: readonly RevisionGap[];
   readonly leadership: Leadership;
   /** Voters and learners of the configuration in force, with addresses. */
   readonly members: readonly (MemberAddress & { readonly role: 'voter' | 'learner' })[];

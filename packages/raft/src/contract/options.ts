@@ -29,6 +29,8 @@ export interface RaftOptions {
   readonly maxProposalBytes: number;
   /** Bound on appended but uncommitted bytes of the leader; beyond it proposals are refused as `busy`. Default 16 MiB. */
   readonly maxUncommittedBytes: number;
+  /** Whether the leader accepts this proposal although its disk, or those of a quorum, are low (rule 55). Default: none. */
+  readonly acceptsOnLowDisk?: (payload: Uint8Array) => boolean;
   /** Bound on reads waiting for confirmation. Default 10,000. */
   readonly maxPendingReads: number;
   /** Durable and committed entries kept in memory for slow peers. Default 16 MiB. */

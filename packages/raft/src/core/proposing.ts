@@ -60,7 +60,8 @@ function take(
   const refused = new Map<ProposalRefusal, ProposalId[]>();
   const closed = closedDoor(state, leader);
   for (const proposal of proposals) {
-    const reason = closed ?? refusalOf(state, leader, proposal);
+    const isExempt = closed === 'disk-full' && state.options.acceptsOnLowDisk?.(proposal.payload) === true;
+    const reason = (isExempt ? undefined : closed) ?? refusalOf(state, leader, proposal);
     if (reason === undefined) addEntry(state, leader, entryKinds.command, proposal.payload, proposal);
     else {
       const ids = refused.get(reason);

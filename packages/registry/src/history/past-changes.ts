@@ -1,6 +1,7 @@
 import {
   boundedRange,
   type Consistency,
+  gapAt,
   inRange,
   type KeyRange,
   type Revision,
@@ -67,7 +68,10 @@ export async function pastChanges(store: Store, request: PastChangesRequest): Pr
   const changes: PastChange[] = [];
   let search = await beginning(store, request);
   for (let searched = 0; changes.length < request.limit && searched < searchedMax; ) {
-    const floor = Math.max(2, store.status().compactRevision, (request.after ?? 0) + 1);
+    const { compactRevision, gaps = [] } = store.status();
+    const floor = Math.max(2, compactRevision, (request.after ?? 0) + 1);
+    const gap = gapAt(gaps, search.upTo);
+    if (gap !== undefined) search = { upTo: gap.from - 1, isNext: false };
     if (search.upTo < floor) return { changes };
     const from = search.isNext ? search.upTo : Math.max(floor, search.upTo - blockTransactions + 1);
     const block = await transactionsBetween(store, from, search.upTo);

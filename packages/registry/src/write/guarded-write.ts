@@ -156,7 +156,23 @@ function transaction(
     failure: [{ kind: 'range', from: key }],
     ...(context.fence === undefined ? {} : { fence: context.fence }),
     cause: context.cause,
+    ...(isDeletionStep(context, current, decision) ? { isDeletion: true } : {}),
   };
+}
+
+/**
+ * Whether a write brings an object closer to its removal. Other changes to a terminating object do not count, except those of its node: a user could
+ * repeat them without end.
+ */
+function isDeletionStep({ requester }: WriteContext, current: KeyValue | undefined, decision: Decision): boolean {
+  if (decision.kind !== 'put') return true;
+  const { buffer, byteOffset, length } = decision.value;
+  if (current === undefined || !Buffer.from(buffer, byteOffset, length).includes('"deletionTimestamp"')) return false;
+  const before = new Written(current).object().metadata;
+  const after = new Written({ value: decision.value, modRevision: current.modRevision }).object().metadata;
+  if (after.deletionTimestamp === undefined) return false;
+  const hasFewerFinalizers = (after.finalizers?.length ?? 0) < (before.finalizers?.length ?? 0);
+  return before.deletionTimestamp === undefined || hasFewerFinalizers || requester.groups.includes('system:nodes');
 }
 
 /** A dry run checks the conditions as they are now and stores nothing. */

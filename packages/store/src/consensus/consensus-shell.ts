@@ -15,6 +15,7 @@ import {
 import type { World } from '@berth/world';
 import type { AdminRequest } from '../link/admin.ts';
 import type { CoreIdentity, CoreOptions, FromCore, ToCore } from '../link/core-messages.ts';
+import { isNeededToFreeSpace } from '../state/low-disk-commands.ts';
 import { PeerCredentials } from '../transport/peer-credentials.ts';
 import { PeerTransport } from '../transport/peer-transport.ts';
 import { AdminRouting } from './admin-routing.ts';
@@ -22,7 +23,7 @@ import { Administration } from './administration.ts';
 import { eventOf } from './core-events.ts';
 import { coreMetrics, NoticeCounts } from './core-metrics.ts';
 import { coreRaftOptions } from './core-raft-options.ts';
-import { DiskSpace } from './disk-space.ts';
+import { DiskSpace, membersWithLowDisk } from './disk-space.ts';
 import { packFrames } from './frame-packing.ts';
 import { IncomingSnapshot } from './incoming-snapshot.ts';
 import { LagAbdication } from './lag-abdication.ts';
@@ -85,8 +86,10 @@ export class ConsensusShell {
     const partialSnapshot = await incoming.resume();
     const { identity, incarnation } = opened.promises.promises;
     const raftOptions = coreRaftOptions(options, memberId(identity.memberId), incarnation, world.random);
-    const state = createRaft(raftOptions, { ...opened.log.stored, partialSnapshot });
-    const shell = new ConsensusShell(world, options, tell, opened, incoming, state);
+    const acceptsOnLowDisk = (payload: Uint8Array): boolean =>
+      shell.#disk?.hasRoomFor(payload.length) === true && isNeededToFreeSpace(payload);
+    const state = createRaft({ ...raftOptions, acceptsOnLowDisk }, { ...opened.log.stored, partialSnapshot });
+    const shell: ConsensusShell = new ConsensusShell(world, options, tell, opened, incoming, state);
     await shell.#begin();
     return shell;
   }
@@ -260,7 +263,8 @@ export class ConsensusShell {
     'discard-snapshot': (effect) => this.#snapshots.carryOut(effect),
     'read-ready': (effect) => this.#tell(effect),
     'read-failed': (effect) => this.#tell(effect),
-    'proposals-refused': ({ kind, ids, reason }) => this.#tell({ kind, ids, reason }),
+    'proposals-refused': ({ kind, ids, reason }) =>
+      this.#tell({ kind, ids, reason, lowDisks: reason === 'disk-full' ? membersWithLowDisk(this.#state) : [] }),
     'membership-appended': () => undefined,
     'membership-refused': () => undefined,
     'transfer-ended': () => undefined,

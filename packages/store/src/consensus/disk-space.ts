@@ -1,4 +1,5 @@
 import { statfs } from 'node:fs/promises';
+import { inspect, type RaftState } from '@berth/raft';
 import type { World } from '@berth/world';
 
 const lookEveryMs = 1_000;
@@ -6,6 +7,8 @@ const lookEveryMs = 1_000;
 const recoverFactor = 1.25;
 const reserveShare = 0.05;
 const reserveMax = 1024 ** 3;
+/** Not even deletions are written into the last of the space: a failed write ends the process. */
+const lastBytes = 1024 ** 2;
 
 /** Watches the free space of the data directory and tells when it falls below, or is back above, the reserve. */
 export class DiskSpace {
@@ -40,7 +43,18 @@ export class DiskSpace {
     return this.#freeBytes;
   }
 
+  /** An entry is written twice: to the log and to the history. */
+  hasRoomFor(entryBytes: number): boolean {
+    return this.#freeBytes > lastBytes + 2 * entryBytes;
+  }
+
   close(): void {
     this.#timer[Symbol.dispose]();
   }
+}
+
+/** As far as this member knows: a follower knows only its own disk. */
+export function membersWithLowDisk(state: RaftState): readonly number[] {
+  const { diskLow, peers } = inspect(state);
+  return [...(diskLow ? [state.options.id] : []), ...peers.filter((peer) => peer.diskLow).map(({ id }) => id)];
 }

@@ -109,6 +109,16 @@ export class ClusterView {
     return parts.join('; ');
   }
 
+  /** Names the servers whose disks make the leader refuse writes. `low` is complete only on the leader. */
+  fullDiskReason(low: readonly number[]): string {
+    const { leader } = this.#role;
+    const names = low.map((id) => this.#nameOf(id)).join(' and ');
+    const advice = 'only deletions are accepted until space is freed';
+    if (leader === this.#self && low.length > 0) return `the disk of ${names} is almost full: ${advice}`;
+    const own = low.length === 0 ? '' : ` (so is the disk of ${names})`;
+    return `the disk of the leader ${this.#nameOf(leader ?? 0)}, or of a majority of the servers, is almost full${own}: ${advice}`;
+  }
+
   #announce(): void {
     this.board.announce(this.#leadership());
     for (const listener of [...this.#changed]) listener();

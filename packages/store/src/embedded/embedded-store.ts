@@ -6,6 +6,7 @@ import { checkRevision, firstChange, pastAnswer, presentAnswer } from '../range-
 import { checkRange, checkTxn } from '../request-validation.ts';
 import type { Revision } from '../revision.ts';
 import { SnapshotSource } from '../snapshot/snapshot-source.ts';
+import { withDeletionMark } from '../state/low-disk-commands.ts';
 import type {
   Fence,
   HistoryRequest,
@@ -101,7 +102,7 @@ class Embedded implements EmbeddedStore {
       kind: 'txn',
       wallMs,
       fenceTerm: termOf(request.fence),
-      request,
+      request: withDeletionMark(request),
     });
     if (answer.kind === 'txn') return answer.response;
     if (answer.kind === 'repeated')
@@ -136,9 +137,11 @@ class Embedded implements EmbeddedStore {
 
   status(): StoreStatus {
     const { machine, history } = this.#engine.replica.state;
+    const gaps = machine.space.breaks.gaps.filter(({ to }) => to >= history.floor);
     return {
       revision: machine.space.revision,
       compactRevision: history.floor,
+      ...(gaps.length === 0 ? {} : { gaps }),
       leadership: this.#engine.view.board.present,
       members: this.#engine.view.members,
     };

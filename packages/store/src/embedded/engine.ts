@@ -192,7 +192,7 @@ export class Engine {
     apply: ({ frames }) => this.replica.enqueue(frames),
     'read-ready': ({ ids, index }) => this.reads.ready(ids, index),
     'read-failed': ({ ids, reason }) => this.reads.failed(ids, reason),
-    'proposals-refused': ({ ids, reason }) => this.proposer.refused(ids, reason),
+    'proposals-refused': ({ ids, lowDisks, reason }) => this.proposer.refused(ids, reason, lowDisks),
     role: (role) => this.view.setRole(role),
     configuration: ({ configuration }) => this.view.setConfiguration(configuration),
     removed: () => {

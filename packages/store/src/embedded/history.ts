@@ -1,4 +1,5 @@
 import type { BoundedRange } from '../key-range.ts';
+import { gapAt, revisionFrom } from '../mvcc/history-breaks.ts';
 import { type HistoryPage, pageTransactions, recentPage } from '../mvcc/history-page.ts';
 import type { KeySpace } from '../mvcc/key-space.ts';
 import { PastView } from '../mvcc/past-view.ts';
@@ -36,6 +37,11 @@ export class History {
     return revision(Math.max(this.#damagedBelow, this.#space.compactRevision));
   }
 
+  /** Whether a client can have this revision only from the cluster as it was before a restore. */
+  isSkipped(at: number): boolean {
+    return gapAt(this.#space.breaks.gaps, at) !== undefined;
+  }
+
   append(transaction: Transaction): void {
     this.#recent.append(transaction);
     while (this.#recent.bytes > recentBytesMax && this.#recent.length > 1) {
@@ -52,12 +58,13 @@ export class History {
 
   /** All keys of a range at a kept revision, ascending. */
   async stateAt(range: BoundedRange, at: Revision): Promise<readonly KeyValue[]> {
+    if (this.isSkipped(at)) throw new StoreError('compacted', `revision ${at} was lost when the cluster was restored`);
     const view = new PastView(range);
     // The present may move on while the disk is read: what is read in the end joins without a gap.
     for (let next = at + 1; next < this.#recentFrom; ) {
       const transactions = await this.#read(next, pageTransactions);
       view.add(transactions);
-      next += transactions.length;
+      next = (transactions.at(-1)?.revision ?? next) + 1;
     }
     view.add(this.#recent.from(at + 1, Number.POSITIVE_INFINITY));
     return view.over(this.#space.present);
@@ -71,21 +78,13 @@ export class History {
 
   /** See `Store.revisionAt`. */
   async revisionAt(wallMs: number): Promise<Revision | undefined> {
-    const recent = this.#recent.lastAtOrBefore(wallMs);
-    if (recent !== undefined) return recent.revision;
-    let low = Math.max(2, this.floor);
-    let high = this.#recentFrom - 1;
-    let found: number | undefined;
-    while (low <= high) {
-      const middle = Math.floor((low + high) / 2);
-      if ((await this.#guard(() => wallMsAt(this.#database, middle))) <= wallMs) {
-        found = middle;
-        low = middle + 1;
-      } else {
-        high = middle - 1;
-      }
+    let high: number = this.#space.revision;
+    // Times ascend only between two resets of the clock. The latest period that has begun by `wallMs` counts.
+    for (const start of [2, ...this.#space.breaks.clockResets].toReversed()) {
+      const found = await this.#lastAtOrBefore(wallMs, Math.max(start, this.floor), high);
+      if (found !== undefined) return revision(found);
+      high = Math.min(high, start - 1);
     }
-    if (found !== undefined) return revision(found);
     const { createdMs } = this.#space;
     return this.floor <= 1 && createdMs !== 0 && wallMs >= createdMs ? revision(1) : undefined;
   }
@@ -95,10 +94,29 @@ export class History {
     this.#closed = true;
   }
 
+  /** A binary search between two revisions, both included. */
+  async #lastAtOrBefore(wallMs: number, first: number, last: number): Promise<number | undefined> {
+    let found: number | undefined;
+    for (let low = first, high = last; low <= high; ) {
+      const middle = Math.floor((low + high) / 2);
+      const at = revisionFrom(this.#space.breaks.gaps, middle);
+      if (at <= high && (await this.#wallMsAt(at)) <= wallMs) {
+        found = at;
+        low = at + 1;
+      } else high = middle - 1;
+    }
+    return found;
+  }
+
+  async #wallMsAt(at: number): Promise<number> {
+    const [recent] = at >= this.#recentFrom ? this.#recent.from(at, 1) : [];
+    return recent?.wallMs ?? (await this.#guard(() => wallMsAt(this.#database, at)));
+  }
+
   async #diskPage(from: number, limit: number): Promise<HistoryPage> {
     try {
       const transactions = await this.#read(from, limit);
-      return { transactions, through: from + transactions.length - 1 };
+      return { transactions, through: transactions.at(-1)?.revision ?? from - 1 };
     } catch (error) {
       if (this.#closed) return { transactions: [], through: from - 1 };
       throw error;
@@ -106,7 +124,10 @@ export class History {
   }
 
   #read(from: number, limit: number): Promise<Transaction[]> {
-    return this.#guard(() => readHistory(this.#database, from, this.#recentFrom - 1, limit));
+    const { gaps } = this.#space.breaks;
+    const first = revisionFrom(gaps, from);
+    const end = Math.min(this.#recentFrom, gaps.find((gap) => gap.from > first)?.from ?? this.#recentFrom);
+    return this.#guard(() => readHistory(this.#database, first, end - 1, limit));
   }
 
   /** Damage is never answered around: from now on history begins above it. A record that was compacted meanwhile is no damage. */

@@ -107,14 +107,15 @@ export class Proposer {
   }
 
   /** The core certainly did not put these into the log this time. */
-  refused(ids: readonly ProposalId[], reason: ProposalRefusal): void {
+  refused(ids: readonly ProposalId[], reason: ProposalRefusal, lowDisks: readonly number[] = []): void {
+    const text = reason === 'disk-full' ? this.#port.view.fullDiskReason(lowDisks) : refusalText(reason);
     for (const { sequence } of ids) {
       const pending = this.#pending.get(sequence);
       if (pending === undefined) continue;
       pending.refusals += 1;
       pending.lastRefusal = reason;
       if (passing.has(reason)) continue;
-      if (pending.refusals === pending.attempts) this.#fail(pending, refusalCodes[reason], refusalText(reason));
+      if (pending.refusals === pending.attempts) this.#fail(pending, refusalCodes[reason], text);
     }
     this.#giveUpWithoutLeader();
   }

@@ -77,6 +77,7 @@ export class Replica {
       get compactRevision() {
         return present().history.floor;
       },
+      isSkipped: (at) => present().history.isSkipped(at),
       page: (from) => present().history.page(from),
     });
   }

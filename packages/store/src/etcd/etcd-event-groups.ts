@@ -1,4 +1,5 @@
 import { etcdV3 } from '@berth/wire';
+import { clockResetCause } from '../mvcc/history-breaks.ts';
 import { type Transaction, transactionBytes } from '../mvcc/transaction.ts';
 import { revision } from '../revision.ts';
 import type { StoreEvent } from '../store.ts';
@@ -48,7 +49,7 @@ function groupOf(keys: EtcdKeys, at: number, events: readonly etcdV3.Event[], la
   }
   const transaction: Transaction = {
     revision: revision(at),
-    wallMs: Math.max(lastWallMs, stamp.wallMs),
+    wallMs: stamp.cause === clockResetCause ? stamp.wallMs : Math.max(lastWallMs, stamp.wallMs),
     cause: stamp.cause,
     events: data,
     bytes: transactionBytes(data),

@@ -101,7 +101,12 @@ export type FromCore =
   | { readonly kind: 'apply'; readonly frames: Uint8Array<ArrayBuffer> }
   | { readonly kind: 'read-ready'; readonly ids: readonly number[]; readonly index: number }
   | { readonly kind: 'read-failed'; readonly ids: readonly number[]; readonly reason: ReadFailure }
-  | { readonly kind: 'proposals-refused'; readonly ids: readonly ProposalId[]; readonly reason: ProposalRefusal }
+  | {
+      readonly kind: 'proposals-refused';
+      readonly ids: readonly ProposalId[];
+      readonly reason: ProposalRefusal;
+      readonly lowDisks: readonly number[];
+    }
   | { readonly kind: 'role'; readonly role: RoleKind; readonly term: number; readonly leader: number | undefined }
   | { readonly kind: 'configuration'; readonly configuration: Configuration; readonly committed: boolean }
   /** This member was removed from the cluster. Once. */

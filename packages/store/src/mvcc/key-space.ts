@@ -11,6 +11,7 @@ import type {
 } from '../store.ts';
 import { unreachable } from '../unreachable.ts';
 import { holds } from './comparison.ts';
+import { clockResetCause, clockResetsMax, type HistoryBreaks, noBreaks } from './history-breaks.ts';
 import { OrderedMap } from './ordered-map.ts';
 import { PrintedKeyValue } from './printed-key-value.ts';
 import { StateHash } from './state-hash.ts';
@@ -28,6 +29,7 @@ export interface KeySpaceState {
   readonly compactRevision: Revision;
   readonly wallMs: number;
   readonly createdMs: number;
+  readonly breaks?: HistoryBreaks;
   readonly kvs: Iterable<KeyValue>;
 }
 
@@ -42,6 +44,7 @@ export class KeySpace {
   #compactRevision: Revision = revision(0);
   #wallMs = 0;
   #createdMs = 0;
+  #breaks = noBreaks;
 
   /** When the empty store, revision 1, came to be; 0 while nobody has said. */
   get createdMs(): number {
@@ -59,6 +62,10 @@ export class KeySpace {
   /** Wall time of the present revision. */
   get wallMs(): number {
     return this.#wallMs;
+  }
+
+  get breaks(): HistoryBreaks {
+    return this.#breaks;
   }
 
   get stateHash(): string {
@@ -84,9 +91,16 @@ export class KeySpace {
     this.#compactRevision = state.compactRevision;
     this.#wallMs = state.wallMs;
     this.#createdMs = state.createdMs;
+    this.#breaks = state.breaks ?? noBreaks;
   }
 
-  /** The request must have passed `checkTxn`. Time never goes back along the history, whatever the proposers' clocks say. */
+  /** Skips the revisions up to `to`. A transaction that changes something must follow at once. */
+  skipThrough(to: Revision): void {
+    this.#breaks = { ...this.#breaks, gaps: [...this.#breaks.gaps, { from: this.#revision + 1, to }] };
+    this.#revision = to;
+  }
+
+  /** The request must have passed `checkTxn`. Time never goes back along the history, whatever the proposers' clocks say, except by `clockResetCause`. */
   apply(request: TxnRequest, proposedWallMs: number): Applied {
     const succeeded = request.compare.every((compare) => holds(compare, this.present.get(compare.key)));
     const operations = succeeded ? request.success : (request.failure ?? []);
@@ -97,7 +111,10 @@ export class KeySpace {
     if (events.length === 0)
       return { response: { succeeded, revision: this.#revision, responses }, transaction: undefined };
     this.#revision = next;
-    this.#wallMs = Math.max(this.#wallMs, proposedWallMs);
+    if (proposedWallMs < this.#wallMs && request.cause === clockResetCause) {
+      this.#breaks = { ...this.#breaks, clockResets: [...this.#breaks.clockResets, next].slice(-clockResetsMax) };
+      this.#wallMs = proposedWallMs;
+    } else this.#wallMs = Math.max(this.#wallMs, proposedWallMs);
     const transaction: Transaction = {
       revision: next,
       wallMs: this.#wallMs,

@@ -2,6 +2,7 @@ import { indexAfter, type LogBase } from '@berth/raft';
 import type { World } from '@berth/world';
 import { PromiseFile } from '../consensus/promise-file.ts';
 import type { MemberAddress } from '../store.ts';
+import { applyAtRaisedRevision } from './revision-raise.ts';
 import { soloBase } from './solo-configuration.ts';
 import {
   closeStopped,
@@ -43,7 +44,7 @@ export async function recoverMember(options: RecoverOptions): Promise<MemberInsp
     if (member === undefined)
       throw new Error('its log does not say under which name this member ran: it must be named');
     const survivor = { memberId: identity.memberId, directory: identity.directory, member };
-    const base = soloBase(recorded(opened, inspection, world.clock.wallMs()), survivor);
+    const base = soloBase(await recorded(opened, inspection, world.clock.wallMs()), survivor);
     opened.state.position = base;
     opened.state.persist();
     await opened.state.writer.sync();
@@ -58,15 +59,11 @@ export async function recoverMember(options: RecoverOptions): Promise<MemberInsp
 export const recoveryPrefix = '/berth/recoveries/';
 
 /** One more step of the history, which tells what was done; its place in the log is the one behind the last entry. */
-function recorded({ state }: StoppedMember, inspection: MemberInspection, wallMs: number): LogBase {
+async function recorded({ state }: StoppedMember, inspection: MemberInspection, wallMs: number): Promise<LogBase> {
   const key = `${recoveryPrefix}${String(wallMs).padStart(15, '0')}`;
   const value = Buffer.from(JSON.stringify(inspection));
   const request = { compare: [], success: [{ kind: 'put', key, value } as const], cause: 'operator:recover' };
-  const { transaction } = state.machine.space.apply(request, wallMs);
-  if (transaction !== undefined) {
-    state.history.append(transaction);
-    state.writer.note(transaction);
-  }
+  await applyAtRaisedRevision(state, request, wallMs);
   return { ...state.position, index: indexAfter(state.position.index) };
 }
 

@@ -9,7 +9,8 @@ import type { Revision } from '../revision.ts';
 import { importSnapshot } from '../snapshot/snapshot-import.ts';
 import { snapshotFile } from '../snapshot/snapshot-reading.ts';
 import { startOf } from '../state/state-writer.ts';
-import type { KeyRange, KeyValue, MemberAddress } from '../store.ts';
+import type { KeyRange, KeyValue, MemberAddress, Operation } from '../store.ts';
+import { applyAtRaisedRevision } from './revision-raise.ts';
 import { soloBase } from './solo-configuration.ts';
 
 export interface RestoreOptions {
@@ -20,13 +21,19 @@ export interface RestoreOptions {
   readonly dataDirectory: string;
   /** The server that will run on it. */
   readonly member: Omit<MemberAddress, 'memberId'>;
+  /** Changes to the restored state, made in the transaction that records the restore. */
+  readonly amend?: (valuesIn: Restored['valuesIn']) => readonly Operation[];
 }
 
 export interface Restored {
+  /** Of the snapshot. The restored store continues far above it. */
   readonly revision: Revision;
   /** What is there now, ascending by key. */
   valuesIn(range: KeyRange): readonly KeyValue[];
 }
+
+/** Holds the revision and the time of the snapshot that was restored last. */
+const lastRestoreKey = '/berth/last-restore';
 
 /**
  * Makes a data directory of a snapshot: the only member of a new cluster with the old cluster id, which other members then join. Members
@@ -48,13 +55,19 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
   const state = new AppliedState(world.timers, meta.clusterId, machine, database, start, (error) => {
     throw error;
   });
+  const valuesIn = (range: KeyRange): readonly KeyValue[] =>
+    machine.space.present.slice(boundedRange(range), Number.POSITIVE_INFINITY);
+  const record = Buffer.from(JSON.stringify({ revision: meta.revision, wallMs: meta.wallMs }));
+  const success: Operation[] = [
+    { kind: 'put', key: lastRestoreKey, value: record },
+    ...(options.amend?.(valuesIn) ?? []),
+  ];
+  await applyAtRaisedRevision(state, { compare: [], success, cause: 'operator:restore' }, world.clock.wallMs());
   state.persist();
   await state.close();
   await writeFirstLog(directory.log, base, firstStateFolder);
   const identity = { clusterId: meta.clusterId, groupId: world.random.uuid(), memberId, directory: id };
   const hardState = { ...initialHardState, term: base.term };
   await writeFirstPromises(directory.path, identity, { index: base.index, chain: 0 }, hardState, firstStateFolder);
-  const valuesIn = (range: KeyRange): readonly KeyValue[] =>
-    machine.space.present.slice(boundedRange(range), Number.POSITIVE_INFINITY);
   return { revision: meta.revision, valuesIn };
 }

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import type { World } from '@berth/world';
 import { DataDirectory } from '../consensus/data-directory.ts';
 import { PromiseFile, type Promises } from '../consensus/promise-file.ts';
@@ -5,9 +6,10 @@ import { type StartedLog, startLog } from '../consensus/start-log.ts';
 import { StorageFindings, type StorageReport } from '../consensus/storage-report.ts';
 import type { AppliedState } from '../embedded/applied-state.ts';
 import { Replica } from '../embedded/replica.ts';
+import { boundedRange } from '../key-range.ts';
 import { memberAddress } from '../member-record.ts';
 import type { Revision } from '../revision.ts';
-import type { MemberAddress } from '../store.ts';
+import type { KeyRange, KeyValue, MemberAddress } from '../store.ts';
 
 /** What a stopped member holds; of several survivors the one with the highest (last term, last index) holds most. */
 export interface MemberInspection {
@@ -90,6 +92,24 @@ export async function inspectMember(world: World, dataDirectory: string): Promis
   const opened = await openStopped(world, dataDirectory);
   try {
     return inspectionOf(opened);
+  } finally {
+    await closeStopped(opened);
+  }
+}
+
+/**
+ * Lets `read` look at the applied state of a stopped member, which may lack the last entries of its log. Resolves to undefined when the directory holds no
+ * member.
+ */
+export async function readStoppedMember<T>(
+  world: World,
+  dataDirectory: string,
+  read: (valuesIn: (range: KeyRange) => readonly KeyValue[]) => T,
+): Promise<T | undefined> {
+  if (!existsSync(dataDirectory) || (await PromiseFile.read(dataDirectory)).promises === undefined) return undefined;
+  const opened = await openStopped(world, dataDirectory);
+  try {
+    return read((range) => opened.state.machine.space.present.slice(boundedRange(range), Number.POSITIVE_INFINITY));
   } finally {
     await closeStopped(opened);
   }

@@ -28,8 +28,10 @@ export interface ScheduledSnapshots extends AsyncDisposable {
 
 const namePattern = /^berth-(\d{4}-\d\d-\d\dT\d\d-\d\d-\d\dZ)-r\d+\.snapshot$/;
 const partialPattern = /^berth-.*\.snapshot\.partial$/;
-/** The longest a timer of the system can wait is 24 days; and a clock that was set is noticed within this. */
+/** A clock that was set is noticed within this time. */
 const lookAgainMs = 60_000;
+/** A snapshot dated further ahead than this does not count for the schedule. */
+const toleranceMs = 60_000;
 
 /**
  * Saves snapshots regularly and forgets old ones. Each server saves its own: whichever machine is lost, another one has them. Without a leader
@@ -72,7 +74,11 @@ class Schedule implements ScheduledSnapshots {
     let notBeforeMs = 0;
     while (!this.#closing.signal.aborted) {
       const wallMs = world.clock.wallMs();
-      const dueMs = Math.max(notBeforeMs, (await newestMs(folder)) + everyMs);
+      // A time in the future was taken from a clock that has been corrected since.
+      if (notBeforeMs > wallMs + everyMs) notBeforeMs = 0;
+      const times = (await snapshotsIn(folder)).map(({ savedMs }) => savedMs);
+      const newestMs = times.findLast((savedMs) => savedMs <= wallMs + toleranceMs) ?? 0;
+      const dueMs = Math.max(notBeforeMs, newestMs + everyMs);
       if (dueMs <= wallMs) {
         const done = await this.now().then(
           () => true,
@@ -109,22 +115,25 @@ class Schedule implements ScheduledSnapshots {
     return path;
   }
 
-  /** Whatever else is in the folder is left alone. */
+  /**
+   * Whatever else is in the folder is left alone. Snapshots dated in the future are counted apart: they must not displace new ones, and when the
+   * clock is behind they are the good ones.
+   */
   async #forgetOld(): Promise<void> {
-    const { folder, keep } = this.#options;
-    const names = (await readdir(folder)).sort();
-    const old = names.filter((name) => namePattern.test(name)).slice(0, -keep);
-    const partial = names.filter((name) => partialPattern.test(name));
+    const { folder, keep, world } = this.#options;
+    const limitMs = world.clock.wallMs() + toleranceMs;
+    const groups = Map.groupBy(await snapshotsIn(folder), ({ savedMs }) => savedMs > limitMs);
+    const old = [...groups.values()].flatMap((group) => group.slice(0, -keep)).map(({ name }) => name);
+    const partial = (await readdir(folder)).filter((name) => partialPattern.test(name));
     for (const name of [...old, ...partial]) await rm(join(folder, name), { force: true });
   }
 }
 
-/** Wall time of the newest snapshot in the folder, 0 when there is none. */
-async function newestMs(folder: string): Promise<number> {
-  const names = await readdir(folder).catch(() => []);
-  const times = names.flatMap((name) => namePattern.exec(name)?.[1] ?? []).sort();
-  const newest = times.at(-1);
-  if (newest === undefined) return 0;
-  const [day, time] = newest.split('T') as [string, string];
-  return Date.parse(`${day}T${time.replaceAll('-', ':')}`);
+/** Oldest first. */
+async function snapshotsIn(folder: string): Promise<readonly { readonly name: string; readonly savedMs: number }[]> {
+  const names = await readdir(folder).catch((): string[] => []);
+  return names.sort().flatMap((name) => {
+    const [day, time] = namePattern.exec(name)?.[1]?.split('T') ?? [];
+    return time === undefined ? [] : [{ name, savedMs: Date.parse(`${day}T${time.replaceAll('-', ':')}`) }];
+  });
 }

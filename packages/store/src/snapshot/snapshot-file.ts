@@ -5,6 +5,7 @@ import { CodecError } from '../codec/byte-reader.ts';
 import { unsealed } from '../codec/checksum.ts';
 import { syncFolder } from '../codec/sync-folder.ts';
 import { memberAddress } from '../member-record.ts';
+import { revisionFrom } from '../mvcc/history-breaks.ts';
 import { PrintedKeyValue } from '../mvcc/printed-key-value.ts';
 import { StateHash } from '../mvcc/state-hash.ts';
 import type { Revision } from '../revision.ts';
@@ -136,7 +137,7 @@ class SnapshotProver {
   }
 
   #history(at: number): void {
-    if (this.#lastHistory !== undefined && at !== this.#lastHistory + 1)
+    if (this.#lastHistory !== undefined && at !== revisionFrom(this.#meta.breaks?.gaps ?? [], this.#lastHistory + 1))
       throw new SnapshotError(`revision ${this.#lastHistory + 1} is missing from the history`);
     this.#lastHistory = at;
   }

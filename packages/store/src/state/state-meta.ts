@@ -1,6 +1,7 @@
 import { decodeBase, encodeBase, type LogBase } from '@berth/raft';
 import { CodecError } from '../codec/byte-reader.ts';
 import { sealed, unsealed } from '../codec/checksum.ts';
+import type { HistoryBreaks } from '../mvcc/history-breaks.ts';
 import { type Revision, revision } from '../revision.ts';
 import type { HistoryEra } from './history-eras.ts';
 import { recordKeys } from './state-records.ts';
@@ -18,6 +19,8 @@ export interface StateMeta {
   readonly wallMs: number;
   /** When the cluster was made. */
   readonly createdMs: number;
+  /** Absent in what earlier versions wrote. */
+  readonly breaks?: HistoryBreaks;
   /** Of all present keys; proves on loading that none is missing or altered. */
   readonly stateHash: string;
   readonly keys: number;

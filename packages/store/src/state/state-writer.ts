@@ -181,6 +181,14 @@ export class StateWriter {
     await this.#batch;
   }
 
+  /** See `KeySpace.skipThrough`. Everything must be settled: a start cannot read present values across a gap. */
+  skipThrough(to: Revision): void {
+    const { space } = this.#machine;
+    if (this.#settledRevision !== space.revision) throw new Error('revisions are skipped only in a settled state');
+    space.skipThrough(to);
+    this.#settledRevision = to;
+  }
+
   /** Present values on disk hold everything up to `to`: history up to there may go, also from a disk that a crash leaves in the middle. */
   async #settled(to: Revision): Promise<void> {
     if (to > this.#settledRevision) await this.settle();
@@ -207,6 +215,7 @@ export class StateWriter {
       settledRevision: this.#settledRevision,
       wallMs: space.wallMs,
       createdMs: space.createdMs,
+      breaks: space.breaks,
       stateHash: space.stateHash,
       keys: space.present.size,
       historyBytes: this.#eras.bytes,
@@ -329,15 +338,18 @@ export class StateWriter {
     };
     try {
       while (this.#machine.space.compactRevision > this.#forgetBelow) {
-        const below = this.#machine.space.compactRevision;
-        await this.#settled(below);
-        const from = this.#oldest ?? (await this.#database.oldestHistory()) ?? below;
+        const { breaks, compactRevision } = this.#machine.space;
+        await this.#settled(compactRevision);
+        const from = this.#oldest ?? (await this.#database.oldestHistory()) ?? compactRevision;
+        // Deleting takes time in proportion to the range of revisions, so each side of a gap gets a round of its own.
+        const gap = breaks.gaps.find((each) => from <= each.to && each.from <= compactRevision);
+        const below = gap?.from ?? compactRevision;
         const era = this.#eras.beginningUpTo(below);
         if (from < era) await forgetEras(port, from, era, this.#eras.bytesBelow(era));
         this.#eras.endBelow(era);
         await forgetHistory(port, Math.max(from, era), below);
-        this.#oldest = below;
-        this.#forgetBelow = below;
+        this.#oldest = gap === undefined ? below : gap.to + 1;
+        this.#forgetBelow = this.#oldest;
       }
     } catch (error) {
       this.#failed(error);

@@ -15,6 +15,8 @@ import { Watcher } from './watcher.ts';
 export interface WatchHistory {
   readonly revision: Revision;
   readonly compactRevision: Revision;
+  /** Whether a restore has skipped this revision. */
+  isSkipped?(revision: number): boolean;
   /** What happened from `from` on, which is not above the present: at once when it is in memory, a promise when it must be read. */
   page(from: number): HistoryPage | Promise<HistoryPage>;
 }
@@ -99,6 +101,9 @@ export class WatchHub {
       if (this.#closed) return this.#end(watcher, { kind: 'closed' });
       const { compactRevision } = this.#history;
       if (watcher.next < compactRevision) return this.#end(watcher, { kind: 'compacted', compactRevision });
+      // The watcher has seen changes that the restored state does not have.
+      if (this.#history.isSkipped?.(watcher.next - 1) && this.#history.isSkipped(watcher.next))
+        return this.#end(watcher, { kind: 'compacted', compactRevision: this.#history.revision });
       if (watcher.next <= this.#history.revision) {
         const page = this.#history.page(watcher.next);
         const { transactions, through } = page instanceof Promise ? await page : page;

@@ -21,7 +21,7 @@ afterEach(async () => {
   await rm(disk, { recursive: true, force: true });
 });
 
-test('rule 55: a full disk refuses writes and recovers when space returns', async () => {
+test('rule 55: a full disk refuses writes, accepts deletions and recovers when space returns', async () => {
   await startMember(16 * MiB);
   let written = 0;
   for (; written < 20; written++) expect(await put(written)).toBe('done');
@@ -34,9 +34,14 @@ test('rule 55: a full disk refuses writes and recovers when space returns', asyn
   }
   expect(refusal).toBe('disk-full');
   expect(await count()).toBe(written);
+  await expect(member.ask({ kind: 'put', key: '/t/more', value: '' })).rejects.toThrow(
+    /^the disk of server-1 \(\S+\) is almost full: only deletions are accepted/,
+  );
+  await member.ask({ kind: 'delete', key: '/t/0' });
+  expect(await count()).toBe(written - 1);
   await fill(undefined);
   while ((await put(written)) !== 'done') await realWorld.timers.sleep(50);
-  expect(await count()).toBe(written + 1);
+  expect(await count()).toBe(written);
 });
 
 test('rule 54: a failed write ends the process, and nothing acknowledged is missing afterwards', async () => {

@@ -64,7 +64,8 @@ async function carryOut(store: EmbeddedStore, request: MemberRequest): Promise<u
       return (await store.txn({ compare: [], success: [put] })).revision;
     }
     case 'delete':
-      return (await store.txn({ compare: [], success: [{ kind: 'delete', from: request.key }] })).revision;
+      return (await store.txn({ compare: [], success: [{ kind: 'delete', from: request.key }], isDeletion: true }))
+        .revision;
     case 'read': {
       const { revision, kvs } = await store.range({ from: request.key, consistency: { kind: 'linearizable' } });
       const [kv] = kvs;

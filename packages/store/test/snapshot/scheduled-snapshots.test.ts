@@ -71,6 +71,25 @@ test('a restart does not save again what is still fresh', async () => {
   expect(await snapshots(folder)).toHaveLength(1);
 });
 
+test('snapshots from a clock that was ahead neither delay nor displace new ones', async () => {
+  const slow = new SlowWorld();
+  const folder = join(scratch, 'ahead');
+  await mkdir(folder);
+  await writeFile(join(folder, 'berth-2027-02-05T00-00-00Z-r1.snapshot'), '');
+  await put('c');
+  await using _schedule = scheduledSnapshots({
+    world: slow.world,
+    store: cluster.at(0),
+    folder,
+    everyMs: hour,
+    keep: 1,
+  });
+  await slow.pass(0);
+  await slow.pass(hour);
+  const kept = await snapshots(folder);
+  expect(kept.map((name) => name.slice(0, 26))).toEqual(['berth-2026-01-01T01-00-00Z', 'berth-2027-02-05T00-00-00Z']);
+});
+
 test('a folder that cannot be written is reported and tried again soon', async () => {
   const slow = new SlowWorld();
   const folder = join(scratch, 'file');
