@@ -1,3 +1,4 @@
+export { CertificateTrust, type TrustSettings } from './certificate-trust.ts';
 export type { Clock } from './clock.ts';
 export { keepCompiledCode } from './compiled-code.ts';
 export { type CountedTimers, countedTimers } from './counted-timers.ts';

@@ -2,8 +2,9 @@ import type { IncomingMessage } from 'node:http';
 import { Agent, type RequestOptions, request } from 'node:https';
 import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
+import type { ConnectionOptions } from 'node:tls';
 import { parseExactJson, type StatusReasonFacts, statusReasons } from '@berth/api';
-import type { World } from '@berth/world';
+import { CertificateTrust, type World } from '@berth/world';
 import { WebSocket } from 'ws';
 import type { ClusterAccess } from './kubeconfig.ts';
 
@@ -180,7 +181,7 @@ export class ApiClient implements Disposable {
 
   /** Opens a WebSocket, with a connection of its own, for `createWebSocketStream`; throws `ApiFailure` when the server answers anything else. */
   async webSocket({ path, protocol, query }: WebSocketRequest): Promise<WebSocket> {
-    const { ca, clientCertificate: cert, clientKey: key, server, token } = this.#access;
+    const { server, token } = this.#access;
     const url = new URL(server.replace(/^http/, 'ws') + path);
     for (const [name, value] of Object.entries(query))
       for (const each of [value].flat()) if (each !== undefined) url.searchParams.append(name, String(each));
@@ -192,7 +193,7 @@ export class ApiClient implements Disposable {
         request.prependListener('upgrade', ({ headers }) => delete headers['sec-websocket-protocol']);
         request.end();
       },
-      ...Object.fromEntries(Object.entries({ ca, cert, key }).filter(([, text]) => text !== undefined)),
+      ...(url.protocol === 'wss:' ? { agent: this.#agent } : {}),
     });
     return await openedSocket(socket, server);
   }
@@ -257,7 +258,9 @@ function momentShown(header: string | readonly string[] | undefined, server: str
 
 /** The texts of a `Warning` header: `299 - "text"`, several with commas between them. */
 function warningsIn(header: string | undefined): readonly string[] {
-  const warnings = (header ?? '').matchAll(/\b299 \S+ "((?:[^"\\]|\\.)*)"/g);
+  const warnings = Buffer.from(header ?? '', 'latin1')
+    .toString()
+    .matchAll(/\b299 \S+ "((?:[^"\\]|\\.)*)"/g);
   return Array.from(warnings, ([, text = '']) => text.replaceAll(/\\(.)/g, '$1'));
 }
 
@@ -277,13 +280,14 @@ async function openedSocket(socket: WebSocket, server: string): Promise<WebSocke
   return promise;
 }
 
-function agentOf({ ca, clientCertificate, clientKey }: ClusterAccess): Agent {
-  return new Agent({
-    keepAlive: true,
-    ...(ca === undefined ? {} : { ca }),
-    ...(clientCertificate === undefined ? {} : { cert: clientCertificate }),
-    ...(clientKey === undefined ? {} : { key: clientKey }),
-  });
+function agentOf({ ca, clientCertificate: cert, clientKey: key }: ClusterAccess): Agent {
+  const agent = new Agent({ keepAlive: true });
+  let trust: CertificateTrust | undefined;
+  agent.createConnection = (options) => {
+    trust ??= new CertificateTrust({ ca, cert, key });
+    return trust.connect(options as ConnectionOptions).setNoDelay();
+  };
+  return agent;
 }
 
 interface Status {

@@ -154,7 +154,8 @@ export class WebhookGate {
     version: GroupVersionResource,
   ): Promise<boolean> {
     const { subject } = scene;
-    if (Array.isArray(patch) && patch.length === 0) return false;
+    // Go writes a list to which nothing was added as `null`.
+    if (patch === null || (Array.isArray(patch) && patch.length === 0)) return false;
     const { object } = await scene.shown(version);
     try {
       if (subject.replace === undefined || object === null)

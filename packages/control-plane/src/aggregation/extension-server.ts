@@ -6,6 +6,7 @@ import type { OpenStream } from '../http/stream-port.ts';
 import { exchange, type ProxiedAnswer, type ProxiedRequest, secured } from '../streams/proxy/proxy-exchange.ts';
 import { type ProxyTarget, proxyTarget } from '../streams/proxy/proxy-target.ts';
 import { connectToTarget } from '../streams/proxy/target-connection.ts';
+import { bundleText, trustIn } from '../webhooks/outgoing-tls.ts';
 import type { FrontProxy } from './front-proxy.ts';
 
 /** How this server gets to those that serve other APIs. */
@@ -35,12 +36,10 @@ export async function askExtension(
   const certificate = await reach.frontProxy.certificate();
   const connection = await connectToTarget(reach.openStream, target, signal);
   const host = `${service.name}.${service.namespace}.svc`;
-  const socket = secured(connection, {
-    ...certificate,
-    servername: host,
-    rejectUnauthorized: !insecureSkipTLSVerify,
-    ...(caBundle === '' ? {} : { ca: Buffer.from(caBundle, 'base64') }),
-  });
+  const socket = insecureSkipTLSVerify
+    ? secured(connection, { ...certificate, servername: host, rejectUnauthorized: false })
+    : trustIn({ ...certificate, ca: bundleText(caBundle) }).connect({ socket: connection, servername: host });
+  connection.on('error', (error) => socket.destroy(error));
   return await exchange(socket, `${host}:${service.port ?? 443}`, asked);
 }
 

@@ -2,6 +2,7 @@ import type { OutgoingHttpHeaders } from 'node:http';
 import { frontProxyName } from '@berth/api';
 import type { Requester } from '@berth/registry';
 import type { World } from '@berth/world';
+import { toHeaderValue } from '../http/header-text.ts';
 import type { CertificateAuthority } from '../security/certificate-authority.ts';
 import { generateKeyPair, issueCertificate } from '../security/x509.ts';
 
@@ -53,11 +54,14 @@ export function toldHeaders<T extends OutgoingHttpHeaders>(headers: T, requester
   const others = Object.entries(headers).filter(([name]) => !ownHeaders.test(name.toLowerCase()));
   return {
     ...Object.fromEntries(others),
-    'x-remote-user': user,
-    'x-remote-group': [...groups],
-    ...(uid === undefined ? {} : { 'x-remote-uid': uid }),
+    'x-remote-user': toHeaderValue(user),
+    'x-remote-group': groups.map(toHeaderValue),
+    ...(uid === undefined ? {} : { 'x-remote-uid': toHeaderValue(uid) }),
     ...Object.fromEntries(
-      Object.entries(extra).map(([key, values]) => [`x-remote-extra-${encodeURIComponent(key)}`, [...values]]),
+      Object.entries(extra).map(([key, values]) => [
+        `x-remote-extra-${encodeURIComponent(key)}`,
+        values.map(toHeaderValue),
+      ]),
     ),
   };
 }

@@ -1,6 +1,7 @@
 import { FaultList, invalid } from '@berth/api';
 import { queryFlag, queryText } from '@berth/registry';
 import type { ApiCall } from './api-call.ts';
+import { fromHeaderValue } from './header-text.ts';
 
 const nameBytesMax = 128;
 
@@ -30,7 +31,7 @@ function checkedName(name: string): string {
 }
 
 function programOf({ request }: ApiCall): string {
-  const [program = ''] = (request.headers['user-agent'] ?? '').split('/');
+  const [program = ''] = fromHeaderValue(request.headers['user-agent'] ?? '').split('/');
   return program.replaceAll(/\p{C}/gu, '').slice(0, nameBytesMax) || 'unknown';
 }
 

@@ -2,6 +2,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { type AccessedResource, accessDenied, badRequest, serviceAccountGroups } from '@berth/api';
 import type { Requester } from '@berth/registry';
 import type { Authorize } from './access.ts';
+import { fromHeaderValue } from './header-text.ts';
 
 const prefix = 'impersonate-';
 const extraPrefix = `${prefix}extra-`;
@@ -91,7 +92,7 @@ function wishOf(headers: IncomingHttpHeaders): Wish | undefined {
 
 /** A header that stands several times arrives as one text. */
 function valuesOf(header: string | readonly string[] | undefined): readonly string[] {
-  return [header ?? []].flat().flatMap((text) => text.split(', '));
+  return [header ?? []].flat().flatMap((text) => fromHeaderValue(text).split(', '));
 }
 
 function keyOf(name: string): string {

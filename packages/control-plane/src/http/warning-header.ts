@@ -1,4 +1,5 @@
 import type { FastifyReply } from 'fastify';
+import { toHeaderValue } from './header-text.ts';
 
 /** More help nobody, and headers have limits too. */
 const warningsMax = 20;
@@ -11,12 +12,12 @@ export function warningHeader(reply: FastifyReply): { add(message: string): void
     add(message) {
       if (seen.size >= warningsMax || seen.has(message)) return;
       seen.add(message);
-      const values = [...seen].map((text) => `299 - ${quoted(text.slice(0, lengthMax))}`);
+      const values = [...seen].map((text) => `299 - ${toHeaderValue(quoted(text.slice(0, lengthMax)))}`);
       void reply.header('warning', values);
     },
   };
 }
 
 function quoted(text: string): string {
-  return `"${text.replaceAll(/[^\x20-\x7e]/g, '?').replaceAll(/["\\]/g, '\\$&')}"`;
+  return `"${text.replaceAll(/\p{C}/gu, '?').replaceAll(/["\\]/g, '\\$&')}"`;
 }

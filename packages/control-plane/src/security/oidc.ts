@@ -1,9 +1,9 @@
-import { request } from 'node:https';
 import { messageOf, type World } from '@berth/world';
-import { createRemoteJWKSet, customFetch, decodeJwt, errors, type JWTPayload, jwtVerify } from 'jose';
+import { decodeJwt, errors, type JWTPayload, type JWTVerifyGetKey, type JWTVerifyOptions, jwtVerify } from 'jose';
 import type { Logger } from 'pino';
 import type { JudgeToken, TokenVerdict } from './account-authentication.ts';
 import { groups } from './identity.ts';
+import { ProviderKeys } from './oidc-keys.ts';
 
 /** An identity provider outside of the cluster, in the words of OpenID Connect. */
 export interface OidcSettings {
@@ -18,7 +18,7 @@ export interface OidcSettings {
   readonly groupsPrefix: string;
   /** Claims that a token must have, with their values. */
   readonly requiredClaims: Readonly<Record<string, string>>;
-  /** PEM; absent: the authorities that Node trusts. */
+  /** PEM; absent: the authorities that this machine trusts. */
   readonly ca?: string;
 }
 
@@ -30,42 +30,66 @@ export interface OidcOptions {
 
 /** Public keys alone: with a shared secret whoever can verify could also sign. */
 const algorithms = ['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512', 'ES256', 'ES384', 'ES512', 'EdDSA'];
-const timeoutMs = 5_000;
-const answerBytesMax = 1024 * 1024;
+/** The clock of the provider may be this far ahead, as in Kubernetes. It applies to `nbf` only. */
+const clockSkewSeconds = 300;
 
 /** Users of an identity provider, by its ID tokens. Its keys are asked for when they are first needed, and again when it signs with a new one. */
-export function oidcAuthentication({ log, settings, world }: OidcOptions): JudgeToken {
-  const fetchPage = (url: string): Promise<Response> => get(url, settings.ca);
-  let keys: Promise<ReturnType<typeof createRemoteJWKSet>> | undefined;
-  const findKeys = async (): Promise<ReturnType<typeof createRemoteJWKSet>> => {
-    const page = await fetchPage(`${settings.issuer.replace(/\/$/, '')}/.well-known/openid-configuration`);
-    const { issuer, jwks_uri: address } = (await page.json()) as {
-      readonly issuer?: string;
-      readonly jwks_uri?: string;
-    };
-    if (issuer !== settings.issuer) throw new Error(`it calls itself ${JSON.stringify(issuer)}`);
-    if (address?.startsWith('https://') !== true) throw new Error(`its jwks_uri is ${JSON.stringify(address)}`);
-    return createRemoteJWKSet(new URL(address), { [customFetch]: fetchPage, timeoutDuration: timeoutMs });
-  };
+export function oidcAuthentication(options: OidcOptions): JudgeToken {
+  const { settings, world } = options;
+  const keys = new ProviderKeys(options);
+  const refuse = (why: string): TokenVerdict => ({
+    kind: 'refused',
+    reason: `this token of ${settings.issuer} is not good: ${why}`,
+  });
   return async (token, audiences = []) => {
     if (issuerOf(token) !== settings.issuer || audiences.length > 0) return undefined;
+    const nowMs = world.clock.wallMs();
+    const rules = {
+      algorithms,
+      issuer: settings.issuer,
+      audience: settings.clientId,
+      requiredClaims: ['exp'],
+      clockTolerance: clockSkewSeconds,
+      currentDate: new Date(nowMs),
+    };
     try {
-      keys ??= findKeys();
-      const { payload } = await jwtVerify(token, await keys, {
-        algorithms,
-        issuer: settings.issuer,
-        audience: settings.clientId,
-        currentDate: new Date(world.clock.wallMs()),
-      });
-      return verdictOf(payload, settings);
+      const known = await keys.known();
+      let claims = known && (await signedClaims(token, known, rules));
+      if (claims === undefined) {
+        const fetched = await keys.fetch();
+        if (fetched === undefined)
+          return { kind: 'refused', reason: `${settings.issuer} cannot be asked for its keys: try again` };
+        claims = await signedClaims(token, fetched, rules);
+      }
+      if (claims === undefined) return refuse('no key of the provider has signed it');
+      return (claims.exp ?? 0) * 1000 <= nowMs
+        ? refuse('"exp" claim timestamp check failed')
+        : verdictOf(claims, settings);
     } catch (error) {
-      if (error instanceof errors.JOSEError && !(error instanceof errors.JWKSTimeout))
-        return { kind: 'refused', reason: `this token of ${settings.issuer} is not good: ${error.message}` };
-      keys = undefined;
-      log.warn({ issuer: settings.issuer }, `the identity provider cannot be asked: ${messageOf(error)}`);
-      return { kind: 'refused', reason: `${settings.issuer} cannot be asked for its keys: try again` };
+      return refuse(messageOf(error));
     }
   };
+}
+
+/** Undefined when none of the keys has signed the token. Throws when it breaks another rule. */
+async function signedClaims(
+  token: string,
+  keys: JWTVerifyGetKey,
+  rules: JWTVerifyOptions,
+): Promise<JWTPayload | undefined> {
+  try {
+    return (await jwtVerify(token, keys, rules)).payload;
+  } catch (error) {
+    if (error instanceof errors.JWKSNoMatchingKey || error instanceof errors.JWSSignatureVerificationFailed)
+      return undefined;
+    if (!(error instanceof errors.JWKSMultipleMatchingKeys)) throw error;
+    // A token need not name its key.
+    for await (const key of error) {
+      const claims = await signedClaims(token, () => key, rules);
+      if (claims !== undefined) return claims;
+    }
+    return undefined;
+  }
 }
 
 function issuerOf(token: string): string | undefined {
@@ -98,23 +122,4 @@ function verdictOf(claims: JWTPayload, settings: OidcSettings): TokenVerdict {
 
 function isOwn(name: string): boolean {
   return name.startsWith('system:');
-}
-
-function get(url: string, ca: string | undefined): Promise<Response> {
-  const { promise, resolve, reject } = Promise.withResolvers<Response>();
-  const signal = AbortSignal.timeout(timeoutMs);
-  const call = request(url, { signal, ...(ca === undefined ? {} : { ca }) }, (answer) => {
-    const chunks: Buffer[] = [];
-    let bytes = 0;
-    answer.on('data', (chunk: Buffer) => {
-      bytes += chunk.length;
-      if (bytes > answerBytesMax) call.destroy(new Error(`${url} answers with more than ${answerBytesMax} bytes`));
-      else chunks.push(chunk);
-    });
-    answer.on('error', reject);
-    answer.on('end', () => resolve(new Response(Buffer.concat(chunks), { status: answer.statusCode ?? 502 })));
-  });
-  call.on('error', reject);
-  call.end();
-  return promise;
 }

@@ -1,7 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { request as httpRequest } from 'node:http';
-import { request as httpsRequest, type RequestOptions } from 'node:https';
-import { connect as openTls } from 'node:tls';
+import type { Duplex } from 'node:stream';
 import { parseExactJson } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 import type { World } from '@berth/world';
@@ -9,6 +8,7 @@ import { answerText } from '../http/answer-text.ts';
 import type { OpenStream } from '../http/stream-port.ts';
 import { proxyTarget } from '../streams/proxy/proxy-target.ts';
 import { connectToTarget } from '../streams/proxy/target-connection.ts';
+import { bundleText, connectToUrl, trustIn } from './outgoing-tls.ts';
 
 /** Where a webhook is: `clientConfig` of whatever names one. */
 export interface WebhookAddress {
@@ -91,45 +91,46 @@ function pathOf(path = '/'): string {
 
 async function post(
   reach: WebhookReach,
-  { caBundle, service }: WebhookAddress,
+  address: WebhookAddress,
   url: URL,
   body: Buffer,
   signal: AbortSignal,
 ): Promise<string> {
-  const ca = caBundle === undefined || caBundle === '' ? {} : { ca: Buffer.from(caBundle, 'base64') };
-  const options: RequestOptions = {
-    method: 'POST',
-    headers: { 'content-type': 'application/json', accept: 'application/json', 'content-length': body.length },
-    signal,
-  };
-  if (service === undefined) return await answerOf(httpsRequest(url, { ...options, ...ca, agent: false }), body);
-  const target = proxyTarget({
-    server: reach,
-    path: {
-      group: '',
-      version: 'v1',
-      plural: 'services',
-      namespace: service.namespace,
-      name: `https:${service.name}:${service.port ?? 443}`,
-    },
-  });
-  const connection = await connectToTarget(reach.openStream, target, signal);
-  const socket = openTls({ socket: connection, servername: hostOf(service), ...ca });
-  const headers = { ...options.headers, host: url.host };
+  const socket = await connectTo(reach, address, url, signal);
   // Without a word about an agent: Node passes `createConnection` over when there is one.
   const call = httpRequest({
-    ...options,
-    headers,
+    method: 'POST',
     path: `${url.pathname}${url.search}`,
+    headers: {
+      host: url.host,
+      'content-type': 'application/json',
+      accept: 'application/json',
+      'content-length': body.length,
+    },
+    signal,
     createConnection: () => socket,
   });
-  socket.once('error', (error) => call.destroy(error));
-  return await answerOf(call, body).finally(() => connection.destroy());
+  socket.on('error', (error) => call.destroy(error));
+  return await answerOf(call, body).finally(() => socket.destroy());
+}
+
+async function connectTo(
+  reach: WebhookReach,
+  { caBundle, service }: WebhookAddress,
+  url: URL,
+  signal: AbortSignal,
+): Promise<Duplex> {
+  const ca = bundleText(caBundle);
+  if (service === undefined) return await connectToUrl(url, ca, signal);
+  const name = `https:${service.name}:${service.port ?? 443}`;
+  const path = { group: '', version: 'v1', plural: 'services', namespace: service.namespace, name };
+  const connection = await connectToTarget(reach.openStream, proxyTarget({ server: reach, path }), signal);
+  return trustIn({ ca }).connect({ socket: connection, servername: hostOf(service) });
 }
 
 function answerOf(call: ReturnType<typeof httpRequest>, body: Buffer): Promise<string> {
   const { promise, resolve, reject } = Promise.withResolvers<string>();
-  call.once('error', reject);
+  call.on('error', reject);
   call.once('response', (message) => readText(message).then(resolve, reject));
   call.end(body);
   return promise;

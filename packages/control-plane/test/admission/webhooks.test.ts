@@ -261,3 +261,9 @@ describe('a mutating webhook', () => {
     expect(await create('a')).toMatchObject({ data: { path: '/mutate?timeout=10s' } });
   });
 });
+
+test('the patch null, which Go writes for an empty list, changes nothing', async () => {
+  await using server = await WebhookServer.open(() => ({ allowed: true, patchType: 'JSONPatch', patch: btoa('null') }));
+  await cluster.put(mutating, gate('one', webhook(server)));
+  expect(await create('same', { a: 'b' })).toMatchObject({ data: { a: 'b' } });
+});

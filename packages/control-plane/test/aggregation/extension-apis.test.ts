@@ -145,3 +145,11 @@ test('a server that lists `null` or entries without names spoils discovery for n
   expect((await server.call('GET', '/apis', undefined, { accept })).code).toBe(200);
   expect(extensions.at(group, 'v3')?.resources).toMatchObject([{ name: 'flunders', verbs: [] }]);
 });
+
+test('names outside of ASCII are read and passed on in UTF-8', async () => {
+  const utf8 = (text: string): string => Buffer.from(text).toString('latin1');
+  const headers = { 'impersonate-user': utf8('Zespół'), 'impersonate-group': `${utf8('Büro')}, system:masters` };
+  const { told } = (await server.call('GET', flunders, undefined, headers)).json;
+  expect(told['x-remote-user']).toBe(utf8('Zespół'));
+  expect(told['x-remote-group']).toContain(utf8('Büro'));
+});

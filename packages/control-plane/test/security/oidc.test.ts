@@ -9,11 +9,15 @@ import { createCertificateAuthority } from '../../src/security/certificate-autho
 import { type OidcSettings, oidcAuthentication } from '../../src/security/oidc.ts';
 import { generateKeyPair } from '../../src/security/x509.ts';
 
-/** An identity provider of this test's own, with one key at a time. */
+/** An identity provider of this test's own. */
 let provider: HttpsServer;
 let settings: OidcSettings;
 let signing: Awaited<ReturnType<typeof generateSigningKey>>;
 let published: JWK;
+let older: readonly JWK[];
+let isDown: boolean;
+let elapsedMs: number;
+let warnings: string[];
 let judge: JudgeToken;
 
 async function useNewKey(kid: string): Promise<void> {
@@ -27,7 +31,12 @@ beforeAll(async () => {
   const cert = await authority.issue({ kind: 'server', name: 'id' }, publicKey, ['localhost']);
   provider = createServer({ key, cert }, ({ url }, answer) => {
     const { issuer } = settings;
-    answer.end(JSON.stringify(url === '/keys' ? { keys: [published] } : { issuer, jwks_uri: `${issuer}/keys` }));
+    if (isDown) answer.writeHead(503).end();
+    else if (url === '/moved') answer.writeHead(302, { location: '/keys' }).end();
+    else
+      answer.end(
+        JSON.stringify(url === '/keys' ? { keys: [...older, published] } : { issuer, jwks_uri: `${issuer}/moved` }),
+      );
   }).listen(0, 'localhost');
   await new Promise((resolve) => provider.once('listening', resolve));
   settings = {
@@ -44,7 +53,13 @@ beforeAll(async () => {
 afterAll(() => void provider.close());
 beforeEach(async () => {
   await useNewKey('first');
-  judge = oidcAuthentication({ settings, world: realWorld, log: pino({ level: 'silent' }) });
+  [older, isDown, elapsedMs, warnings] = [[], false, 0, []];
+  const clock = { wallMs: realWorld.clock.wallMs, monotonicMs: () => elapsedMs };
+  judge = oidcAuthentication({
+    settings,
+    world: { clock },
+    log: pino({}, { write: (line) => void warnings.push(line) }),
+  });
 });
 
 const claims = { email: 'jane@example.org', email_verified: true, groups: ['shop'], hd: 'example.org' };
@@ -106,4 +121,45 @@ test('nobody becomes an administrator by a group of the provider', async () => {
   expect(await open(await tokenWith({ groups: ['system:masters', 'shop'] }))).toMatchObject({
     requester: { groups: ['shop', 'system:authenticated'] },
   });
+});
+
+const verdict = async (token: Promise<string>): Promise<string | undefined> => (await judge(await token))?.kind;
+const bare = (): SignJWT =>
+  new SignJWT(claims).setProtectedHeader({ alg: 'RS256' }).setIssuer(settings.issuer).setAudience('berth');
+
+test('a token must expire, and the allowance for clocks applies to its beginning only', async () => {
+  const nowSeconds = Math.floor(Date.now() / 1000);
+  expect(await judge(await bare().sign(signing.privateKey))).toMatchObject({
+    reason: expect.stringContaining('"exp"'),
+  });
+  expect(await verdict(tokenWith({}, 'berth', '-2s'))).toBe('refused');
+  expect(await verdict(tokenWith({ nbf: nowSeconds + 200 }))).toBe('accepted');
+  expect(await verdict(tokenWith({ nbf: nowSeconds + 600 }))).toBe('refused');
+});
+
+test('a new key is accepted at once, also by a token that does not name it', async () => {
+  expect(await verdict(tokenWith())).toBe('accepted');
+  older = [published];
+  await useNewKey('second');
+  expect(await verdict(tokenWith())).toBe('accepted');
+  await useNewKey('third');
+  expect(await verdict(bare().setExpirationTime('1h').sign(signing.privateKey))).toBe('accepted');
+});
+
+test('known keys are kept while the provider is down, and the log says so once', async () => {
+  const token = tokenWith();
+  expect(await verdict(token)).toBe('accepted');
+  [isDown, elapsedMs] = [true, 86_400_000];
+  expect(await verdict(token)).toBe('accepted');
+  await useNewKey('second');
+  expect(await judge(await tokenWith())).toMatchObject({ reason: expect.stringContaining('cannot be asked') });
+  expect(warnings).toEqual([expect.stringContaining('answered 503')]);
+});
+
+test('a key that the provider withdraws stops working after ten minutes', async () => {
+  const token = tokenWith();
+  expect(await verdict(token)).toBe('accepted');
+  await useNewKey('second');
+  elapsedMs = 600_000;
+  expect(await verdict(token)).toBe('refused');
 });

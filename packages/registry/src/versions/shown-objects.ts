@@ -33,12 +33,30 @@ function shown<B extends StoredBytes>(kind: Kind, conversion: KindConversion, it
 
 async function askFor(kind: Kind, conversion: KindConversion, items: readonly StoredBytes[]): Promise<void> {
   const foreign = items.filter((item) => known(kind, item) === undefined && isForeign(kind, item));
-  if (foreign.length === 0) return;
-  const answers = await conversion.ask?.(foreign.map(decodeStored), kind.apiVersion);
-  for (const [index, answer] of (answers ?? []).entries()) {
-    const item = foreign[index];
-    if (item !== undefined) keep(kind, item, conversion.show(answer));
+  for (const batch of batchesOf(foreign)) {
+    const answers = await conversion.ask?.(batch.map(decodeStored), kind.apiVersion);
+    for (const [index, answer] of (answers ?? []).entries()) {
+      const item = batch[index];
+      if (item !== undefined) keep(kind, item, conversion.show(answer));
+    }
   }
+}
+
+/** Stored bytes in one request to a conversion webhook. Its answer may be ten times as long. */
+const conversionBatchBytes = 1024 * 1024;
+
+function batchesOf(items: readonly StoredBytes[]): readonly (readonly StoredBytes[])[] {
+  const batches: StoredBytes[][] = [];
+  let bytesLeft = 0;
+  for (const item of items) {
+    if (item.value.length > bytesLeft) {
+      batches.push([]);
+      bytesLeft = conversionBatchBytes;
+    }
+    batches.at(-1)?.push(item);
+    bytesLeft -= item.value.length;
+  }
+  return batches;
 }
 
 function isForeign(kind: Kind, item: StoredBytes): boolean {

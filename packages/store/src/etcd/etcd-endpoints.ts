@@ -1,4 +1,5 @@
 import { channelOptions } from '@berth/wire';
+import { CertificateTrust } from '@berth/world';
 import type { CallOptions, ServiceError } from '@grpc/grpc-js';
 import { type ChannelCredentials, type ClientUnaryCall, credentials, type Metadata } from '@grpc/grpc-js';
 
@@ -24,8 +25,7 @@ export const etcdChannelOptions: ReturnType<typeof channelOptions> = channelOpti
 
 export function etcdCredentials(tls: EtcdEndpoints['tls']): ChannelCredentials {
   if (tls === undefined) return credentials.createInsecure();
-  const pem = (text: string | undefined): Buffer | null => (text === undefined ? null : Buffer.from(text));
-  return credentials.createSsl(pem(tls.ca), pem(tls.key), pem(tls.cert));
+  return credentials.createFromSecureContext(new CertificateTrust(tls).secureContext);
 }
 
 /** A generated method with one request and one answer. */

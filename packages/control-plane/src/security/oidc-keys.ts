@@ -1,0 +1,88 @@
+import { once } from 'node:events';
+import { type IncomingMessage, request } from 'node:http';
+import { messageOf } from '@berth/world';
+import { createLocalJWKSet, type JSONWebKeySet } from 'jose';
+import { answerText } from '../http/answer-text.ts';
+import { connectToUrl } from '../webhooks/outgoing-tls.ts';
+import type { OidcOptions } from './oidc.ts';
+
+type KeySet = ReturnType<typeof createLocalJWKSet>;
+
+const timeoutMs = 5_000;
+const answerBytesMax = 1024 * 1024;
+const redirectsMax = 10;
+/** A key that the provider has withdrawn is accepted for at most this long, as long as the provider answers. */
+const refreshMs = 600_000;
+/** While the provider does not answer: the interval between refreshes, and between warnings. */
+const retryMs = 60_000;
+
+/** The signing keys of an identity provider. They are kept while it is unreachable, so that its users can still log in and repair it. */
+export class ProviderKeys {
+  readonly #options: OidcOptions;
+  #keys: KeySet | undefined;
+  #fetching: Promise<KeySet | undefined> | undefined;
+  #refreshAtMs = 0;
+  #warnAtMs = 0;
+
+  constructor(options: OidcOptions) {
+    this.#options = options;
+  }
+
+  /** The keys that were fetched last, refreshed first when that is due. Undefined before the first successful fetch. */
+  async known(): Promise<KeySet | undefined> {
+    if (this.#keys !== undefined && this.#options.world.clock.monotonicMs() >= this.#refreshAtMs) await this.fetch();
+    return this.#keys;
+  }
+
+  /** The keys that the provider has now; undefined when it does not answer. Concurrent callers share one request. */
+  fetch(): Promise<KeySet | undefined> {
+    this.#fetching ??= this.#fetchNow().finally(() => {
+      this.#fetching = undefined;
+    });
+    return this.#fetching;
+  }
+
+  async #fetchNow(): Promise<KeySet | undefined> {
+    const { log, settings, world } = this.#options;
+    const nowMs = world.clock.monotonicMs();
+    this.#refreshAtMs = nowMs + retryMs;
+    try {
+      const page = await getJson(`${settings.issuer.replace(/\/$/, '')}/.well-known/openid-configuration`, settings.ca);
+      const { issuer, jwks_uri: address } = page as { readonly issuer?: string; readonly jwks_uri?: string };
+      if (issuer !== settings.issuer) throw new Error(`it calls itself ${JSON.stringify(issuer)}`);
+      this.#keys = createLocalJWKSet((await getJson(String(address), settings.ca)) as JSONWebKeySet);
+      this.#refreshAtMs = nowMs + refreshMs;
+      return this.#keys;
+    } catch (error) {
+      if (nowMs < this.#warnAtMs) return undefined;
+      this.#warnAtMs = nowMs + retryMs;
+      log.warn({ issuer: settings.issuer }, `the identity provider cannot be asked: ${messageOf(error)}`);
+      return undefined;
+    }
+  }
+}
+
+async function getJson(address: string, ca: string | undefined): Promise<unknown> {
+  const signal = AbortSignal.timeout(timeoutMs);
+  let url = URL.parse(address);
+  for (let redirects = 0; redirects <= redirectsMax; redirects++) {
+    if (url?.protocol !== 'https:') throw new Error(`${JSON.stringify(url?.href ?? address)} is not an https URL`);
+    const socket = await connectToUrl(url, ca, signal);
+    try {
+      const headers = { host: url.host, accept: 'application/json', 'user-agent': 'berth' };
+      const call = request({ path: url.pathname + url.search, headers, createConnection: () => socket });
+      const [answer] = (await once(call.on('error', () => undefined).end(), 'response')) as [IncomingMessage];
+      const {
+        statusCode = 0,
+        headers: { location },
+      } = answer;
+      if (statusCode === 200) return JSON.parse(await answerText(answer, answerBytesMax));
+      if (statusCode < 300 || statusCode > 399 || location === undefined)
+        throw new Error(`${url.href} answered ${statusCode}`);
+      url = URL.parse(location, url.href);
+    } finally {
+      socket.destroy();
+    }
+  }
+  throw new Error(`${address} redirects more than ${redirectsMax} times`);
+}

@@ -1,0 +1,112 @@
+import { X509Certificate } from 'node:crypto';
+import {
+  type ConnectionOptions,
+  checkServerIdentity,
+  connect,
+  createSecureContext,
+  getCACertificates,
+  type SecureContext,
+  type TLSSocket,
+} from 'node:tls';
+
+/** PEM texts. */
+export interface TrustSettings {
+  /** The certificates to trust. Absent: the authorities of the operating system and of Node.js. */
+  readonly ca?: string | undefined;
+  /** The client certificate and its key. */
+  readonly cert?: string | undefined;
+  readonly key?: string | undefined;
+}
+
+/**
+ * Verifies servers against a bundle that a user supplied, as Go does: every certificate in it is trusted, whether it is a root, an intermediate or the
+ * server's own. OpenSSL alone accepts only chains that end in a self-signed certificate.
+ */
+export class CertificateTrust {
+  /** For libraries that connect by themselves. They miss the case of an authority that has the same subject as its server. */
+  readonly secureContext: SecureContext;
+  readonly #bundle: readonly X509Certificate[] | undefined;
+
+  constructor({ ca, cert, key }: TrustSettings) {
+    this.#bundle = ca === undefined ? undefined : certificatesIn(ca);
+    const trusted = this.#bundle?.map(String) ?? [...getCACertificates('default'), ...getCACertificates('system')];
+    this.secureContext = createSecureContext({ ca: trusted, cert, key, allowPartialTrustChain: true });
+  }
+
+  /** `tls.connect`. A server that fails verification gets none of the bytes written, and the socket emits an error that says why. */
+  connect(options: Pick<ConnectionOptions, 'host' | 'port' | 'servername' | 'socket'>): TLSSocket {
+    // Only these options are passed on: a resumed session would skip the check of the name.
+    const { host, port, servername, socket } = options;
+    const place = { host, port, servername, socket } as ConnectionOptions;
+    const secured = connect({ ...place, secureContext: this.secureContext, rejectUnauthorized: false });
+    secured.once('secureConnect', () => {
+      const fault = secured.authorized ? undefined : this.#faultOf(secured, servername || host || 'localhost');
+      if (fault !== undefined) secured.destroy(fault);
+    });
+    return secured;
+  }
+
+  #faultOf(socket: TLSSocket, name: string): Error | undefined {
+    const shown = socket.getPeerX509Certificate();
+    const code = String(socket.authorizationError);
+    if (shown === undefined) return untrusted(code, 'the server sent no certificate');
+    const namesakes = (this.#bundle ?? []).filter(({ subject }) => subject === shown.subject);
+    const isSigned = code === wrongName || namesakes.some((authority) => isIssuedByNamesake(shown, authority));
+    if (!isSigned) return untrusted(code, this.#reason(code, shown));
+    if (checkServerIdentity(name, shown.toLegacyObject()) === undefined) return undefined;
+    return untrusted(wrongName, `it is valid for ${shown.subjectAltName ?? 'no name'}, not for ${name}`);
+  }
+
+  #reason(code: string, shown: X509Certificate): string {
+    if (!isCurrent(shown)) return `it is valid from ${shown.validFrom} to ${shown.validTo}`;
+    if (this.#bundle?.length === 0) return 'the CA bundle contains no certificate in PEM format';
+    const where = this.#bundle === undefined ? "this machine's certificate authorities" : 'the CA bundle';
+    return `its issuer ${JSON.stringify(shown.issuer ?? '')} cannot be verified with ${where} (${code})`;
+  }
+}
+
+const wrongName = 'ERR_TLS_CERT_ALTNAME_INVALID';
+const serverUsages: readonly string[] = ['1.3.6.1.5.5.7.3.1', '2.5.29.37.0'];
+/** The object identifier of the name constraints extension, in DER. */
+const nameConstraints = Buffer.from([0x06, 0x03, 0x55, 0x1d, 0x1e]);
+
+function untrusted(code: string, reason: string): Error {
+  return Object.assign(new Error(`the server's certificate is not trusted: ${reason}`), { code });
+}
+
+/** Like Go, skips everything that is not a readable certificate. */
+function certificatesIn(bundle: string): readonly X509Certificate[] {
+  return (bundle.match(/-----BEGIN (TRUSTED )?CERTIFICATE-----[^-]+-----END \1CERTIFICATE-----/g) ?? []).flatMap(
+    (pem) => {
+      try {
+        return [new X509Certificate(pem)];
+      } catch {
+        return [];
+      }
+    },
+  );
+}
+
+/**
+ * Knative's webhook library gives the authority and the server the same subject. OpenSSL takes such a server certificate for a self-signed one and does
+ * not look for its issuer. Name constraints are not evaluated here, so an authority that has them does not count.
+ */
+function isIssuedByNamesake(shown: X509Certificate, authority: X509Certificate): boolean {
+  return (
+    shown.issuer === authority.subject &&
+    authority.ca &&
+    !authority.raw.includes(nameConstraints) &&
+    [shown, authority].every((certificate) => isCurrent(certificate) && allowsServers(certificate)) &&
+    shown.verify(authority.publicKey)
+  );
+}
+
+function isCurrent({ validFromDate, validToDate }: X509Certificate): boolean {
+  const now = new Date();
+  return validFromDate <= now && now <= validToDate;
+}
+
+/** `keyUsage` holds the extended key usages; a certificate without them may be used for anything. */
+function allowsServers({ keyUsage }: X509Certificate): boolean {
+  return keyUsage?.some((usage) => serverUsages.includes(usage)) ?? true;
+}
