@@ -5,6 +5,8 @@ import type { OpenStreams } from '../http/open-streams.ts';
 /** Aborted when the client has left, and when this server closes. */
 export interface ClientPresence extends Disposable {
   readonly signal: AbortSignal;
+  /** From now on the caller watches the client's connection itself, so that it can still deliver what the client sent before it closed. */
+  ignoreClientClose(): void;
 }
 
 export function clientPresence({
@@ -18,6 +20,7 @@ export function clientPresence({
   if (reply.raw.destroyed) leave();
   return {
     signal: left.signal,
+    ignoreClientClose: () => void reply.raw.off('close', leave),
     [Symbol.dispose]() {
       open[Symbol.dispose]();
       reply.raw.off('close', leave);

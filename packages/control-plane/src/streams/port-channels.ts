@@ -1,9 +1,13 @@
 import type { Duplex } from 'node:stream';
 import { ApiError } from '@berth/api';
 import { ChannelWebSocket, drained } from '@berth/wire';
+import type { Timers } from '@berth/world';
 import type { AcceptedWebSocket } from './web-socket.ts';
 
 export const portChannelProtocols: readonly string[] = ['v4.channel.k8s.io', 'v4.base64.channel.k8s.io', ''];
+
+/** After an orderly close by the client, a program has this long to read the rest of the input and close its connection. */
+const lingerMs = 60_000;
 
 /**
  * One connection for each port that the address names, as client libraries ask for it. The one at place i has channel 2i for its bytes and 2i + 1 for a
@@ -13,15 +17,23 @@ export async function forwardByChannels(
   accepted: AcceptedWebSocket,
   ports: readonly number[],
   dial: (port: number) => Promise<Duplex>,
+  timers: Pick<Timers, 'after'>,
 ): Promise<void> {
   const client = new ChannelWebSocket(accepted.socket, accepted.protocol);
   greet(client, ports);
   const targets = ports.map((port) => dial(port));
   const outputs = targets.map((target, place) => passOutput(client, target, place));
-  const input = passInput(client, targets);
+  const opened = targets.map((target) => target.catch(() => undefined));
+  const destroyAll = (): void => {
+    for (const target of opened) void target.then((connection) => connection?.destroy());
+  };
+  const input = passInput(client, opened);
+  const linger = client.closed.then((ending) => timers.after(ending === 'orderly' ? lingerMs : 0, destroyAll));
   await Promise.all(outputs);
   client.end();
   await input;
+  (await linger)[Symbol.dispose]();
+  destroyAll();
 }
 
 /** Each channel begins with its port, by which the client knows that it stands. */
@@ -46,16 +58,15 @@ async function passOutput(client: ChannelWebSocket, dialled: Promise<Duplex>, pl
   }
 }
 
-/** Until the client has left; then nobody needs the connections any more. */
-async function passInput(client: ChannelWebSocket, targets: readonly Promise<Duplex>[]): Promise<void> {
-  const opened = targets.map((target) => target.catch(() => undefined));
+/** Forwards the client's bytes until it has left. After an orderly close the programs see the end of their input. */
+async function passInput(client: ChannelWebSocket, opened: readonly Promise<Duplex | undefined>[]): Promise<void> {
   try {
     for await (const { channel, bytes } of client.messages) {
       const target = await opened[channel / 2];
       if (target?.writable === true && !target.write(bytes)) await drained(target);
     }
   } catch {
-    // Lost is left.
+    return;
   }
-  for (const target of opened) (await target)?.destroy();
+  if ((await client.closed) === 'orderly') for (const target of opened) (await target)?.end();
 }

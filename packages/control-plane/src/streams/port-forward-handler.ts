@@ -43,7 +43,10 @@ export async function podPortForward(call: ApiCall): Promise<Answer> {
   const accepted = await acceptWebSocket(upgrade, served, call.server.world.timers);
   call.reply.hijack();
   if (accepted.protocol === tunnelProtocol) await forwardBySpdy(createWebSocketStream(accepted.socket), dial);
-  else await forwardByChannels(accepted, ports, dial);
+  else {
+    presence.ignoreClientClose();
+    await forwardByChannels(accepted, ports, dial, call.server.world.timers);
+  }
   return { kind: 'streamed' };
 }
 

@@ -65,7 +65,10 @@ async function serveProgram(
   const request = requestOf({ podUid: pod.metadata.uid ?? '', container }, wish);
   using presence = clientPresence(call);
   const node = await call.server.openStream(nodeOf(pod), request, presence.signal);
-  await relayProgram(await accept(call, upgrade, wish), node);
+  const client = await accept(call, upgrade, wish);
+  // A SPDY client can close stdin alone and wait for the result. Most WebSocket clients can only close the connection.
+  if (isWebSocket(upgrade) && !presence.signal.aborted) presence.ignoreClientClose();
+  await relayProgram(client, node);
   return { kind: 'streamed' };
 }
 

@@ -40,12 +40,13 @@ export class SpdyClient implements StreamClient {
     await this.#complete.promise;
   }
 
-  async feed(node: Pick<ChannelEnd, 'send'>): Promise<void> {
+  async feed(node: Pick<ChannelEnd, 'send'>): Promise<'lost'> {
     for (const number of [channel.input, channel.size]) {
       const stream = this.#streams.get(number);
       if (stream !== undefined) void pass(stream, number, node).catch(() => undefined);
     }
     await this.#connection.ended;
+    return 'lost';
   }
 
   send({ bytes, channel: number }: ChannelMessage): Promise<void> | undefined {

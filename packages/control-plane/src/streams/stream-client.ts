@@ -3,8 +3,8 @@ import { type ChannelEnd, type ChannelMessage, channel } from '@berth/wire';
 
 /** Who has asked for the streams of a program, whatever protocol it speaks. */
 export interface StreamClient {
-  /** Passes on what the client sends; resolves or rejects when it has left. */
-  feed(node: Pick<ChannelEnd, 'send'>): Promise<void>;
+  /** Forwards what the client sends until it has left. `orderly`: the client closed the connection, and all of its input was forwarded. */
+  feed(node: Pick<ChannelEnd, 'send'>): Promise<'orderly' | 'lost'>;
   /** Undefined when it takes more at once; otherwise a promise of when. */
   send(message: ChannelMessage): Promise<void> | undefined;
   /** Tells how it ended, a metav1.Status as JSON, and closes. */
@@ -17,8 +17,8 @@ const brokenOff = Buffer.from(JSON.stringify(internalError('the connection to th
 export async function relayProgram(client: StreamClient, node: ChannelEnd): Promise<void> {
   const left = client
     .feed(node)
-    .catch(() => undefined)
-    .finally(() => node.destroy());
+    .catch(() => 'lost')
+    .then((ending) => (ending === 'orderly' ? detach(node) : node.destroy()));
   let outcome: Buffer | undefined;
   try {
     for await (const message of node.messages) {
@@ -32,5 +32,12 @@ export async function relayProgram(client: StreamClient, node: ChannelEnd): Prom
     // The client has left, or is told below.
   }
   client.finish(outcome ?? brokenOff);
+  node.destroy();
   await left;
+}
+
+/** Tells the agent that the client has closed in order: the input is complete, and the output is no longer read. */
+function detach(node: ChannelEnd): void {
+  for (const number of [channel.input, channel.output]) void node.send(channel.closed, Buffer.from([number]));
+  node.end();
 }

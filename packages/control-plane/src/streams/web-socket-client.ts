@@ -26,7 +26,15 @@ export class WebSocketClient implements StreamClient {
     if (!accepted.protocol.startsWith('v5')) void this.#socket.send(channel.output, Buffer.alloc(0));
   }
 
-  async feed(node: Pick<ChannelEnd, 'send'>): Promise<void> {
+  async feed(node: Pick<ChannelEnd, 'send'>): Promise<'orderly' | 'lost'> {
+    const { closed } = this.#socket;
+    const forwarded = this.#forward(node);
+    // The loss of the client counts at once, even while its input waits for a command that does not read.
+    await Promise.race([forwarded, closed.then((ending) => (ending === 'lost' ? undefined : forwarded))]);
+    return await closed;
+  }
+
+  async #forward(node: Pick<ChannelEnd, 'send'>): Promise<void> {
     for await (const { channel: number, bytes } of this.#socket.messages) {
       const room = node.send(number, bytes);
       if (room !== undefined) await room;

@@ -47,7 +47,7 @@ export class LocalNode {
     void (async () => {
       for await (const { channel: number, bytes } of agent.messages) {
         if (number === channel.input && !child.stdin.write(bytes)) await once(child.stdin, 'drain');
-        if (number === channel.closed) child.stdin.end();
+        if (number === channel.closed && bytes[0] === channel.input) child.stdin.end();
         if (number === channel.size) this.sizes.push(bytes.toString().trim());
       }
     })().catch(() => undefined);

@@ -35,6 +35,8 @@ export async function openDockerExec(
   const stream = await exec.start({ hijack: true, stdin, Tty: tty });
   return {
     ...streamsOf(stream, tty),
+    // A shell in a terminal does not exit at the end of its input.
+    outlivesClient: !tty,
     resize: (size) => resize(world, (wanted) => exec.resize(wanted), size),
     exitCode: () => exitCodeOf(exec, world),
     async abandon() {
@@ -56,6 +58,8 @@ export async function attachDocker(
   const stream = (await container.attach({ stream: true, hijack: true, stdin, stdout, stderr })) as Duplex;
   return {
     ...streamsOf(stream, Config.Tty),
+    // Docker ends the attachment itself once it has passed on all input.
+    outlivesClient: stdin,
     resize: (size) => resize(world, (wanted) => container.resize(wanted), size),
     exitCode: async () => undefined,
     async abandon() {

@@ -138,6 +138,8 @@ export interface TerminalSize {
 export interface LiveProcess {
   /** To be read once; whoever does not read holds the program back. Ends with the program. */
   readonly output: AsyncIterable<LogChunk>;
+  /** Whether it is left to finish after its client has closed in order. Otherwise it is abandoned then. */
+  readonly outlivesClient: boolean;
   /** Undefined when it takes more at once; otherwise a promise of when. */
   write(bytes: Uint8Array): Promise<void> | undefined;
   endInput(): void;

@@ -373,6 +373,7 @@ function finishedProcess(output: string, exitCode: number | undefined): LiveProc
     output: (async function* () {
       yield { stream: 'stdout' as const, bytes: new TextEncoder().encode(output) };
     })(),
+    outlivesClient: false,
     write: () => undefined,
     endInput: () => undefined,
     resize: async () => undefined,

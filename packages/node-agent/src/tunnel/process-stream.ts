@@ -5,14 +5,18 @@ export const success: Buffer = Buffer.from(JSON.stringify({ metadata: {}, status
 
 /**
  * Ties a program to a client until either is gone. The first word says that it runs, the last one how it ended. The client is listened to from the
- * beginning: one that leaves while the program is being started is not to leave it behind.
+ * beginning: one that leaves while the program is being started is not to leave it behind. After an orderly close, a program without a
+ * terminal gets all of its input and runs to its end.
  */
 export async function serveProcess(client: ChannelSocket, starting: Promise<LiveProcess>): Promise<void> {
   let isOver = false;
   const input = Promise.race([feed(client, starting), client.closed])
     .catch(() => undefined)
-    .then(async () => {
-      if (!isOver) await (await starting).abandon();
+    .then(async (ending) => {
+      const process = await starting;
+      // The output is still read below, and dropped: the engine would stop passing on input if it could not write.
+      if (ending === 'orderly' && process.outlivesClient) client.end();
+      else if (!isOver) await process.abandon();
     })
     .catch(() => undefined);
   try {
@@ -32,19 +36,22 @@ export async function serveProcess(client: ChannelSocket, starting: Promise<Live
   }
 }
 
-/** Resolves when the client has left. */
-async function feed(client: ChannelSocket, starting: Promise<LiveProcess>): Promise<void> {
+/** Resolves when the client has left. The server marks an orderly close by closing the output channel. */
+async function feed(client: ChannelSocket, starting: Promise<LiveProcess>): Promise<'orderly' | 'lost'> {
+  let isOrderly = false;
   for await (const { channel: number, bytes } of client.messages) {
     const process = await starting;
     if (number === channel.input) {
       const room = process.write(bytes);
       if (room !== undefined) await room;
     } else if (number === channel.closed && bytes[0] === channel.input) process.endInput();
+    else if (number === channel.closed && bytes[0] === channel.output) isOrderly = true;
     else if (number === channel.size) {
       const size = sizeOf(bytes);
       if (size !== undefined) void process.resize(size);
     }
   }
+  return isOrderly ? 'orderly' : 'lost';
 }
 
 /** Undefined for what is no size: a terminal without one is better than none. */

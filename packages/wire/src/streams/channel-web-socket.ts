@@ -5,9 +5,14 @@ import type { ChannelEnd, ChannelMessage } from './channel-socket.ts';
 /** Waiting to be sent to one client, before whoever speaks to it is held back. */
 const waitingBytesMax = 512 * 1024;
 
+/** The close code of a connection that ended without a close frame (RFC 6455, 7.4.1). */
+const abnormalClosure = 1006;
+
 /** A WebSocket with several streams: the first byte of each message is the channel, or the first digit where messages are text. */
 export class ChannelWebSocket implements ChannelEnd {
   readonly messages: AsyncIterable<ChannelMessage>;
+  /** `orderly` when the peer sent a close frame. Messages from before the close can still be read. */
+  readonly closed: Promise<'orderly' | 'lost'>;
   readonly #socket: WebSocket;
   readonly #isText: boolean;
 
@@ -15,6 +20,9 @@ export class ChannelWebSocket implements ChannelEnd {
   constructor(socket: WebSocket, protocol: string) {
     this.#socket = socket;
     this.#isText = protocol.includes('base64');
+    this.closed = new Promise((resolve) =>
+      socket.once('close', (code) => resolve(code === abnormalClosure ? 'lost' : 'orderly')),
+    );
     // Listens from now on, not only when somebody begins to read.
     const stream = createWebSocketStream(socket, { readableObjectMode: true });
     // Whoever reads is told.
