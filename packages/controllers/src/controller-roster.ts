@@ -7,6 +7,7 @@ import { customDefinitionController } from './custom-resource/custom-definition-
 import { daemonSetController } from './daemon-set/daemon-set-controller.ts';
 import { deploymentController } from './deployment/deployment-controller.ts';
 import { disruptionBudgetController } from './disruption/disruption-budget-controller.ts';
+import { dnsServiceController } from './endpoints/dns-service-controller.ts';
 import { endpointMirroringController } from './endpoints/endpoint-mirroring-controller.ts';
 import { endpointSliceController } from './endpoints/endpoint-slice-controller.ts';
 import { endpointsObjectController } from './endpoints/endpoints-controller.ts';
@@ -50,6 +51,7 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     accountSecretsController(settings),
     extensionAuthenticationController(settings),
     kubernetesServiceController(settings),
+    dnsServiceController(settings),
     serviceAddressController(settings),
     deploymentController(settings),
     daemonSetController,

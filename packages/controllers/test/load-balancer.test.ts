@@ -145,3 +145,21 @@ test('what another load balancer serves is left to it', () => {
   loops.settle();
   expect(addressesOf('web')).toEqual(['203.0.113.9']);
 });
+
+test.each([
+  ['load balancer', { type: 'LoadBalancer', ports: [{ port: 30_080, protocol: 'TCP' }] }],
+  ['node port', { type: 'NodePort', ports: [{ port: 80, protocol: 'TCP', nodePort: 30_080 }] }],
+])('a port that belongs to a %s of another namespace is reported as in use, without a name', (_what, spec) => {
+  cluster.create('services', {
+    apiVersion: 'v1',
+    kind: 'Service',
+    metadata: { name: 'hidden', namespace: 'other' },
+    spec,
+  });
+  loops.settle();
+  balance('web', { ports: [{ port: 30_080, protocol: 'TCP' }] });
+  expect(addressesOf('web')).toEqual([]);
+  expect(statusOf('web')?.conditions).toMatchObject([
+    { reason: 'PortInUse', message: 'port 30080/TCP of the nodes belongs to a service in another namespace' },
+  ]);
+});

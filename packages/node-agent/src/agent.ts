@@ -75,6 +75,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
       facts,
       sandboxImage,
       metrics,
+      reservedAddresses: () => serverAddresses(servers.list.current),
       askToken,
       askCertificate,
       world,
@@ -195,6 +196,13 @@ function keepIdentity(options: AgentOptions, { member, files, servers, world, lo
       await Promise.all([keeping, search[Symbol.asyncDispose]()]);
     },
   };
+}
+
+function serverAddresses(servers: readonly KnownServer[]): readonly { readonly ip: string; readonly port: number }[] {
+  return servers
+    .flatMap(({ apiAddress, gatewayAddress }) => [apiAddress, gatewayAddress])
+    .map((address) => address.split(':'))
+    .map(([ip = '', port]) => ({ ip, port: Number(port) }));
 }
 
 function serverHost({ servers }: NodeIdentity): string {

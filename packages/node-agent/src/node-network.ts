@@ -5,25 +5,27 @@ import { DnsForwarder } from './dns/dns-forwarder.ts';
 import { DnsResponder } from './dns/dns-responder.ts';
 import { DnsServer } from './dns/dns-server.ts';
 import { machineResolver } from './dns/machine-resolver.ts';
+import { clusterNameServers, configuredServers, dnsPort, parseNameServer } from './dns/upstream-servers.ts';
 import { messageOf } from './engine/engine-error.ts';
 import type { NodeIdentity } from './identity/node-identity.ts';
 import type { Log } from './logging/log.ts';
 import type { Machine } from './machine.ts';
-import { ClusterNetwork } from './network/cluster-network.ts';
+import { ClusterNetwork, type ClusterNetworkOptions } from './network/cluster-network.ts';
+import { HealthCheckPorts } from './network/health-check-ports.ts';
 import { type Cidr, parseCidr } from './network/ipv4.ts';
+import { machineAddresses } from './network/machine-addresses.ts';
 import { MachinePodNetwork } from './network/machine-pod-network.ts';
 import type { NodeScope } from './pod/container-identity.ts';
 import type { ObservedContainer } from './pod/observed-container.ts';
 import type { EventSink } from './pod/pod-ports.ts';
 
-const dnsPort = 53;
 const retryMs = 1000;
 /** Others flush packet filters and remove routes; this often we look whether ours still stand. */
 const lookMs = 5000;
-/** Every so many looks we look at everything: bridge, forwarding, ports that programs of the machine have taken. */
+/** Every so many looks we look at everything: bridge, forwarding, addresses of the machine. */
 const wholeEvery = 12;
 
-export interface NodeNetworkOptions {
+export interface NodeNetworkOptions extends Required<Pick<ClusterNetworkOptions, 'reservedAddresses'>> {
   readonly machine: Machine;
   readonly identity: NodeIdentity;
   readonly scope: NodeScope;
@@ -46,6 +48,9 @@ export class NodeNetwork implements AsyncDisposable {
   #isLooking = false;
   #zone: ClusterZone;
   #zoneVersion = -1;
+  /** Where agents answer DNS, by the same table as the zone. */
+  #nameServers: ReadonlySet<string> = new Set();
+  #healthChecks: HealthCheckPorts | undefined;
   #opening: Promise<void> | undefined;
   #dns: DnsServer | undefined;
 
@@ -65,7 +70,11 @@ export class NodeNetwork implements AsyncDisposable {
       serviceCidr: parseCidr(serviceCidr),
       world,
       log,
-      onApplied,
+      reservedAddresses: options.reservedAddresses,
+      onApplied: (version) => {
+        this.#updateHealthChecks();
+        onApplied(version);
+      },
       onSharing: () => this.pods.applyHostPorts(),
     });
     this.#looking = world.timers.every(lookMs, () => this.#look());
@@ -76,6 +85,7 @@ export class NodeNetwork implements AsyncDisposable {
     this.#looking[Symbol.dispose]();
     this.cluster[Symbol.dispose]();
     await this.#opening;
+    this.#healthChecks?.[Symbol.dispose]();
     await this.#dns?.[Symbol.asyncDispose]();
   }
 
@@ -100,6 +110,7 @@ export class NodeNetwork implements AsyncDisposable {
     while (!this.#stop.signal.aborted) {
       try {
         await this.pods.open(range);
+        await this.#openHealthChecks();
         await this.#openDns();
         return;
       } catch (error) {
@@ -109,13 +120,29 @@ export class NodeNetwork implements AsyncDisposable {
     }
   }
 
+  async #openHealthChecks(): Promise<void> {
+    const { log, machine, nodeIp, scope } = this.#options;
+    // Nodes that share a machine each answer at their own address.
+    const host = (await machineAddresses(machine.commands)).isMade(nodeIp) ? nodeIp : '0.0.0.0';
+    this.#healthChecks ??= new HealthCheckPorts({ nodeName: scope.nodeName, host, log });
+    this.#updateHealthChecks();
+  }
+
+  #updateHealthChecks(): void {
+    if (!this.#stop.signal.aborted) this.#healthChecks?.update(this.cluster.current?.services ?? []);
+  }
+
   async #openDns(): Promise<void> {
     const { machine, world, log } = this.#options;
     const { filePrefix } = machine.commands;
-    const forwarder = new DnsForwarder(world, async () => {
-      const { nameservers } = await machineResolver(filePrefix);
-      // A machine that asks us for the cluster's names must not be asked in turn.
-      return nameservers.filter((address) => address !== this.pods.gateway);
+    const forwarder = new DnsForwarder(world, async (name) => {
+      const servers =
+        configuredServers(this.cluster.current?.dns, name) ?? (await machineResolver(filePrefix)).nameservers;
+      // A query must not come back to an agent, which would forward it again.
+      return servers.filter((server) => {
+        const { host, port } = parseNameServer(server);
+        return port !== dnsPort || (host !== this.pods.gateway && !this.#nameServers.has(host));
+      });
     });
     const responder = new DnsResponder({ zone: () => this.#currentZone(), forwarder, world });
     this.#dns = await DnsServer.open({ address: this.pods.gateway, port: dnsPort, responder, world, log });
@@ -127,6 +154,7 @@ export class NodeNetwork implements AsyncDisposable {
     if (table !== undefined && table.version !== this.#zoneVersion) {
       const { identity, nodeIp } = this.#options;
       this.#zone = new ClusterZone(identity.settings.clusterDomain, table, nodeIp);
+      this.#nameServers = clusterNameServers(table);
       this.#zoneVersion = table.version;
     }
     return this.#zone;
@@ -136,6 +164,7 @@ export class NodeNetwork implements AsyncDisposable {
     if (this.#isLooking) return;
     this.#isLooking = true;
     this.#looks += 1;
+    this.#updateHealthChecks();
     this.#verify(this.#looks % wholeEvery === 0)
       .catch((error: unknown) => {
         this.#options.log.error({ error: messageOf(error) }, "the node's network could not be looked after");

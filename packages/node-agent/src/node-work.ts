@@ -15,7 +15,7 @@ import type { AgentGauges, AgentMetrics } from './metrics/agent-metrics.ts';
 import { diskSpace } from './node/machine-facts.ts';
 import { type NodeFacts, nodeStatus } from './node/node-status.ts';
 import { NodeWatch } from './node/node-watch.ts';
-import { NodeNetwork } from './node-network.ts';
+import { NodeNetwork, type NodeNetworkOptions } from './node-network.ts';
 import { type NodeStorage, openNodeStorage } from './node-storage.ts';
 import type { NodeScope } from './pod/container-identity.ts';
 import { ContainerTable } from './pod/container-table.ts';
@@ -47,6 +47,7 @@ export interface NodeWorkOptions {
     AgentMetrics,
     'podStartSeconds' | 'containerRestarts' | 'probes' | 'networkVersion' | 'imagesRemoved'
   >;
+  readonly reservedAddresses: NodeNetworkOptions['reservedAddresses'];
   readonly askToken: AskToken;
   readonly askCertificate: AskCertificate;
   readonly world: World;
@@ -210,7 +211,7 @@ function imagesOf(containers: readonly ObservedContainer[]): readonly string[] {
 }
 
 function openNetwork(
-  { machine, identity, scope, facts, metrics, world, log }: NodeWorkOptions,
+  { machine, identity, scope, facts, metrics, reservedAddresses, world, log }: NodeWorkOptions,
   containers: ContainerTable,
   reports: ReportQueue,
   onChange: () => void,
@@ -221,6 +222,7 @@ function openNetwork(
     identity,
     scope,
     nodeIp,
+    reservedAddresses,
     world,
     log,
     containers: () => containers.existing(),

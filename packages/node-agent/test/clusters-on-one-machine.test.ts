@@ -1,13 +1,10 @@
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import type { agentV1 } from '@berth/wire';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { isBerthBridge } from '../src/network/interface-names.ts';
 import { nodeRuleset } from '../src/network/node-ruleset.ts';
 import { rulesetReplacement } from '../src/network/ruleset.ts';
 import { serviceRuleset } from '../src/network/service-ruleset.ts';
+import { answersAt } from './support/kernel-answers.ts';
 import { endpoint, port, service } from './support/network-table.ts';
 
 const machine = '192.0.2.100';
@@ -24,31 +21,6 @@ function tableOf({ name, nodeIp, podCidr }: typeof first, ports: agentV1.Service
     isTaken: () => false,
   });
   return rulesetReplacement(name, ruleset);
-}
-
-/** Stands for all pods, and prints for each of its arguments at whose address a connection to it arrives. */
-const caller = `
-  const net = require('node:net');
-  const pods = net.createServer((socket) => socket.end(socket.localAddress)).listen(8080, '0.0.0.0', async () => {
-    const answers = {};
-    for (const place of process.argv.slice(1)) {
-      const [host, port] = place.split(':');
-      answers[place] = await require('node:stream/consumers').text(net.connect(port, host)).catch(({ code }) => code);
-    }
-    console.log(JSON.stringify(answers));
-    pods.close();
-  });`;
-
-/** Who answers at these places in a network of its own with these tables. */
-function answersAt(tables: readonly string[], places: readonly string[]): unknown {
-  const folder = mkdtempSync(join(tmpdir(), 'berth-tables-'));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  writeFileSync(join(folder, 'tables.nft'), `${tables.join('\n')}\n`);
-  const addresses = [machine, ...[first, second].flatMap(({ nodeIp, podIp }) => [nodeIp, podIp])];
-  const setUp = ['ip link set lo up', ...addresses.map((ip) => `ip address add ${ip} dev lo`), 'nft -f tables.nft'];
-  const script = `${setUp.join(' && ')} && exec "$@"`;
-  const command = ['--net', 'sh', '-c', script, 'sh', process.execPath, '--eval', caller, ...places];
-  return JSON.parse(execFileSync('unshare', command, { cwd: folder, encoding: 'utf8' }));
 }
 
 test("at the address of a node no other cluster's node port answers", () => {
@@ -76,7 +48,8 @@ test("at the address of a node no other cluster's node port answers", () => {
     [`${second.nodeIp}:30084`]: second.podIp,
     [`${machine}:30081`]: first.podIp,
   };
-  expect(answersAt(tables, Object.keys(wanted))).toEqual(wanted);
+  const addresses = [machine, ...[first, second].flatMap(({ nodeIp, podIp }) => [nodeIp, podIp])];
+  expect(answersAt(addresses, tables, Object.keys(wanted))).toEqual(wanted);
 });
 
 test("addresses are made for nodes on the bridges of local clusters and of nodes, not on Docker's or the machine's", () => {

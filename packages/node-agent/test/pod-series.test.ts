@@ -66,6 +66,18 @@ test('whoever tells too much is heard in part', async () => {
   expect(told.flatMap(({ series }) => series)).toHaveLength(seriesPerNodeMax);
 });
 
+test('a namespace with many series leaves another namespace its share', async () => {
+  pods = Array.from({ length: 15 }, (_, at) =>
+    aPod({}, { uid: `u${at}`, namespace: at < 12 ? 'large' : 'small', annotations: scraped }),
+  );
+  const text = Array.from({ length: seriesPerPodMax }, (_, at) => `m${at} 1`).join('\n');
+  for (let at = 1; at <= 15; at++) answers.set(`http://10.0.0.${at}:9000/metrics`, text);
+  const read = await reader().read();
+  const counts = ['u12', 'u13', 'u14'].map((uid) => read.find((pod) => pod.uid === uid)?.series.length);
+  expect(counts).toEqual([seriesPerPodMax, seriesPerPodMax, seriesPerPodMax]);
+  expect(read.flatMap(({ series }) => series)).toHaveLength(seriesPerNodeMax);
+});
+
 test('of a histogram sum and count are read, and lines that are none are left out', () => {
   const text = [
     '# TYPE seconds histogram',

@@ -1,4 +1,5 @@
-import { duplexPair } from 'node:stream';
+import { duplexPair, Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { ChannelSocket, channel } from '@berth/wire';
 import type Docker from 'dockerode';
 import { expect, test } from 'vitest';
@@ -24,9 +25,9 @@ async function serve(options: { readonly tty: boolean; readonly closed: readonly
   void server.send(channel.input, Buffer.from('text'));
   for (const number of options.closed) void server.send(channel.closed, Buffer.from([number]));
   server.end();
-  const input = Array.fromAsync(engineSide.iterator({ destroyOnReturn: false }));
-  await Array.fromAsync(server.messages);
-  const received = String(Buffer.concat(await input));
+  const input = text(engineSide.iterator({ destroyOnReturn: false }));
+  await Readable.from(server.messages).toArray();
+  const received = await input;
   engineSide.end();
   await served;
   return { received, isAbandoned };

@@ -39,7 +39,7 @@ async function openDesk() {
     dialer: { dial: () => Promise.reject(new Error('this node has no networks')) },
     pages: createServer(),
     network: () => undefined,
-    find: () => ({ pod: aPod(), status: {} }),
+    find: (uid) => ({ pod: aPod({}, { namespace: `namespace-of-${uid}` }), status: {} }),
     members: () => [running as unknown as ObservedMember],
   });
   const session = new ServerSession({
@@ -67,7 +67,7 @@ async function openDesk() {
 
 const request = { podUid: 'u1', container: 'web', follow: true };
 
-test('a request beyond those that are served at once is answered with the reason; when others end there is room again', async () => {
+test('a request beyond those that are served at once is answered with the reason, unless it is of another namespace; when others end there is room again', async () => {
   await using bench = await openDesk();
   const { engine, server } = bench;
   const served = Array.from({ length: tunnelsMax }, () => server.logs(request));
@@ -78,6 +78,8 @@ test('a request beyond those that are served at once is answered with the reason
     reason: 'TooManyRequests',
     message: `the agent of this node serves ${tunnelsMax} requests at once, and all are taken: try again later`,
   });
+  served.push(server.logs({ ...request, podUid: 'u2' }));
+  while (engine.following <= tunnelsMax) await turn();
   engine.over.resolve();
   expect(new Set(await Promise.all(served))).toEqual(new Set(['the end\n']));
   expect(await server.logs(request)).toBe('the end\n');

@@ -17,6 +17,8 @@ export interface RpcListenerOptions {
   readonly gateway: Pick<AgentGateway, 'session' | 'tunnel'>;
   readonly issuePodToken: handleUnaryCall<agentV1.PodTokenRequest, agentV1.PodToken>;
   readonly requestPodCertificate: handleUnaryCall<agentV1.PodKeyProof, agentV1.RequestedPodCertificate>;
+  readonly issueServingCertificate: handleUnaryCall<agentV1.ServingCertificateRequest, agentV1.ServingCertificate>;
+  readonly reviewKubeletRequest: handleUnaryCall<agentV1.KubeletRequest, agentV1.KubeletRequestReview>;
   readonly servers: Pick<ServerService, 'reportSessions' | 'locateNode' | 'askNode' | 'shareUsage' | 'relayTunnel'>;
   readonly world: World;
 }
@@ -46,6 +48,8 @@ export async function openRpcListener(options: RpcListenerOptions): Promise<RpcL
     tunnel: door.stream(gateway.tunnel),
     issuePodToken: door.unary(issuePodToken),
     requestPodCertificate: door.unary(requestPodCertificate),
+    issueServingCertificate: door.unary(options.issueServingCertificate),
+    reviewKubeletRequest: door.unary(options.reviewKubeletRequest),
   });
   server.addService(serverV1.ServerServiceService, {
     reportSessions: door.stream(servers.reportSessions),

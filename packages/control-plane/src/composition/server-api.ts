@@ -183,6 +183,7 @@ function ownRoutes(
       usageRoutes(app, { cache, directory: usage, clock: world.clock });
       toldMetricsRoutes(app, {
         metrics: new ToldMetrics(cache, usage),
+        authorize: state.authorize,
         kinds: registry.kinds,
         pods: cache.of(resources.pods),
       });

@@ -1,7 +1,8 @@
+import { X509Certificate } from 'node:crypto';
 import { LeaderContact } from '../cluster/leader-contact.ts';
 import { logRouter } from '../cluster/log-router.ts';
 import { RpcDoor } from '../cluster/rpc-door.ts';
-import { openRpcListener } from '../cluster/rpc-listener.ts';
+import { openRpcListener, type RpcListenerOptions } from '../cluster/rpc-listener.ts';
 import { ServerClients } from '../cluster/server-clients.ts';
 import { hostAndPort, serverList } from '../cluster/server-list.ts';
 import { ServerService } from '../cluster/server-service.ts';
@@ -10,11 +11,13 @@ import { startSessionReporter } from '../cluster/session-reporter.ts';
 import { streamRouter } from '../cluster/stream-router.ts';
 import { tunnelRouter } from '../cluster/tunnel-router.ts';
 import { AgentGateway } from '../gateway/agent-gateway.ts';
+import { kubeletReviews, servingCertificates } from '../gateway/kubelet-access.ts';
 import { podKeyProofs } from '../gateway/pod-key-proofs.ts';
 import { podTokens } from '../gateway/pod-tokens.ts';
 import { StreamExchange } from '../gateway/stream-exchange.ts';
 import type { OpenStream } from '../http/stream-port.ts';
 import type { OpenTunnel } from '../http/tunnel-port.ts';
+import { openApiDoor } from '../security/authentication.ts';
 import { grpcChannelCredentials, grpcServerCredentials } from '../security/grpc-credentials.ts';
 import { UsageDirectory } from '../usage/usage-directory.ts';
 import { UsageSharing } from '../usage/usage-sharing.ts';
@@ -82,6 +85,7 @@ export async function openNodes(
       gateway,
       issuePodToken: podTokens({ cache, tokens }),
       requestPodCertificate: podKeyProofs({ cache, registry }),
+      ...kubeletCalls(ground, state, starting),
       servers,
       world,
     }),
@@ -115,5 +119,28 @@ export async function openNodes(
     exchange,
     openTunnel: logRouter(openStream, tunnelRouter({ gateway, clients, world, otherGateways: others })),
     openStream,
+  };
+}
+
+/** What agents need for their kubelet ports. */
+function kubeletCalls(
+  { certificate, home, trust, world }: ServerGround,
+  { authorize, cache, identities, judgeToken, self, store }: ServerState,
+  starting: AsyncDisposableStack,
+): Pick<RpcListenerOptions, 'issueServingCertificate' | 'reviewKubeletRequest'> {
+  const door = starting.use(openApiDoor({ ledger: identities.ledger, trust, judgeToken, clock: world.clock }));
+  const isServerAddress = (ip: string): boolean =>
+    serverList(store, self).some(({ apiAddress }) => apiAddress.startsWith(`${ip}:`)) ||
+    new X509Certificate(certificate.current.certificate).checkIP(ip) !== undefined;
+  const { serviceCidr } = home.settings;
+  return {
+    issueServingCertificate: servingCertificates({
+      cache,
+      issuer: () => trust.issuer,
+      isServerAddress,
+      serviceCidr,
+      world,
+    }),
+    reviewKubeletRequest: kubeletReviews({ door, authorize }),
   };
 }

@@ -2,6 +2,8 @@ import { createRegistry, type ObjectCache, openObjectCache, type Registry } from
 import type { MemberAddress } from '@berth/store';
 import { admissionMetrics } from '../admission/admission-metrics.ts';
 import { peopleAdmission } from '../admission/people-admission.ts';
+import { serverList } from '../cluster/server-list.ts';
+import { dnsSettingsAdmission } from '../gateway/dns-settings.ts';
 import type { Authorize } from '../http/access.ts';
 import { createEventRecorder, type EventRecorder } from '../loops/event-recorder.ts';
 import { storeMetrics } from '../metrics/store-metrics.ts';
@@ -18,6 +20,7 @@ import { podCertificates } from '../security/pod-certificates.ts';
 import { returningNodes } from '../security/returning-nodes.ts';
 import { roleEscalation } from '../security/role-escalation.ts';
 import { ServiceAccountTokens } from '../security/service-account-tokens.ts';
+import { loadBalancerPorts, serviceAddressOwners } from '../security/service-address-owners.ts';
 import { trustBundles } from '../security/trust-bundles.ts';
 import { NodeStreams } from '../streams/node-streams.ts';
 import type { ServerGround } from './server-ground.ts';
@@ -84,6 +87,7 @@ export async function openState(
     world,
     podCidr,
     serviceCidr,
+    portsInUse: () => loadBalancerPorts(cache),
     admission: [
       // First: a refusal gives back the room that the pod would have taken.
       volumeBinding({ cache, world, recordEvent: (event) => events.record(event) }),
@@ -94,6 +98,8 @@ export async function openState(
       certificateRequests({ authorize, issuer: () => trust.issuer, registrar: identities.registrar, world }),
       podCertificates({ authorize, world }),
       trustBundles(authorize),
+      serviceAddressOwners({ cache, newest, authorize, servers: () => serverList(store, self), podCidr, serviceCidr }),
+      dnsSettingsAdmission(clusterDomain),
       deviceTaints(world.clock),
     ],
   });

@@ -4,12 +4,13 @@ import { wasReadyWhenDisconnected } from '@berth/controllers';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
+import { clusterDnsKey } from './dns-settings.ts';
 import { networkTable, nodeRoute } from './network-table.ts';
 
 /** A burst of changes, such as the slices of a rolling update, becomes one table. */
 const coalesceMs = 20;
 
-const { endpointSlices, nodes, pods, services } = resources;
+const { configMaps, endpointSlices, nodes, pods, services } = resources;
 const shown: ReadonlySet<string> = new Set([services, endpointSlices, nodes].map(({ resource }) => resource));
 
 /** The one network table of the cluster, made anew when something in it changes; all sessions share it. */
@@ -31,9 +32,12 @@ export class NetworkFeed implements Disposable {
     return this.#table ?? this.#make();
   }
 
-  consider({ resource, before, after }: ObjectChange): void {
+  consider({ key, resource, before, after }: ObjectChange): void {
+    const isDnsSettings = resource === configMaps.resource && key === clusterDnsKey;
     const isShown =
-      resource === pods.resource ? isDisconnectedHost(before) !== isDisconnectedHost(after) : shown.has(resource);
+      resource === pods.resource
+        ? isDisconnectedHost(before) !== isDisconnectedHost(after)
+        : shown.has(resource) || isDnsSettings;
     if (!isShown || this.#pending !== undefined || this.#table === undefined) return;
     if (resource === nodes.resource && sameRoute(before, after)) return;
     this.#pending = this.#world.timers.after(coalesceMs, () => {
@@ -54,6 +58,7 @@ export class NetworkFeed implements Disposable {
       slices: this.#cache.of(endpointSlices).list(),
       nodes: this.#cache.of(nodes).list(),
       isDisconnected: (key) => isDisconnectedHost(this.#cache.of(pods).get(key)),
+      dnsConfigMap: this.#cache.of(configMaps).get(clusterDnsKey),
     });
     const known = this.#table;
     if (known !== undefined && isDeepStrictEqual({ ...content, version: known.version }, known)) return known;

@@ -1,8 +1,19 @@
 import { isIPv4 } from 'node:net';
-import { type Endpoint, type EndpointSlice, type Node, type Service, type ServicePort, zoneLabel } from '@berth/api';
+import {
+  type ConfigMap,
+  type Endpoint,
+  type EndpointSlice,
+  type Node,
+  type Service,
+  type ServicePort,
+  zoneLabel,
+} from '@berth/api';
+import { formatIpv4, parseIpv4 } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
+import { clusterDnsKey, dnsSettings } from './dns-settings.ts';
 
 const serviceNameLabel = 'kubernetes.io/service-name';
+const dnsPort = 53;
 
 export interface NetworkState {
   readonly services: readonly Service[];
@@ -10,6 +21,7 @@ export interface NetworkState {
   readonly nodes: readonly Node[];
   /** Whether a pod is unready only because its node has no contact with the servers. Default: none is. */
   isDisconnected?(podKey: string): boolean;
+  readonly dnsConfigMap?: ConfigMap | undefined;
 }
 
 /** The table without its version: equal states give equal tables, whatever the order of their lists. */
@@ -22,10 +34,18 @@ export function networkTable(state: NetworkState): Omit<agentV1.NetworkTable, 'v
     slices,
     (slice) => `${slice.metadata.namespace}/${slice.metadata.labels?.[serviceNameLabel]}`,
   );
-  const services = state.services.map((service) => serviceEntry(service, slicesOf.get(objectKey(service)) ?? []));
+  const routes = state.nodes.flatMap(nodeRoute).toSorted((a, b) => order(a.nodeName, b.nodeName));
+  const services = state.services.map((service) => {
+    const key = objectKey(service);
+    const own = slicesOf.get(key) ?? [];
+    const entry = serviceEntry(service, own);
+    const hasBackends = own.length > 0 || Object.keys(service.spec.selector ?? {}).length > 0;
+    return key === clusterDnsKey && !hasBackends ? answeredByNodes(entry, routes) : entry;
+  });
   return {
     services: services.toSorted((a, b) => order(`${a.namespace}/${a.name}`, `${b.namespace}/${b.name}`)),
-    routes: state.nodes.flatMap(nodeRoute).toSorted((a, b) => order(a.nodeName, b.nodeName)),
+    routes,
+    ...(state.dnsConfigMap === undefined ? {} : { dns: dnsSettings(state.dnsConfigMap) }),
   };
 }
 
@@ -44,9 +64,21 @@ function withDisconnectedHosts(slice: EndpointSlice, state: NetworkState): Endpo
   return { ...slice, endpoints };
 }
 
+/** Sends port 53 of the DNS Service to the name server of the client's own node, which listens at the first address of the node's pod range. */
+function answeredByNodes(entry: agentV1.ServiceEntry, routes: readonly agentV1.NodeRoute[]): agentV1.ServiceEntry {
+  const endpoints = routes.flatMap(({ nodeName, podCidr }) => {
+    const [base = ''] = podCidr.split('/');
+    return isIPv4(base) ? [networkEndpoint({ addresses: [], nodeName }, formatIpv4(parseIpv4(base) + 1), dnsPort)] : [];
+  });
+  const ports = entry.ports.map((port) => (port.port === dnsPort ? { ...port, endpoints } : port));
+  return { ...entry, ports, internalTrafficPolicy: 'Local' };
+}
+
 function serviceEntry(service: Service, slices: readonly EndpointSlice[]): agentV1.ServiceEntry {
   const { metadata, spec } = service;
   const isExternalName = spec.type === 'ExternalName';
+  const competesForAddresses = spec.type === 'LoadBalancer' || (spec.externalIPs ?? []).length > 0;
+  const createdAtMs = Date.parse(metadata.creationTimestamp ?? '');
   return {
     namespace: metadata.namespace ?? '',
     name: metadata.name ?? '',
@@ -60,6 +92,8 @@ function serviceEntry(service: Service, slices: readonly EndpointSlice[]): agent
     sourceRanges: (spec.loadBalancerSourceRanges ?? []).map((range) => range.trim()),
     externalTrafficPolicy: spec.externalTrafficPolicy ?? 'Cluster',
     internalTrafficPolicy: spec.internalTrafficPolicy ?? 'Cluster',
+    ...(spec.healthCheckNodePort ? { healthCheckNodePort: spec.healthCheckNodePort } : {}),
+    ...(competesForAddresses && createdAtMs > 0 ? { createdAtMs } : {}),
   };
 }
 

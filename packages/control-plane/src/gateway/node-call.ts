@@ -14,9 +14,9 @@ export class Refusal {
   }
 }
 
-/** A gRPC handler for nodes alone; `serve` is told which one asks. */
+/** A gRPC handler for nodes alone; `serve` is told which one asks, and from which `host:port`. */
 export function nodeCall<Request, Response extends object>(
-  serve: (nodeName: string, request: Request) => Promise<Response | Refusal>,
+  serve: (nodeName: string, request: Request, peer: string) => Promise<Response | Refusal>,
 ): handleUnaryCall<Request, Response> {
   return (call, answer) => {
     const caller = callerOf(call)?.identity;
@@ -24,7 +24,7 @@ export function nodeCall<Request, Response extends object>(
       answer(new Refusal(status.PERMISSION_DENIED, 'for nodes only'));
       return;
     }
-    serve(caller.name, call.request).then(
+    serve(caller.name, call.request, call.getPeer()).then(
       (served) => (served instanceof Refusal ? answer(served) : answer(null, served)),
       (error: Error) => answer(new Refusal(status.INTERNAL, error.message)),
     );

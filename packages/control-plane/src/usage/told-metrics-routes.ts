@@ -1,4 +1,5 @@
 import {
+  type Access,
   ApiError,
   type ApiObject,
   badRequest,
@@ -16,11 +17,14 @@ import {
 } from '@berth/api';
 import { type KindDirectory, type Query, queryText } from '@berth/registry';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { Authorize } from '../http/access.ts';
 import { jsonBytes } from '../http/answer.ts';
+import { stateOf } from '../http/request-state.ts';
 import type { SeriesQuery, ToldMetrics, ToldValue } from './told-metrics.ts';
 
 export interface ToldMetricsRoutesOptions {
   readonly metrics: Pick<ToldMetrics, 'names' | 'objectValue' | 'podValue' | 'series'>;
+  readonly authorize: Authorize;
   readonly kinds: Pick<KindDirectory, 'all'>;
   readonly pods: { list(namespace: string): readonly Stored<Pod>[] };
 }
@@ -46,24 +50,35 @@ export function toldMetricsRoutes(app: FastifyInstance, options: ToldMetricsRout
   const { metrics } = options;
   for (const version of customVersions) {
     const groupVersion = `custom.metrics.k8s.io/${version}`;
-    app.get(`${custom}/${version}`, (_request, reply) =>
-      json(
+    app.get(`${custom}/${version}`, async (request, reply) => {
+      const names = await readableNames(options, request, {
+        group: 'custom.metrics.k8s.io',
+        version,
+        plural: 'pods',
+        subresource: '*',
+      });
+      return json(
         reply,
         resourceList(
           groupVersion,
-          metrics.names().map((name) => `pods/${name}`),
+          names.map((name) => `pods/${name}`),
           'MetricValueList',
         ),
-      ),
-    );
+      );
+    });
     app.get<{ Params: Omit<Place, 'version'> }>(
       `${custom}/${version}/namespaces/:namespace/:resource/:name/:metric`,
       (request, reply) => json(reply, customValues(options, { ...request.params, version }, request)),
     );
   }
-  app.get(external, (_request, reply) =>
-    json(reply, resourceList('external.metrics.k8s.io/v1beta1', metrics.names(), 'ExternalMetricValueList')),
-  );
+  app.get(external, async (request, reply) => {
+    const names = await readableNames(options, request, {
+      group: 'external.metrics.k8s.io',
+      version: 'v1beta1',
+      plural: '*',
+    });
+    return json(reply, resourceList('external.metrics.k8s.io/v1beta1', names, 'ExternalMetricValueList'));
+  });
   app.get<{ Params: Pick<Place, 'namespace' | 'metric'> }>(
     `${external}/namespaces/:namespace/:metric`,
     (request, reply) => {
@@ -73,6 +88,26 @@ export function toldMetricsRoutes(app: FastifyInstance, options: ToldMetricsRout
       return json(reply, listOf('ExternalMetricValueList', 'external.metrics.k8s.io/v1beta1', items));
     },
   );
+}
+
+/** Everybody may read discovery documents, so they list only the metrics of namespaces in which the user may read metrics or pods. */
+async function readableNames(
+  { authorize, metrics }: ToldMetricsRoutesOptions,
+  request: FastifyRequest,
+  resource: NonNullable<Access['resource']>,
+): Promise<readonly string[]> {
+  const { requester } = stateOf(request);
+  if (requester === undefined) return [];
+  const readable = await Promise.all(
+    [...metrics.names()].map(async ([namespace, names]) => {
+      for (const asked of [resource, { group: '', version: 'v1', plural: 'pods' }]) {
+        const { allowed } = await authorize(requester, { verb: 'list', path: '', resource: { ...asked, namespace } });
+        if (allowed) return [...names];
+      }
+      return [];
+    }),
+  );
+  return [...new Set(readable.flat())].sort();
 }
 
 function customValues(options: ToldMetricsRoutesOptions, place: Place, request: FastifyRequest): object {

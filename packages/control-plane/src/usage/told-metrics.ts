@@ -86,10 +86,15 @@ export class ToldMetrics implements MetricReadings {
     return this.#podsIn(namespace).flatMap((pod) => this.#seriesOf(pod, query));
   }
 
-  /** Names of everything that is told now, in their order. */
-  names(): readonly string[] {
-    const all = this.#podsIn(undefined).flatMap((pod) => this.#told(pod)?.series.map(({ name }) => name) ?? []);
-    return [...new Set(all)].sort();
+  /** The names of the metrics that pods report now, by namespace. */
+  names(): ReadonlyMap<string, ReadonlySet<string>> {
+    const names = new Map<string, Set<string>>();
+    for (const pod of this.#podsIn(undefined)) {
+      const { namespace = '' } = pod.metadata;
+      for (const { name } of this.#told(pod)?.series ?? [])
+        names.set(namespace, (names.get(namespace) ?? new Set()).add(name));
+    }
+    return names;
   }
 
   #podsIn(namespace: string | undefined): readonly Stored<Pod>[] {

@@ -105,6 +105,8 @@ export async function openGatewayBench(options: GatewayBenchOptions = {}): Promi
     gateway,
     issuePodToken: podTokens({ cache, tokens: await newTokens() }),
     requestPodCertificate: podKeyProofs({ cache, registry }),
+    issueServingCertificate: (_call, answer) => answer(new Error('not part of this test')),
+    reviewKubeletRequest: (_call, answer) => answer(new Error('not part of this test')),
     servers: service,
     world,
   });

@@ -171,3 +171,45 @@ test('the order in which the state is listed does not matter', () => {
   });
   expect(one).toEqual(other);
 });
+
+describe('cluster DNS', () => {
+  const nodes = [node('n1', '192.0.2.1', '10.244.1.0/24'), node('n2', '192.0.2.2', '10.244.2.0/24')];
+  const metadata = { name: 'kube-dns', namespace: 'kube-system' };
+  const spec = { clusterIP: '10.96.0.10', ports: [{ port: 53, protocol: 'UDP' }] };
+
+  test('kube-dns leads to the name server of the own node', () => {
+    const [entry] = table({ nodes, services: [{ ...service('', spec), metadata }] }).services;
+    expect(entry?.internalTrafficPolicy).toBe('Local');
+    expect(entry?.ports[0]?.endpoints).toMatchObject([
+      { ip: '10.244.1.1', port: 53, nodeName: 'n1', ready: true },
+      { ip: '10.244.2.1', port: 53, nodeName: 'n2', ready: true },
+    ]);
+  });
+
+  test('with a selector, or in another namespace, it is an ordinary Service', () => {
+    const services = [
+      { ...service('', { ...spec, selector: { app: 'coredns' } }), metadata },
+      service('kube-dns', spec),
+    ];
+    expect(table({ nodes, services }).services.flatMap(({ ports }) => ports[0]?.endpoints)).toEqual([]);
+  });
+
+  test('the valid entries of a stored ConfigMap are sent to the nodes', () => {
+    const data = {
+      stubDomains: '{"Corp.Example.": ["192.0.2.53:5353", "ns.example"], "not a name": ["192.0.2.1"]}',
+      upstreamNameservers: '["192.0.2.54", "[2001:db8::1]:53"]',
+    };
+    expect(table({ dnsConfigMap: { apiVersion: 'v1', kind: 'ConfigMap', metadata, data } }).dns).toEqual({
+      stubDomains: [{ domain: 'corp.example', servers: ['192.0.2.53:5353'] }],
+      upstreamServers: ['192.0.2.54', '[2001:db8::1]:53'],
+    });
+  });
+});
+
+test('a load balancer is sent with its health check node port and its age', () => {
+  const web = service('web', { type: 'LoadBalancer', clusterIP: '10.96.0.11', healthCheckNodePort: 30_001 });
+  const metadata = { ...web.metadata, creationTimestamp: '1970-01-01T00:00:02Z' };
+  expect(table({ services: [{ ...web, metadata }] }).services).toMatchObject([
+    { healthCheckNodePort: 30_001, createdAtMs: 2_000 },
+  ]);
+});

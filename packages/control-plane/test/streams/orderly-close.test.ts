@@ -3,6 +3,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setImmediate as turn } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { openStreamHost, type StreamHost } from './stream-host.ts';
@@ -34,7 +35,8 @@ test('a command that starts reading only after its client has closed gets all in
   await sendAndClose(`exec?command=sh&command=-c&command=${encodeURIComponent(script)}&stdin=true`);
   await writeFile(join(directory, 'go'), '');
   const received = () => readFile(join(directory, 'received')).catch(() => Buffer.alloc(0));
-  await expect.poll(async () => (await received()).equals(input), { timeout: 20_000 }).toBe(true);
+  while (host.node.open > 0 && (await received()).length < input.length) await turn();
+  expect((await received()).equals(input)).toBe(true);
 });
 
 test('a forwarded port gets all bytes that the client sent before it closed', async () => {

@@ -15,14 +15,20 @@ const timestamp = '2026-05-02T09:59:50Z';
 
 let directory: UsageDirectory;
 let server: ServerFixture;
+/** Where the guest may read. */
+let guestNamespace = '';
 beforeEach(async () => {
   directory = new UsageDirectory(realWorld);
   const source = { of: (resource: string) => server.cache.of(resource) };
   server = await openServer({
+    authorize: async () => ({ allowed: true }),
     extend: {
       guarded: (app) =>
         toldMetricsRoutes(app, {
           metrics: new ToldMetrics(source, directory),
+          authorize: async ({ user }, { resource }) => ({
+            allowed: user === 'berth-admin' || resource?.namespace === guestNamespace,
+          }),
           kinds: { all: Object.values(resources) },
           pods: { list: (namespace) => server.cache.of(resources.pods).list(namespace) },
         }),
@@ -105,6 +111,15 @@ test('series are found by their labels', async () => {
   expect((await server.call('GET', external)).json.resources).toEqual([
     { name: 'queue_length', singularName: '', namespaced: true, kind: 'ExternalMetricValueList', verbs: ['get'] },
   ]);
+});
+
+test.each([custom, external])('%s lists only the metrics of namespaces that the user may read', async (path) => {
+  const listed = async () =>
+    (await server.call('GET', path, undefined, { authorization: 'Bearer guest' })).json.resources;
+  guestNamespace = 'other';
+  expect(await listed()).toEqual([]);
+  guestNamespace = 'default';
+  expect(await listed()).toMatchObject([{ name: expect.stringMatching(/requests$/) }]);
 });
 
 test('what nobody tells is not found, and a selector that is none is refused', async () => {

@@ -7,7 +7,7 @@ import { keyOf } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import { sameValue } from '../sameness.ts';
 import { answeringAddresses, type NodeAddresses, nodeAddresses } from './node-addresses.ts';
-import { type ClaimedPorts, isBalanced, portClaims } from './port-claims.ts';
+import { type ClaimedPorts, isBalanced, nodePortsOf, portClaims } from './port-claims.ts';
 
 /** Services share the ports of the nodes, so they are looked at together. */
 const allBalancers = '*load-balancers';
@@ -25,18 +25,23 @@ type ServiceStatus = NonNullable<Service['status']>;
 export const loadBalancerController: Controller = {
   name: 'load-balancer',
   watches: [
-    { resource: 'services', keys: (service) => (isConcerned(service as Stored<Service>) ? [allBalancers] : []) },
+    { resource: 'services', keys: (service) => (usesNodePorts(service as Stored<Service>) ? [allBalancers] : []) },
     { resource: 'nodes', keys: () => [allBalancers] },
     { resource: sliceResource, keys: keysOfSlice },
   ],
   reconcile(view, _key, now): Plan {
-    const services = view.of(resources.services).list().filter(isConcerned);
+    const all = view.of(resources.services).list();
+    const services = all.filter(isConcerned);
     if (services.length === 0) return { writes: [] };
-    const claimsOf = portClaims(services);
+    const claimsOf = portClaims(services, all);
     const nodes = nodeAddresses(view.of(resources.nodes).list());
     return { writes: services.flatMap((service) => statusWrites(view, service, now, claimsOf(service), nodes)) };
   },
 };
+
+function usesNodePorts(service: Stored<Service>): boolean {
+  return isConcerned(service) || nodePortsOf(service).length > 0;
+}
 
 /** One that was a load balancer before still has its addresses. */
 function isConcerned(service: Stored<Service>): boolean {
@@ -83,23 +88,26 @@ function slicesOf(view: View, { metadata }: Stored<Service>): readonly Stored<En
   return view.of(resources.endpointSlices).labelled(metadata.namespace ?? '', { [serviceNameLabel]: metadata.name });
 }
 
-function conditionsOf({ status }: Stored<Service>, now: Now, { taken }: ClaimedPorts): readonly Condition[] {
+function conditionsOf(service: Stored<Service>, now: Now, { taken }: ClaimedPorts): readonly Condition[] {
+  const { status } = service;
   if (taken === undefined) return withoutCondition(status?.conditions, portsError);
   return withCondition<Condition>(status?.conditions, {
     type: portsError,
     status: 'True',
     reason: 'PortInUse',
-    message: takenMessage(taken),
+    message: takenMessage(service, taken),
     lastTransitionTime: formatTime(now.wallMs),
   });
 }
 
-function takenMessage({ place, holder }: NonNullable<ClaimedPorts['taken']>): string {
-  return `port ${place} of the nodes belongs to service ${holder}`;
+/** Readers of one namespace must not learn the names of another. */
+function takenMessage({ metadata }: Service, { place, holder }: NonNullable<ClaimedPorts['taken']>): string {
+  const owner = holder.startsWith(`${metadata.namespace}/`) ? `service ${holder}` : 'a service in another namespace';
+  return `port ${place} of the nodes belongs to ${owner}`;
 }
 
 function eventOf(about: Stored<Service>, ips: readonly string[], { taken }: ClaimedPorts): EventDraft {
-  if (taken !== undefined) return { about, type: 'Warning', reason: 'PortInUse', message: takenMessage(taken) };
+  if (taken !== undefined) return { about, type: 'Warning', reason: 'PortInUse', message: takenMessage(about, taken) };
   if (!isBalanced(about))
     return { about, type: 'Normal', reason: 'DeletedLoadBalancer', message: 'No node answers any more' };
   if (ips.length === 0) return { about, type: 'Warning', reason: 'NoNodeAnswers', message: noNode(about) };

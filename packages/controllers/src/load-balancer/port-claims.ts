@@ -24,13 +24,18 @@ export function isBalanced({ spec }: Service): boolean {
 }
 
 /**
- * Which service has which port of the nodes. Who has one keeps it, whatever comes later; a free one goes to the oldest that asks for it.
+ * Which service has which port of the nodes. Node ports always belong to their service. Of load balancers, the one that has a port keeps it, and
+ * a free port goes to the oldest that asks for it.
  */
-export function portClaims(services: readonly Stored<Service>[]): (service: Stored<Service>) => ClaimedPorts {
+export function portClaims(
+  services: readonly Stored<Service>[],
+  all: readonly Stored<Service>[],
+): (service: Stored<Service>) => ClaimedPorts {
   const holders = new Map<string, ObjectKey>();
   const claim = (place: string, service: Stored<Service>) => {
     if (!holders.has(place)) holders.set(place, objectKey(service));
   };
+  for (const service of all) for (const place of nodePortsOf(service)) claim(place, service);
   const byAge = services.filter(isBalanced).sort(compareAge);
   for (const service of byAge) {
     const answered = new Set((service.status?.loadBalancer?.ingress?.[0]?.ports ?? []).filter(isAnswered).map(placeOf));
@@ -50,6 +55,13 @@ export function portClaims(services: readonly Stored<Service>[]): (service: Stor
 
 function isAnswered({ error }: PortClaim): boolean {
   return error === undefined;
+}
+
+export function nodePortsOf({ spec }: Service): readonly string[] {
+  const healthCheck = { nodePort: spec.healthCheckNodePort, protocol: 'TCP' };
+  return [...(spec.ports ?? []), healthCheck].flatMap(({ nodePort: port, protocol = 'TCP' }) =>
+    port ? [placeOf({ port, protocol })] : [],
+  );
 }
 
 function placesOf({ spec }: Service): readonly string[] {

@@ -1,40 +1,47 @@
 import { createSocket } from 'node:dgram';
 import { connect } from 'node:net';
 import type { World } from '@berth/world';
+import { SharedSlots } from '../usage/shared-slots.ts';
 import { framed, readFramed } from './dns-framing.ts';
+import { type NameServer, parseNameServer } from './upstream-servers.ts';
 
-const dnsPort = 53;
 const attemptMs = 2000;
 /** Questions under way at once; more are refused, so that a flood of them cannot take all sockets. */
 const underWayMax = 512;
+/** A client gets this many even when other clients have reached the limit. */
+const underWayPerClient = 16;
 
-/** Asks the machine's own name servers, one after the other, and hands their answers on as they are. */
+export interface ForwardedQuery {
+  /** The name that is asked for: it selects the servers. */
+  readonly name: string;
+  /** Address of the client. */
+  readonly client: string;
+}
+
+/** Asks the name servers for a name, one after the other, and hands their answers on as they are. */
 export class DnsForwarder {
   readonly #world: World;
-  readonly #upstreams: () => Promise<readonly string[]>;
-  #underWay = 0;
+  readonly #upstreams: (name: string) => Promise<readonly string[]>;
+  readonly #slots = new SharedSlots({ shared: underWayMax, guaranteed: underWayPerClient });
 
-  constructor(world: World, upstreams: () => Promise<readonly string[]>) {
+  /** `upstreams` answers addresses as `parseNameServer` reads them. */
+  constructor(world: World, upstreams: (name: string) => Promise<readonly string[]>) {
     this.#world = world;
     this.#upstreams = upstreams;
   }
 
   /** Undefined when nobody answers. `overTcp`: as the client asked, so that long answers come through whole. */
-  async ask(message: Uint8Array, overTcp: boolean): Promise<Uint8Array | undefined> {
-    if (this.#underWay >= underWayMax) return undefined;
-    this.#underWay += 1;
-    try {
-      for (const upstream of await this.#upstreams()) {
-        const answer = await this.#attempt(upstream, message, overTcp).catch(() => undefined);
-        if (answer !== undefined) return answer;
-      }
-      return undefined;
-    } finally {
-      this.#underWay -= 1;
+  async ask(message: Uint8Array, overTcp: boolean, query?: ForwardedQuery): Promise<Uint8Array | undefined> {
+    using slot = this.#slots.take(query?.client ?? '');
+    if (slot === undefined) return undefined;
+    for (const upstream of await this.#upstreams(query?.name ?? '')) {
+      const answer = await this.#attempt(parseNameServer(upstream), message, overTcp).catch(() => undefined);
+      if (answer !== undefined) return answer;
     }
+    return undefined;
   }
 
-  async #attempt(upstream: string, message: Uint8Array, overTcp: boolean): Promise<Uint8Array | undefined> {
+  async #attempt(upstream: NameServer, message: Uint8Array, overTcp: boolean): Promise<Uint8Array | undefined> {
     const limit = new AbortController();
     using _timer = this.#world.timers.after(attemptMs, () => limit.abort());
     return overTcp
@@ -44,9 +51,9 @@ export class DnsForwarder {
 }
 
 /** A socket for every question: its random port is half of the protection against forged answers. */
-function askOverUdp(upstream: string, message: Uint8Array, signal: AbortSignal): Promise<Uint8Array | undefined> {
+function askOverUdp(upstream: NameServer, message: Uint8Array, signal: AbortSignal): Promise<Uint8Array | undefined> {
   const { promise, resolve, reject } = Promise.withResolvers<Uint8Array | undefined>();
-  const socket = createSocket(upstream.includes(':') ? 'udp6' : 'udp4');
+  const socket = createSocket(upstream.host.includes(':') ? 'udp6' : 'udp4');
   signal.addEventListener('abort', () => resolve(undefined), { once: true });
   socket.on('error', reject);
   socket.on('message', (answer) => {
@@ -55,12 +62,16 @@ function askOverUdp(upstream: string, message: Uint8Array, signal: AbortSignal):
   // A connected socket takes answers from this server only, and learns at once when nobody listens there.
   // Not by the callback of `connect`: that is also called when there is no way to the server, and to send then would end the process.
   socket.once('connect', () => socket.send(message));
-  socket.connect(dnsPort, upstream);
+  socket.connect(upstream.port, upstream.host);
   return promise.finally(() => socket.close());
 }
 
-async function askOverTcp(upstream: string, message: Uint8Array, signal: AbortSignal): Promise<Uint8Array | undefined> {
-  const socket = connect({ host: upstream, port: dnsPort, signal });
+async function askOverTcp(
+  upstream: NameServer,
+  message: Uint8Array,
+  signal: AbortSignal,
+): Promise<Uint8Array | undefined> {
+  const socket = connect({ ...upstream, signal });
   socket.on('error', () => undefined);
   socket.write(framed(message));
   try {

@@ -2,7 +2,7 @@ import type { World } from '@berth/world';
 import { type Answer, AUTHORITATIVE_ANSWER, decode, encode, type Packet, RECURSION_AVAILABLE } from 'dns-packet';
 import type { ClusterZone } from './cluster-zone.ts';
 import { type DnsRcode, dnsAnswer, dnsRcode } from './dns-answer.ts';
-import type { DnsForwarder } from './dns-forwarder.ts';
+import type { DnsForwarder, ForwardedQuery } from './dns-forwarder.ts';
 import { encodeResponse } from './response-encoding.ts';
 
 /** What a client without EDNS can take (RFC 1035), and what we send at most, to stay clear of fragments. */
@@ -24,7 +24,7 @@ export class DnsResponder {
   }
 
   /** Undefined when the message deserves no answer: it is no question. */
-  async respond(message: Uint8Array, overTcp: boolean): Promise<Uint8Array | undefined> {
+  async respond(message: Uint8Array, overTcp: boolean, client = ''): Promise<Uint8Array | undefined> {
     const query = decodeQuery(message);
     const question = query?.questions?.[0];
     if (query === undefined || question === undefined) return undefined;
@@ -35,25 +35,30 @@ export class DnsResponder {
       case 'own':
         return this.#reply(query, answer, overTcp);
       case 'ask-others': {
-        const forwarded = await forwarder.ask(message, overTcp);
+        const forwarded = await forwarder.ask(message, overTcp, { name: question.name, client });
         return forwarded ?? this.#reply(query, { rcode: dnsRcode.serverFailure }, overTcp);
       }
       case 'follow': {
-        const followed = await this.#follow(query, question.type, answer.target, overTcp);
+        const followed = await this.#follow(query, question.type, { name: answer.target, client }, overTcp);
         return this.#reply(query, { rcode: dnsRcode.noError, answers: [...answer.answers, ...followed] }, overTcp);
       }
     }
   }
 
-  async #follow(query: Packet, type: Answer['type'], target: string, overTcp: boolean): Promise<readonly Answer[]> {
-    const name = target.replace(/\.$/, '');
+  async #follow(
+    query: Packet,
+    type: Answer['type'],
+    target: ForwardedQuery,
+    overTcp: boolean,
+  ): Promise<readonly Answer[]> {
+    const name = target.name.replace(/\.$/, '');
     const asked = encode({
       type: 'query',
       id: query.id ?? 0,
       flags: 0x0100,
       questions: [{ type: type as 'A', name }],
     });
-    const answered = await this.#options.forwarder.ask(asked, overTcp);
+    const answered = await this.#options.forwarder.ask(asked, overTcp, target);
     return answered === undefined ? [] : (decodeMessage(answered)?.answers ?? []);
   }
 

@@ -2,11 +2,14 @@ import { createSocket, type Socket as UdpSocket } from 'node:dgram';
 import { createServer, type Server, type Socket } from 'node:net';
 import type { World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
+import { SharedSlots } from '../usage/shared-slots.ts';
 import { framed, readFramed } from './dns-framing.ts';
 import type { DnsResponder } from './dns-responder.ts';
 
 const idleMs = 10_000;
 const connectionsMax = 256;
+/** A client gets this many even when other clients have reached the limit. */
+const connectionsPerClient = 4;
 
 export interface DnsServerOptions {
   readonly address: string;
@@ -23,6 +26,7 @@ export class DnsServer implements AsyncDisposable {
   readonly #udp: UdpSocket = createSocket('udp4');
   readonly #tcp: Server;
   readonly #connections = new Set<Socket>();
+  readonly #slots = new SharedSlots({ shared: connectionsMax, guaranteed: connectionsPerClient });
 
   private constructor(options: DnsServerOptions) {
     this.#options = options;
@@ -67,31 +71,30 @@ export class DnsServer implements AsyncDisposable {
     this.#udp.removeAllListeners('error');
     this.#udp.on('error', (error) => log.warn({ error }, 'name server socket failed'));
     this.#udp.on('message', (message, { address: client, port: from }) => {
-      this.#answer(message, false)
+      this.#options.responder
+        .respond(message, false, client)
         .then((answer) => {
           if (answer !== undefined) this.#udp.send(answer, from, client, () => undefined);
         })
         .catch((error: unknown) => log.warn({ error }, 'a DNS question could not be answered'));
     });
-    this.#tcp.maxConnections = connectionsMax;
     await new Promise<void>((resolve, reject) => {
       this.#tcp.once('error', reject);
       this.#tcp.listen(this.port, address, () => resolve());
     });
   }
 
-  #answer(message: Uint8Array, overTcp: boolean): Promise<Uint8Array | undefined> {
-    return this.#options.responder.respond(message, overTcp);
-  }
-
   #serve(socket: Socket): void {
+    const slot = this.#slots.take(socket.remoteAddress ?? '');
+    if (slot === undefined) return void socket.destroy();
+    socket.once('close', () => slot[Symbol.dispose]());
     this.#connections.add(socket);
     socket.setTimeout(idleMs, () => socket.destroy());
     socket.on('error', () => undefined);
     socket.once('close', () => this.#connections.delete(socket));
     const serve = async () => {
       for await (const message of readFramed(socket)) {
-        const answer = await this.#answer(message, true);
+        const answer = await this.#options.responder.respond(message, true, socket.remoteAddress);
         if (answer === undefined) return;
         socket.write(framed(answer));
       }

@@ -3,19 +3,20 @@ import type { World } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { Log } from '../logging/log.ts';
 import type { NodeScope } from '../pod/container-identity.ts';
+import type { PlaceTest } from './address-owners.ts';
 import { dropFlows, staleFlows } from './connection-tracking.ts';
 import { serviceTableName } from './interface-names.ts';
 import { type Cidr, formatCidr } from './ipv4.ts';
 import { listeningPorts } from './listening-ports.ts';
-import { machineAddresses } from './machine-addresses.ts';
+import { type MachineAddresses, machineAddresses } from './machine-addresses.ts';
 import { dropMissedFlows, servedUdpPlaces, type UdpPlace } from './missed-flows.ts';
 import { NetworkOwnership } from './network-ownership.ts';
 import { checkedNetworkTable } from './network-table-check.ts';
 import type { KernelTables, NftTool } from './nft-tool.ts';
 import { applyRoutes, areRoutesMissing, neededRoutes, openLoopback, type Route } from './node-routes.ts';
 import { type Ruleset, rulesetChange, rulesetReplacement } from './ruleset.ts';
-import { dropInvalidChain, type PlaceTest, serviceRuleset } from './service-ruleset.ts';
-import { serviceTargets } from './service-targets.ts';
+import { dropInvalidChain, serviceRuleset } from './service-ruleset.ts';
+import { type Protocol, serviceTargets } from './service-targets.ts';
 import { SharedFolder } from './shared-folder.ts';
 
 const retryMs = 1000;
@@ -30,12 +31,21 @@ export interface ClusterNetworkOptions {
   /** All pods of the cluster. */
   readonly podCidr: Cidr;
   readonly serviceCidr: Cidr | undefined;
+  /** TCP addresses of the servers and of this agent, which no Service may take. */
+  readonly reservedAddresses?: () => readonly { readonly ip: string; readonly port: number }[];
   readonly world: World;
   readonly log: Log;
   /** The kernel of this node routes as this version says. */
   readonly onApplied: (version: number) => void;
   /** Other agents have come to share this network, or none does any more. */
   readonly onSharing: () => void;
+}
+
+interface CheckedPlace {
+  readonly protocol: Protocol;
+  readonly ip: string;
+  readonly port: number;
+  readonly listens: boolean;
 }
 
 interface AppliedNetwork {
@@ -61,8 +71,9 @@ export class ClusterNetwork implements Disposable {
   /** Addresses that the kernel gives new connections to, whoever told it so. */
   #served: ReadonlySet<string> = new Set();
   #faults: ReadonlySet<string> = new Set();
-  /** Places that were told of. */
-  readonly #taken = new Set<string>();
+  #conflicts: ReadonlySet<string> = new Set();
+  /** The ports of this machine that the current rules depend on. */
+  #checkedPlaces: CheckedPlace[] = [];
   #dirty = false;
   #working: Promise<void> | undefined;
   #handOver: Disposable | undefined;
@@ -120,15 +131,16 @@ export class ClusterNetwork implements Disposable {
     });
   }
 
-  /** Puts back what others have thrown out of the kernel; `tables`: what stands there now. */
+  /** Puts back what others have thrown out of the kernel, and gives way to programs that have started to listen; `tables`: what stands there now. */
   async verify(tables: KernelTables): Promise<void> {
     const applied = this.#applied;
     if (!this.#ownership.isOwner || applied === undefined) return;
     if (!tables.has(this.#table)) return this.#renew();
-    if (await areRoutesMissing(this.#options.commands, applied.routes)) this.#apply();
+    if ((await areRoutesMissing(this.#options.commands, applied.routes)) || (await this.#haveProgramsChanged()))
+      this.#apply();
   }
 
-  /** As `verify`, and gives way to programs that have begun to listen where a load balancer answers. */
+  /** As `verify`, and follows changes of the machine's addresses and of the servers. */
   async verifyWhole(): Promise<void> {
     if (!this.#ownership.isOwner || this.#applied === undefined) return;
     const isOurs = await this.#options.nft.hasChain(this.#table, dropInvalidChain);
@@ -210,14 +222,20 @@ export class ClusterNetwork implements Disposable {
     const localNodes = table.routes.filter(
       ({ nodeName, nodeIp }) => addresses.isOwn(nodeIp) || this.#nodes.includes(nodeName),
     );
+    const isTaken = await this.#takenPlaces(table, addresses);
+    this.#checkedPlaces = [];
+    const servers = this.#options.reservedAddresses?.() ?? [];
     const ruleset = serviceRuleset({
       services: table.services,
       podCidrs: [formatCidr(podCidr)],
       localNodes,
       madeAddresses: localNodes.map(({ nodeIp }) => nodeIp).filter(addresses.isMade),
       serviceCidr: serviceCidr === undefined ? undefined : formatCidr(serviceCidr),
-      isTaken: await this.#takenPlaces(table.services),
+      ownAddresses: addresses.own,
+      machineAddresses: [...table.routes.map(({ nodeIp }) => nodeIp), ...servers.map(({ ip }) => ip)],
+      isTaken,
     });
+    this.#logConflicts(ruleset.conflicts);
     const before = this.#applied;
     const change =
       before === undefined
@@ -237,21 +255,39 @@ export class ClusterNetwork implements Disposable {
     await dropMissedFlows(commands, before?.udpPlaces ?? [], udpPlaces);
   }
 
-  /** A load balancer that took the port of the machine's own SSH or API server would lock everybody out. */
-  async #takenPlaces(services: readonly agentV1.ServiceEntry[]): Promise<PlaceTest> {
-    const hasBalancers = services.some(({ ports }) => ports.some(({ balancerIps }) => balancerIps.length > 0));
-    if (!hasBalancers) return () => false;
+  /** Keeps the ports of programs, and those of servers and agents even while they are not listening. */
+  async #takenPlaces({ services }: agentV1.NetworkTable, own: MachineAddresses): Promise<PlaceTest> {
+    const usesMachine = ({ externalIps, ports }: agentV1.ServiceEntry): boolean =>
+      externalIps.length > 0 || ports.some(({ balancerIps, nodePort }) => nodePort !== 0 || balancerIps.length > 0);
+    if (!services.some(usesMachine)) return () => false;
     const isListening = await listeningPorts();
+    const reserved = (this.#options.reservedAddresses?.() ?? []).filter(({ ip }) => own.isOwn(ip));
     return (protocol, ip, port) => {
-      const isTaken = isListening(protocol, ip, port);
-      if (isTaken) this.#tellTaken(`${protocol} port ${port} of ${ip}`);
-      return isTaken;
+      const listens = isListening(protocol, ip, port);
+      this.#checkedPlaces.push({ protocol, ip, port, listens });
+      return (
+        listens ||
+        (protocol === 'tcp' && reserved.some((at) => at.port === port && (at.ip === ip || ip === '127.0.0.1')))
+      );
     };
   }
 
-  #tellTaken(place: string): void {
-    if (this.#taken.has(place)) return;
-    this.#taken.add(place);
-    this.#options.log.warn({ place }, 'a program of this machine listens there: no load balancer answers');
+  /** Whether a program has started or stopped listening at a port that a Service asks for. */
+  async #haveProgramsChanged(): Promise<boolean> {
+    if (this.#checkedPlaces.length === 0) return false;
+    const isListening = await listeningPorts();
+    return this.#checkedPlaces.some(({ protocol, ip, port, listens }) => isListening(protocol, ip, port) !== listens);
+  }
+
+  /** Logs each conflict once, for as long as it lasts. */
+  #logConflicts(conflicts: readonly string[]): void {
+    const added = conflicts.filter((conflict) => !this.#conflicts.has(conflict));
+    this.#conflicts = new Set(conflicts);
+    if (added.length === 0) return;
+    const shown = added.slice(0, faultsShownMax);
+    this.#options.log.warn(
+      { count: added.length, conflicts: shown },
+      'Services ask for addresses that have another owner',
+    );
   }
 }

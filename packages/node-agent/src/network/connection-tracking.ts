@@ -1,11 +1,11 @@
 import type { agentV1 } from '@berth/wire';
 import type { HostCommands } from '../host/host-commands.ts';
-import type { ServiceTarget } from './service-targets.ts';
+import type { Protocol, ServiceTarget } from './service-targets.ts';
 import { serviceTargets } from './service-targets.ts';
 
 /** A flow that the kernel would go on translating to an endpoint that is no more. */
 export interface StaleFlow {
-  readonly protocol: 'tcp' | 'udp';
+  readonly protocol: Protocol;
   /** Address of the endpoint. */
   readonly ip: string;
   readonly port: number;
@@ -13,7 +13,7 @@ export interface StaleFlow {
 
 /**
  * What has to be forgotten after a change. UDP: every endpoint that no longer takes new flows, since a client that keeps talking would
- * never move. TCP: only endpoints that have vanished altogether; one that is merely ending still answers the connections it has.
+ * never move. TCP and SCTP: only endpoints that have vanished altogether; one that is merely ending still answers the connections it has.
  */
 export function staleFlows(
   before: readonly agentV1.ServiceEntry[],

@@ -1,9 +1,10 @@
 import { isIPv4 } from 'node:net';
 import type { Pod } from '@berth/api';
+import { kernelProtocols, type Protocol } from './service-targets.ts';
 
 /** A port of the machine that leads to a port of a pod. */
 export interface HostPort {
-  readonly protocol: 'tcp' | 'udp';
+  readonly protocol: Protocol;
   readonly hostPort: number;
   readonly containerPort: number;
   /** The address of the machine it is bound to; empty = all. */
@@ -15,8 +16,8 @@ export function hostPortsOf(pod: Pod): readonly HostPort[] {
   if (pod.spec.hostNetwork === true) return [];
   return [...(pod.spec.initContainers ?? []), ...pod.spec.containers].flatMap(({ ports }) =>
     (ports ?? []).flatMap(({ hostPort, containerPort, protocol = 'TCP', hostIP = '' }) => {
-      if (hostPort === undefined || hostPort === 0 || (protocol !== 'TCP' && protocol !== 'UDP')) return [];
-      const kind = protocol === 'TCP' ? 'tcp' : 'udp';
+      const kind = kernelProtocols.get(protocol);
+      if (hostPort === undefined || hostPort === 0 || kind === undefined) return [];
       return [{ protocol: kind, hostPort, containerPort, hostIp: hostIP === '0.0.0.0' ? '' : hostIP } as const];
     }),
   );
@@ -43,12 +44,12 @@ export function formatHostPorts(ports: readonly HostPort[]): string {
 
 export function parseHostPorts(text: string): readonly HostPort[] {
   return text.split(',').flatMap((entry) => {
-    const parts = /^(tcp|udp):(\d{1,5}):(\d{1,5}):([0-9.]*)$/.exec(entry);
+    const parts = /^(tcp|udp|sctp):(\d{1,5}):(\d{1,5}):([0-9.]*)$/.exec(entry);
     if (parts === null) return [];
     const [, protocol, hostPort, containerPort, hostIp = ''] = parts;
     if ([hostPort, containerPort].some((port) => Number(port) > 65_535) || (hostIp !== '' && !isIPv4(hostIp)))
       return [];
-    const kind = protocol === 'tcp' ? 'tcp' : 'udp';
+    const kind = protocol as Protocol;
     return [{ protocol: kind, hostPort: Number(hostPort), containerPort: Number(containerPort), hostIp } as const];
   });
 }

@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import type { PlaceTest } from './service-ruleset.ts';
+import type { PlaceTest } from './address-owners.ts';
 
 const tables = [
   { file: 'tcp', protocol: 'tcp', waiting: '0A' },
@@ -17,7 +17,7 @@ export async function listeningPorts(): Promise<PlaceTest> {
       text: await readFile(`/proc/self/net/${table.file}`, 'utf8').catch(() => ''),
     })),
   );
-  return placesOf(texts);
+  return placesOf(texts, await readFile('/proc/self/net/sctp/eps', 'utf8').catch(() => ''));
 }
 
 interface SocketTable {
@@ -27,8 +27,13 @@ interface SocketTable {
   readonly text: string;
 }
 
-function placesOf(socketTables: readonly SocketTable[]): PlaceTest {
+function placesOf(socketTables: readonly SocketTable[], sctpEndpoints: string): PlaceTest {
   const places = new Set<string>();
+  // Columns: ENDPT SOCK STY SST HBKT LPORT UID INODE LADDRS. The file exists only while the kernel module is loaded.
+  for (const line of sctpEndpoints.split('\n').slice(1)) {
+    const [, , , , , port, , , ...addresses] = line.trim().split(/\s+/);
+    for (const address of addresses) places.add(`sctp ${/^[0:]+$/.test(address) ? everywhere : address} ${port}`);
+  }
   for (const { protocol, waiting, text } of socketTables) {
     for (const [, address = '', port = '', state] of text.matchAll(
       /^\s*\d+: ([0-9A-F]+):([0-9A-F]{4}) \S+ ([0-9A-F]{2}) /gm,

@@ -4,6 +4,7 @@ import { blockOf, contains, parseIpv4 } from './ipv4.ts';
 
 /** The IPv4 addresses of this network namespace, with the blocks that can be reached without a router. */
 export interface MachineAddresses {
+  readonly own: readonly string[];
   isOwn(address: string): boolean;
   /** Not one that the machine has anyway: Berth has made it, for a node that shares the machine. */
   isMade(address: string): boolean;
@@ -29,6 +30,7 @@ export async function machineAddresses(commands: HostCommands): Promise<MachineA
     .map(({ ifname, local, prefixlen }) => ({ ifname, block: blockOf(parseIpv4(local), prefixlen) }));
   const interfaceOf = (address: string) => links.find(({ block }) => contains(block, parseIpv4(address)))?.ifname;
   return {
+    own: [...own],
     isOwn: (address) => own.has(address),
     isMade: (address) => found.some(({ ifname, local }) => local === address && isBerthBridge(ifname)),
     isOnLink: (address) => interfaceOf(address) !== undefined,

@@ -34,6 +34,9 @@ export function checkedNetworkTable(told: agentV1.NetworkTable, podCidr: Cidr): 
   const services = kept(told.services, serviceName, (service) => ({
     ...service,
     clusterIp: service.clusterIp === '' ? '' : hostAddress(service.clusterIp),
+    ...(service.healthCheckNodePort === undefined
+      ? {}
+      : { healthCheckNodePort: portNumber(service.healthCheckNodePort) }),
     affinitySeconds: Math.min(service.affinitySeconds, affinitySecondsMax),
     externalIps: kept(service.externalIps, () => `external address of ${serviceName(service)}`, hostAddress),
     sourceRanges: closedRanges(

@@ -1,30 +1,24 @@
-import type { agentV1 } from '@berth/wire';
+import { addressOwners, type OwnersInput } from './address-owners.ts';
 import { addTargetChains } from './endpoint-chains.ts';
 import { contains, parseCidr, parseIpv4 } from './ipv4.ts';
 import type { Chain, NamedSet, Ruleset } from './ruleset.ts';
-import { type LocalNode, serviceTargets } from './service-targets.ts';
+import { kernelProtocols, serviceTargets } from './service-targets.ts';
 
-export interface ServiceRulesetInput {
-  readonly services: readonly agentV1.ServiceEntry[];
-  /** Every block of pod addresses of the cluster. */
-  readonly podCidrs: readonly string[];
-  /** Nodes whose pods are on this machine. */
-  readonly localNodes: readonly LocalNode[];
-  /** Those of their addresses that were made for them: no other cluster on this machine answers there. */
+export type { PlaceTest } from './address-owners.ts';
+
+export interface ServiceRulesetInput extends OwnersInput {
+  /** Addresses of local nodes that were made for them: no other cluster on this machine answers there. */
   readonly madeAddresses: readonly string[];
-  /** Where services have their addresses; undefined when unknown. */
-  readonly serviceCidr: string | undefined;
-  /** True where a program of the machine itself answers: no load balancer takes its connections. */
-  readonly isTaken: PlaceTest;
 }
 
-/** Asked of an address and port of this machine. */
-export type PlaceTest = (protocol: 'tcp' | 'udp', ip: string, port: number) => boolean;
+export interface ServiceRuleset extends Ruleset {
+  /** See `AddressOwners`. */
+  readonly conflicts: readonly string[];
+}
 
 /** A chain that only this form of the table has: agents of earlier versions write the same table without it. */
 export const dropInvalidChain = 'drop-invalid';
 
-const loopback = '127.0.0.1';
 const nodePortRange = '30000-32767';
 
 /**
@@ -35,7 +29,7 @@ const nodePortRange = '30000-32767';
  * Sources are kept wherever the answer comes back through this machine: a pod sees the address of the pod or of the machine that calls
  * it. Only what would be answered past us is masqueraded.
  */
-export function serviceRuleset(input: ServiceRulesetInput): Ruleset {
+export function serviceRuleset(input: ServiceRulesetInput): ServiceRuleset {
   const sets = new Map<string, NamedSet>();
   const chains = new Map<string, Chain>();
   const targets = serviceTargets(input.services, input.localNodes);
@@ -46,21 +40,21 @@ export function serviceRuleset(input: ServiceRulesetInput): Ruleset {
   const hairpins = new Map<string, string>();
   const others = new Map<string, string>();
   const podBlocks = input.podCidrs.map(parseCidr);
-  for (const target of targets) {
+  const programs = new Map<string, string>();
+  const { conflicts, owned } = addressOwners(targets, input);
+  for (const { target, balancerIps, externalIps, localExternalIps, nodePort, nodePortExceptions } of owned) {
     const cluster = addTargetChains({ sets, chains }, target);
-    const keyOf = (ip: string) => `${ip} . ${target.protocol} . ${target.port}`;
-    for (const ip of target.addresses) {
+    const keyOf = (ip: string, port = target.port) => `${ip} . ${target.protocol} . ${port}`;
+    for (const ip of [target.clusterIp, ...externalIps]) {
       if (cluster === undefined) refused.set(keyOf(ip), '');
       else addresses.set(keyOf(ip), `goto ${ip === target.clusterIp ? cluster.inside : cluster.outside}`);
     }
-    const isFree = (ip: string): boolean => !input.isTaken(target.protocol, ip, target.port);
-    const answering = cluster === undefined ? [] : target.balancerIps.filter(isFree);
-    // Whoever works on this machine calls it localhost.
-    const own = answering.length > 0 && isFree(loopback) ? [loopback] : [];
-    for (const ip of [...answering, ...own]) balancers.set(keyOf(ip), `goto ${cluster?.balanced}`);
-    if (target.nodePort !== 0 && cluster !== undefined) {
-      nodePorts.set(`${target.protocol} . ${target.nodePort}`, `goto ${cluster.outside}`);
-    }
+    if (cluster === undefined) continue;
+    for (const ip of balancerIps) balancers.set(keyOf(ip), `goto ${cluster.balanced}`);
+    // Like the addresses of load balancers, these are looked up after the host ports of pods.
+    for (const ip of localExternalIps) balancers.set(keyOf(ip), `goto ${cluster.outside}`);
+    if (nodePort !== 0) nodePorts.set(`${target.protocol} . ${nodePort}`, `goto ${cluster.outside}`);
+    for (const ip of nodePortExceptions) programs.set(keyOf(ip, nodePort), '');
     for (const { ip, isLocal } of target.endpoints) {
       if (isLocal) hairpins.set(`${ip} . ${ip}`, '');
       if (!podBlocks.some((block) => contains(block, parseIpv4(ip)))) others.set(ip, '');
@@ -76,6 +70,7 @@ export function serviceRuleset(input: ServiceRulesetInput): Ruleset {
     elements: nodePorts,
   });
   sets.set('refused', { kind: 'set', declaration: `type ${key};`, elements: refused });
+  sets.set('programs', { kind: 'set', declaration: `type ${key};`, elements: programs });
   sets.set('hairpins', { kind: 'set', declaration: 'type ipv4_addr . ipv4_addr;', elements: hairpins });
   sets.set('other-endpoints', { kind: 'set', declaration: 'type ipv4_addr;', elements: others });
   const blocks = 'type ipv4_addr; flags interval;';
@@ -91,19 +86,21 @@ export function serviceRuleset(input: ServiceRulesetInput): Ruleset {
     elements: new Map([...new Set(input.localNodes.map(({ nodeIp }) => nodeIp))].sort().map((ip) => [ip, ''])),
   });
   sets.set('made-addresses', { kind: 'set', declaration: 'type ipv4_addr;', elements: cidrs(input.madeAddresses) });
-  return { sets, chains: new Map([...chains, ...fixedChains(input.serviceCidr)]) };
+  return { sets, chains: new Map([...chains, ...fixedChains(input.serviceCidr)]), conflicts };
 }
 
 function fixedChains(serviceCidr: string | undefined): readonly [string, Chain][] {
+  const leaveToProgram = 'ip daddr . meta l4proto . th dport @programs return';
   const lookUp = [
     'ip daddr . meta l4proto . th dport vmap @addresses',
+    leaveToProgram,
     'ip daddr @local-nodes meta l4proto . th dport vmap @node-ports',
   ];
   // The first translation of a connection is its only one, also when it changes nothing.
-  const keep = ['tcp', 'udp'].map(
+  const keep = [...kernelProtocols.values()].map(
     (protocol) => `ip daddr @made-addresses ${protocol} dport ${nodePortRange} dnat ip to ip daddr`,
   );
-  const lookUpElsewhere = ['fib daddr type local meta l4proto . th dport vmap @node-ports'];
+  const lookUpElsewhere = [leaveToProgram, 'fib daddr type local meta l4proto . th dport vmap @node-ports'];
   const balance = ['ip daddr . meta l4proto . th dport vmap @balancers'];
   const refusals = [
     'ip daddr . meta l4proto . th dport @refused goto refuse',

@@ -1,5 +1,14 @@
 import type { agentV1 } from '@berth/wire';
 
+export type Protocol = 'tcp' | 'udp' | 'sctp';
+
+/** The protocols of the API, as nftables and conntrack name them. */
+export const kernelProtocols: ReadonlyMap<string, Protocol> = new Map([
+  ['TCP', 'tcp'],
+  ['UDP', 'udp'],
+  ['SCTP', 'sctp'],
+]);
+
 export interface LocalNode {
   readonly nodeName: string;
   readonly nodeIp: string;
@@ -12,7 +21,9 @@ export interface LocalNode {
 export interface ServiceTarget {
   /** `namespace/name`. */
   readonly name: string;
-  readonly protocol: 'tcp' | 'udp';
+  /** Of the Service; 0 when the server does not send it. */
+  readonly createdAtMs: number;
+  readonly protocol: Protocol;
   readonly port: number;
   readonly nodePort: number;
   readonly clusterIp: string;
@@ -50,28 +61,29 @@ export function serviceTargets(
   return services
     .filter(({ clusterIp }) => clusterIp !== '')
     .flatMap((service) =>
-      service.ports
-        .filter(({ protocol }) => protocol === 'TCP' || protocol === 'UDP')
-        .map((port): ServiceTarget => {
-          return {
-            name: `${service.namespace}/${service.name}`,
-            protocol: port.protocol === 'UDP' ? 'udp' : 'tcp',
-            port: port.port,
-            nodePort: port.nodePort,
-            clusterIp: service.clusterIp,
-            addresses: [service.clusterIp, ...service.externalIps],
-            // Each machine answers for itself: what is for another one may be for a program there.
-            balancerIps: port.balancerIps.filter((ip) => localIps.has(ip)),
-            sourceRanges: service.sourceRanges,
-            endpoints: usableEndpoints(port.endpoints).map(({ forNodes, forZones, ip, nodeName, port: number }) => {
-              return { ip, port: number, nodeName, isLocal: local.has(nodeName), forNodes, forZones };
-            }),
-            affinitySeconds: service.affinitySeconds,
-            internalLocal: service.internalTrafficPolicy === 'Local',
-            externalLocal: service.externalTrafficPolicy === 'Local',
-            localNodes,
-          };
-        }),
+      service.ports.flatMap((port): ServiceTarget | [] => {
+        const protocol = kernelProtocols.get(port.protocol);
+        if (protocol === undefined) return [];
+        return {
+          name: `${service.namespace}/${service.name}`,
+          createdAtMs: service.createdAtMs ?? 0,
+          protocol,
+          port: port.port,
+          nodePort: port.nodePort,
+          clusterIp: service.clusterIp,
+          addresses: [service.clusterIp, ...service.externalIps],
+          // Each machine answers for itself: what is for another one may be for a program there.
+          balancerIps: port.balancerIps.filter((ip) => localIps.has(ip)),
+          sourceRanges: service.sourceRanges,
+          endpoints: usableEndpoints(port.endpoints).map(({ forNodes, forZones, ip, nodeName, port: number }) => {
+            return { ip, port: number, nodeName, isLocal: local.has(nodeName), forNodes, forZones };
+          }),
+          affinitySeconds: service.affinitySeconds,
+          internalLocal: service.internalTrafficPolicy === 'Local',
+          externalLocal: service.externalTrafficPolicy === 'Local',
+          localNodes,
+        };
+      }),
     );
 }
 

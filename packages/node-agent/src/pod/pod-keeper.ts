@@ -127,8 +127,9 @@ export class PodKeeper implements Disposable {
       if (other === undefined || !assigned || isFinalPhase(status.phase)) continue;
       const taken = takenHostPort(wanted, hostPortsOf(other));
       if (taken === undefined) continue;
-      const holder = `${other.metadata.namespace}/${other.metadata.name}`;
-      const message = `Pod was rejected: host port ${taken.hostPort}/${taken.protocol} of this node is taken by pod ${holder}`;
+      const { name, namespace } = other.metadata;
+      const holder = namespace === pod.metadata.namespace ? `pod ${namespace}/${name}` : 'a pod in another namespace';
+      const message = `Pod was rejected: host port ${taken.hostPort}/${taken.protocol} of this node is taken by ${holder}`;
       return { phase: 'Failed', reason: 'NodePorts', message };
     }
     return undefined;

@@ -1,16 +1,19 @@
 import { ApiError } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
+import { SharedSlots } from '../usage/shared-slots.ts';
 import { refuseTunnel, serveLogs } from './log-tunnel.ts';
 import { ServerStreams } from './server-stream.ts';
-import { type StreamRequestOptions, serveStream } from './stream-request.ts';
+import { type StreamRequest, type StreamRequestOptions, serveStream } from './stream-request.ts';
 
 /** Requests served at once; one more is refused. */
 export const tunnelsMax = 1_000;
+/** A namespace gets this many even when other namespaces have reached the limit. */
+const tunnelsPerNamespace = 32;
 
 /** Serves what servers ask of this node, each request over a tunnel of its own; what is not served gets an answer that says why. */
 export class TunnelDesk {
   readonly #source: StreamRequestOptions;
-  #open = 0;
+  readonly #slots = new SharedSlots({ shared: tunnelsMax, guaranteed: tunnelsPerNamespace });
 
   constructor(source: Omit<StreamRequestOptions, 'servers'>) {
     this.#source = { ...source, servers: new ServerStreams() };
@@ -21,16 +24,17 @@ export class TunnelDesk {
     if (request === undefined) {
       const refusal = new ApiError('BadRequest', 'the agent of this node does not know this request');
       void refuseTunnel(client, tunnelId, refusal);
-    } else if (request.$case === 'logs' && asked.serverAddress === undefined) {
-      if (this.#open >= tunnelsMax) void refuseTunnel(client, tunnelId, tooMany());
-      else void this.#count(serveLogs(this.#source, client, tunnelId, request.value));
-    } else void this.#count(serveStream(this.#source, asked, request, this.#open < tunnelsMax ? undefined : tooMany()));
+    } else void this.#serve(asked, request, client);
   }
 
-  async #count(served: Promise<void>): Promise<void> {
-    this.#open += 1;
-    await served;
-    this.#open -= 1;
+  async #serve(asked: agentV1.OpenTunnel, request: StreamRequest, client: agentV1.AgentGatewayClient): Promise<void> {
+    const { serverAddress, tunnelId } = asked;
+    using slot = this.#slots.take(this.#source.find(request.value.podUid)?.pod?.metadata.namespace ?? '');
+    const refusal = slot === undefined ? tooMany() : undefined;
+    if (request.$case !== 'logs' || serverAddress !== undefined)
+      await serveStream(this.#source, asked, request, refusal);
+    else if (refusal === undefined) await serveLogs(this.#source, client, tunnelId, request.value);
+    else await refuseTunnel(client, tunnelId, refusal);
   }
 }
 

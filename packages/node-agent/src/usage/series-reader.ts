@@ -28,10 +28,19 @@ const answerTimeoutMs = 2_000;
 export const seriesPerPodMax = 200;
 export const seriesPerNodeMax = 2_000;
 const labelTextMax = 512;
+/** Of one namespace. */
 const askedAtOnceMax = 8;
+/** No further pod is read after this time, so that the slow pods of one namespace do not delay the values of the others. */
+const roundMsMax = 8_000;
 
 /** The growth of counters is an average over this time. */
 const rateWindowMs = 10_000;
+
+interface Target {
+  readonly namespace: string;
+  readonly uid: string;
+  readonly url: string;
+}
 
 interface Point {
   readonly value: number;
@@ -51,28 +60,35 @@ export class SeriesReader {
     this.#options = options;
   }
 
-  /** Never rejects: a pod that does not answer is missing. */
+  /** Never rejects: a pod that does not answer is missing. Each namespace is read on its own and has its share of the node's series. */
   async read(): Promise<readonly agentV1.PodSeries[]> {
-    const waiting = this.#options.pods().flatMap((pod) => {
+    const targets = this.#options.pods().flatMap((pod): readonly Target[] => {
       const url = urlOf(pod);
-      return url === undefined ? [] : [{ uid: pod.pod.metadata.uid ?? '', url }];
+      const { namespace = '', uid = '' } = pod.pod.metadata;
+      return url === undefined ? [] : [{ namespace, uid, url }];
     });
-    const present = new Set(waiting.map(({ uid }) => uid));
+    const present = new Set(targets.map(({ uid }) => uid));
     for (const uid of this.#counted.keys()) if (!present.has(uid)) this.#counted.delete(uid);
-    const told: agentV1.PodSeries[] = [];
+    const namespaces = await Promise.all(
+      [...Map.groupBy(targets, ({ namespace }) => namespace).values()].map((own) => this.#readNamespace(own)),
+    );
+    const wanted = namespaces.map((pods) => pods.reduce((sum, { series }) => sum + series.length, 0));
+    const shares = fairShares(wanted, seriesPerNodeMax);
+    return namespaces.flatMap((pods, at) => firstSeries(pods, shares[at] ?? 0));
+  }
+
+  async #readNamespace(waiting: Target[]): Promise<readonly agentV1.PodSeries[]> {
+    const { clock } = this.#options;
+    const untilMs = clock.monotonicMs() + roundMsMax;
+    const read: agentV1.PodSeries[] = [];
     const ask = async (): Promise<void> => {
-      for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
+      for (let next = waiting.shift(); next !== undefined && clock.monotonicMs() < untilMs; next = waiting.shift()) {
         const series = await this.#ask(next.uid, next.url).catch(() => []);
-        if (series.length > 0) told.push({ uid: next.uid, series: [...series] });
+        if (series.length > 0) read.push({ uid: next.uid, series: [...series] });
       }
     };
     await Promise.all(Array.from({ length: askedAtOnceMax }, ask));
-    let left = seriesPerNodeMax;
-    return told.flatMap(({ uid, series }) => {
-      const kept = series.slice(0, left);
-      left -= kept.length;
-      return kept.length === 0 ? [] : [{ uid, series: kept }];
-    });
+    return read;
   }
 
   async #ask(uid: string, url: string): Promise<readonly agentV1.Series[]> {
@@ -105,6 +121,27 @@ export class SeriesReader {
     this.#counted.set(uid, counted);
     return series;
   }
+}
+
+/** Divides `total` equally; what one does not want goes to the others. */
+function fairShares(wanted: readonly number[], total: number): readonly number[] {
+  const shares = wanted.map(() => 0);
+  let left = total;
+  for (const [rank, [at, amount]] of [...wanted.entries()].sort((a, b) => a[1] - b[1]).entries()) {
+    const share = Math.min(amount, Math.floor(left / (wanted.length - rank)));
+    shares[at] = share;
+    left -= share;
+  }
+  return shares;
+}
+
+function firstSeries(pods: readonly agentV1.PodSeries[], count: number): readonly agentV1.PodSeries[] {
+  let left = count;
+  return pods.flatMap(({ uid, series }) => {
+    const kept = series.slice(0, left);
+    left -= kept.length;
+    return kept.length === 0 ? [] : [{ uid, series: kept }];
+  });
 }
 
 function rateName({ name }: Sample): string {

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import type { ApiObject, ConfigKind, ConfigMap, Node, Pod, PodStatus, Secret } from '@berth/api';
 import { agentV1 } from '@berth/wire';
-import { Server, ServerCredentials, type ServerDuplexStream, type StatusObject } from '@grpc/grpc-js';
+import { Server, ServerCredentials, type ServerDuplexStream, type StatusObject, status } from '@grpc/grpc-js';
 import type { ClusterSettings, KnownServer, NodeIdentity } from '../../src/identity/node-identity.ts';
 import type { Issued, TestAuthority } from './test-authority.ts';
 
@@ -65,6 +65,9 @@ export class ScriptedServer implements AsyncDisposable {
         answer(null, { name: `req-${server.proofs.length}` });
         for (const look of server.#watchers) look();
       },
+      // Like a server of the first release, it serves no kubelet ports.
+      issueServingCertificate: (_call, answer) => answer({ code: status.UNIMPLEMENTED }),
+      reviewKubeletRequest: (_call, answer) => answer({ code: status.UNIMPLEMENTED }),
       issuePodToken: ({ request }, answer) => {
         server.tokens += 1;
         answer(null, { token: `token ${server.tokens} for ${request.audience || 'the API server'}` });

@@ -16,6 +16,8 @@ export interface NetworkRanges {
   readonly podCidr?: string;
   /** Default 30000 to 32767. */
   readonly nodePorts?: PortRange;
+  /** Ports of the nodes that Services use in another way. They are not chosen as node ports. */
+  readonly portsInUse?: () => ReadonlySet<number>;
 }
 
 const defaultServiceCidr = '10.96.0.0/16';
@@ -46,7 +48,7 @@ export function nodeAddressBlocks(ranges: NetworkRanges, world: Pick<World, 'clo
 export function serviceAddresses(ranges: NetworkRanges): AdmissionStep {
   const pools = {
     clusterIps: new ClusterIpAllocation(ranges.serviceCidr ?? defaultServiceCidr),
-    nodePorts: new NodePortAllocation(ranges.nodePorts ?? defaultNodePorts),
+    nodePorts: new NodePortAllocation(ranges.nodePorts ?? defaultNodePorts, ranges.portsInUse),
   };
   const specOf = (service: ObjectDraft | StoredObject): Service['spec'] => service['spec'] as Service['spec'];
   return {

@@ -16,14 +16,16 @@ const ports = new AllocationPool('node-ports');
 export class NodePortAllocation {
   readonly #range: PortRange;
   readonly #candidates: Candidates;
+  readonly #portsInUse: (() => ReadonlySet<number>) | undefined;
 
-  constructor(range: PortRange) {
+  constructor(range: PortRange, portsInUse?: () => ReadonlySet<number>) {
+    this.#portsInUse = portsInUse;
     this.#range = range;
     this.#candidates = candidatesOf(range);
   }
 
   async takeAny(companions: Companions, used: ReadonlySet<number>): Promise<number> {
-    const also = new Set([...used].map(String));
+    const also = new Set([...used, ...(this.#portsInUse?.() ?? [])].map(String));
     const port = await ports.draw(companions.reader, this.#candidates, companions.integer, also);
     if (port === undefined) throw internalError('failed to allocate a nodePort: range is full');
     companions.take(ports, port);

@@ -30,6 +30,31 @@ export const protobufFileName = "berth/agent/v1/agent.proto";
  * behind NAT; the servers never dial a node. API objects travel as the JSON bytes that the store holds.
  */
 
+export interface ServingCertificateRequest {
+  /** PKCS #10 in PEM, for an ECDSA P-256 key. Only the key is used. */
+  request: string;
+}
+
+export interface ServingCertificate {
+  /** PEM. Valid for one day, for the node's InternalIP unless that address could be used to impersonate a server. */
+  certificate: string;
+}
+
+export interface KubeletRequest {
+  /** The Authorization header as it was sent; empty for none. It takes precedence over the certificate. */
+  authorization: string;
+  /** In DER: the client certificate whose key the client has proved to own. Empty for none. */
+  certificate: Buffer;
+  /** Subresources of nodes, such as `metrics`. Permission for one of them is enough; at most 4 are considered. */
+  subresources: string[];
+}
+
+export interface KubeletRequestReview {
+  /** Empty when the credentials are not valid. */
+  user: string;
+  allowed: boolean;
+}
+
 export interface PodTokenRequest {
   podUid: string;
   /** As the volume says it; empty for the API server. */
@@ -150,7 +175,7 @@ export interface NodeUsage {
   series: PodSeries[];
 }
 
-/** What a pod tells of itself: at most 200 series, and 2,000 of a node. */
+/** What a pod tells of itself: at most 200 series, and 2,000 of a node, shared equally among its namespaces. */
 export interface PodSeries {
   uid: string;
   series: Series[];
@@ -365,6 +390,21 @@ export interface NetworkTable {
   version: number;
   services: ServiceEntry[];
   routes: NodeRoute[];
+  /** Absent when nothing is configured. Agents that do not know this field ask the machine's name servers. */
+  dns?: DnsSettings | undefined;
+}
+
+/** Where a node forwards queries for names outside the cluster domain. A server is `ADDRESS`, `IPV4:PORT` or `[IPV6]:PORT`. */
+export interface DnsSettings {
+  stubDomains: StubDomain[];
+  /** For names in no stub domain; empty: the machine's name servers. */
+  upstreamServers: string[];
+}
+
+export interface StubDomain {
+  /** In lower case, without a trailing dot. */
+  domain: string;
+  servers: string[];
 }
 
 export interface ServiceEntry {
@@ -385,11 +425,17 @@ export interface ServiceEntry {
   internalTrafficPolicy: string;
   /** Blocks of clients whom `balancer_ips` let through; empty = everybody. */
   sourceRanges: string[];
+  /** Where each node reports by HTTP whether it has a ready endpoint. Agents that do not know this field do not listen there. */
+  healthCheckNodePort?:
+    | number
+    | undefined;
+  /** Milliseconds since the Unix epoch, of a Service with external IPs or a load balancer: of two that ask for one address and port, the older gets it. */
+  createdAtMs?: number | undefined;
 }
 
 export interface ServicePort {
   name: string;
-  /** TCP or UDP. */
+  /** TCP, UDP or SCTP. */
   protocol: string;
   port: number;
   nodePort: number;
@@ -437,6 +483,8 @@ export interface OpenTunnel {
    *   255 the channel named by the next byte is at its end.
    * The agent's first message is a Status: what was asked for runs, or why it does not. So is its last one: how it ended. Messages on channel 1
    * without bytes only show that somebody is there. A connection that is lost ends the input of what runs, and soon that itself.
+   * When its client has closed in order, the server closes channels 0 and 1 and then its side of the connection: a command without a terminal is then
+   * left to finish. Agents of earlier versions treat that as a lost connection.
    */
   serverAddress?: string | undefined;
 }
@@ -515,6 +563,223 @@ export interface Impairment {
 export interface Goodbye {
   reason: string;
 }
+
+function createBaseServingCertificateRequest(): ServingCertificateRequest {
+  return { request: "" };
+}
+
+export const ServingCertificateRequest: MessageFns<ServingCertificateRequest> = {
+  encode(message: ServingCertificateRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.request !== "") {
+      writer.uint32(10).string(message.request);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ServingCertificateRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseServingCertificateRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.request = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseServingCertificate(): ServingCertificate {
+  return { certificate: "" };
+}
+
+export const ServingCertificate: MessageFns<ServingCertificate> = {
+  encode(message: ServingCertificate, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.certificate !== "") {
+      writer.uint32(10).string(message.certificate);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ServingCertificate {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseServingCertificate();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.certificate = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseKubeletRequest(): KubeletRequest {
+  return { authorization: "", certificate: Buffer.alloc(0), subresources: [] };
+}
+
+export const KubeletRequest: MessageFns<KubeletRequest> = {
+  encode(message: KubeletRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.authorization !== "") {
+      writer.uint32(10).string(message.authorization);
+    }
+    if (message.certificate.length !== 0) {
+      writer.uint32(18).bytes(message.certificate);
+    }
+    for (const v of message.subresources) {
+      writer.uint32(26).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): KubeletRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseKubeletRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.authorization = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.certificate = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.subresources.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseKubeletRequestReview(): KubeletRequestReview {
+  return { user: "", allowed: false };
+}
+
+export const KubeletRequestReview: MessageFns<KubeletRequestReview> = {
+  encode(message: KubeletRequestReview, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.user !== "") {
+      writer.uint32(10).string(message.user);
+    }
+    if (message.allowed !== false) {
+      writer.uint32(16).bool(message.allowed);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): KubeletRequestReview {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseKubeletRequestReview();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.user = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.allowed = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
 
 function createBasePodTokenRequest(): PodTokenRequest {
   return { podUid: "", audience: "", expirationSeconds: 0 };
@@ -3151,7 +3416,7 @@ export const HeartbeatAck: MessageFns<HeartbeatAck> = {
 };
 
 function createBaseNetworkTable(): NetworkTable {
-  return { version: 0, services: [], routes: [] };
+  return { version: 0, services: [], routes: [], dns: undefined };
 }
 
 export const NetworkTable: MessageFns<NetworkTable> = {
@@ -3164,6 +3429,9 @@ export const NetworkTable: MessageFns<NetworkTable> = {
     }
     for (const v of message.routes) {
       NodeRoute.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.dns !== undefined) {
+      DnsSettings.encode(message.dns, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -3205,6 +3473,128 @@ export const NetworkTable: MessageFns<NetworkTable> = {
             message.routes.push(NodeRoute.decode(reader, reader.uint32()));
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.dns = DnsSettings.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseDnsSettings(): DnsSettings {
+  return { stubDomains: [], upstreamServers: [] };
+}
+
+export const DnsSettings: MessageFns<DnsSettings> = {
+  encode(message: DnsSettings, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.stubDomains) {
+      StubDomain.encode(v!, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.upstreamServers) {
+      writer.uint32(18).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DnsSettings {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDnsSettings();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.stubDomains.push(StubDomain.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.upstreamServers.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseStubDomain(): StubDomain {
+  return { domain: "", servers: [] };
+}
+
+export const StubDomain: MessageFns<StubDomain> = {
+  encode(message: StubDomain, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.domain !== "") {
+      writer.uint32(10).string(message.domain);
+    }
+    for (const v of message.servers) {
+      writer.uint32(18).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StubDomain {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStubDomain();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.domain = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.servers.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3231,6 +3621,8 @@ function createBaseServiceEntry(): ServiceEntry {
     externalTrafficPolicy: "",
     internalTrafficPolicy: "",
     sourceRanges: [],
+    healthCheckNodePort: undefined,
+    createdAtMs: undefined,
   };
 }
 
@@ -3268,6 +3660,12 @@ export const ServiceEntry: MessageFns<ServiceEntry> = {
     }
     for (const v of message.sourceRanges) {
       writer.uint32(90).string(v!);
+    }
+    if (message.healthCheckNodePort !== undefined) {
+      writer.uint32(96).uint32(message.healthCheckNodePort);
+    }
+    if (message.createdAtMs !== undefined) {
+      writer.uint32(104).uint64(message.createdAtMs);
     }
     return writer;
   },
@@ -3371,6 +3769,22 @@ export const ServiceEntry: MessageFns<ServiceEntry> = {
             }
 
             message.sourceRanges.push(reader.string());
+            continue;
+          }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.healthCheckNodePort = reader.uint32();
+            continue;
+          }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.createdAtMs = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -4539,6 +4953,28 @@ export const AgentGatewayService = {
       Buffer.from(RequestedPodCertificate.encode(value).finish()),
     responseDeserialize: (value: Buffer): RequestedPodCertificate => RequestedPodCertificate.decode(value),
   },
+  /** A TLS server certificate for the kubelet port of the caller's node. Servers that do not know this call answer UNIMPLEMENTED: the port stays closed. */
+  issueServingCertificate: {
+    path: "/berth.agent.v1.AgentGateway/IssueServingCertificate" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ServingCertificateRequest): Buffer =>
+      Buffer.from(ServingCertificateRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ServingCertificateRequest => ServingCertificateRequest.decode(value),
+    responseSerialize: (value: ServingCertificate): Buffer => Buffer.from(ServingCertificate.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ServingCertificate => ServingCertificate.decode(value),
+  },
+  /** Authenticates a client of the caller's kubelet port, and checks that it may `get` a subresource of the caller's Node. */
+  reviewKubeletRequest: {
+    path: "/berth.agent.v1.AgentGateway/ReviewKubeletRequest" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: KubeletRequest): Buffer => Buffer.from(KubeletRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): KubeletRequest => KubeletRequest.decode(value),
+    responseSerialize: (value: KubeletRequestReview): Buffer =>
+      Buffer.from(KubeletRequestReview.encode(value).finish()),
+    responseDeserialize: (value: Buffer): KubeletRequestReview => KubeletRequestReview.decode(value),
+  },
 } as const;
 
 export interface AgentGatewayServer extends UntypedServiceImplementation {
@@ -4565,6 +5001,10 @@ export interface AgentGatewayServer extends UntypedServiceImplementation {
    * `ConfigObject`. Servers that do not know this call answer UNIMPLEMENTED.
    */
   requestPodCertificate: handleUnaryCall<PodKeyProof, RequestedPodCertificate>;
+  /** A TLS server certificate for the kubelet port of the caller's node. Servers that do not know this call answer UNIMPLEMENTED: the port stays closed. */
+  issueServingCertificate: handleUnaryCall<ServingCertificateRequest, ServingCertificate>;
+  /** Authenticates a client of the caller's kubelet port, and checks that it may `get` a subresource of the caller's Node. */
+  reviewKubeletRequest: handleUnaryCall<KubeletRequest, KubeletRequestReview>;
 }
 
 export interface AgentGatewayClient extends Client {
@@ -4622,6 +5062,38 @@ export interface AgentGatewayClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RequestedPodCertificate) => void,
+  ): ClientUnaryCall;
+  /** A TLS server certificate for the kubelet port of the caller's node. Servers that do not know this call answer UNIMPLEMENTED: the port stays closed. */
+  issueServingCertificate(
+    request: ServingCertificateRequest,
+    callback: (error: ServiceError | null, response: ServingCertificate) => void,
+  ): ClientUnaryCall;
+  issueServingCertificate(
+    request: ServingCertificateRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ServingCertificate) => void,
+  ): ClientUnaryCall;
+  issueServingCertificate(
+    request: ServingCertificateRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ServingCertificate) => void,
+  ): ClientUnaryCall;
+  /** Authenticates a client of the caller's kubelet port, and checks that it may `get` a subresource of the caller's Node. */
+  reviewKubeletRequest(
+    request: KubeletRequest,
+    callback: (error: ServiceError | null, response: KubeletRequestReview) => void,
+  ): ClientUnaryCall;
+  reviewKubeletRequest(
+    request: KubeletRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: KubeletRequestReview) => void,
+  ): ClientUnaryCall;
+  reviewKubeletRequest(
+    request: KubeletRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: KubeletRequestReview) => void,
   ): ClientUnaryCall;
 }
 

@@ -1,0 +1,97 @@
+import { isIPv4 } from 'node:net';
+import { ApiError, resources } from '@berth/api';
+import { containsAddress, type ObjectCache, parseIpv4, parseIpv4Range, type Requester } from '@berth/registry';
+import type { agentV1 } from '@berth/wire';
+import { messageOf, type World } from '@berth/world';
+import { type handleUnaryCall, status } from '@grpc/grpc-js';
+import type { Authorize } from '../http/access.ts';
+import type { ApiDoor } from '../security/authentication.ts';
+import { subjectOf } from '../security/identity.ts';
+import { type Issuer, issueCertificate, publicKeyOfRequest } from '../security/x509.ts';
+import { nodeCall, Refusal } from './node-call.ts';
+
+/** Short, because a serving certificate cannot be revoked when its node is removed. */
+const servingLifetimeMs = 24 * 3_600_000;
+const subresourcesMax = 4;
+
+export interface ServingCertificateOptions {
+  readonly cache: Pick<ObjectCache, 'of'>;
+  readonly issuer: () => Issuer;
+  /** Whether clients may expect a server of the cluster at this address. */
+  readonly isServerAddress: (ip: string) => boolean;
+  readonly serviceCidr: string;
+  readonly world: World;
+}
+
+/** The gRPC handler `IssueServingCertificate`. */
+export function servingCertificates(
+  options: ServingCertificateOptions,
+): handleUnaryCall<agentV1.ServingCertificateRequest, agentV1.ServingCertificate> {
+  const { cache, issuer, world } = options;
+  return nodeCall(async (nodeName, { request }, peer) => {
+    const node = cache.of(resources.nodes).get(nodeName);
+    const ip = node?.status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
+    if (ip === undefined) return new Refusal(status.FAILED_PRECONDITION, `node ${nodeName} has no InternalIP yet`);
+    const key = await publicKeyOfRequest(request).catch(
+      (error: unknown) => new Refusal(status.INVALID_ARGUMENT, messageOf(error)),
+    );
+    if (key instanceof Refusal) return key;
+    const certificate = await issueCertificate(world, issuer(), key, {
+      ...subjectOf({ kind: 'node', name: nodeName }),
+      usages: ['serverAuth'],
+      alternativeNames: mayBeCertified(options, ip, peer) ? [ip] : [],
+      lifetimeMs: servingLifetimeMs,
+    });
+    return { certificate };
+  });
+}
+
+/**
+ * A node reports its own address, and clients trust the same CA for the API. So a node gets a server's address only when it connects from that
+ * address, as an agent on a server's machine does.
+ */
+function mayBeCertified(
+  { isServerAddress, serviceCidr }: ServingCertificateOptions,
+  ip: string,
+  peer: string,
+): boolean {
+  if (!isIPv4(ip)) return false;
+  if (['127.0.0.0/8', serviceCidr].some((range) => containsAddress(parseIpv4Range(range), parseIpv4(ip)))) return false;
+  return !isServerAddress(ip) || peer.replace(/^::ffff:/, '').startsWith(`${ip}:`);
+}
+
+export interface KubeletReviewOptions {
+  readonly door: Pick<ApiDoor, 'admit' | 'authenticate'>;
+  readonly authorize: Authorize;
+}
+
+/** The gRPC handler `ReviewKubeletRequest`: what a kubelet asks with a TokenReview and a SubjectAccessReview, for the caller's own node only. */
+export function kubeletReviews({
+  authorize,
+  door,
+}: KubeletReviewOptions): handleUnaryCall<agentV1.KubeletRequest, agentV1.KubeletRequestReview> {
+  return nodeCall(async (nodeName, request) => {
+    const requester = await authenticate(door, request);
+    if (requester === undefined) return { user: '', allowed: false };
+    for (const subresource of request.subresources.slice(0, subresourcesMax)) {
+      const resource = { group: '', version: 'v1', plural: 'nodes', name: nodeName, subresource };
+      if ((await authorize(requester, { verb: 'get', path: '', resource })).allowed)
+        return { user: requester.user, allowed: true };
+    }
+    return { user: requester.user, allowed: false };
+  });
+}
+
+async function authenticate(
+  door: KubeletReviewOptions['door'],
+  { authorization, certificate }: agentV1.KubeletRequest,
+): Promise<Requester | undefined> {
+  const asked = { path: '', socket: undefined };
+  try {
+    if (authorization !== '') return await door.authenticate({ ...asked, authorization });
+    return certificate.length === 0 ? undefined : await door.admit(Buffer.from(certificate), asked);
+  } catch (error) {
+    if (error instanceof ApiError && error.status.reason === 'Unauthorized') return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,126 @@
+import type { agentV1 } from '@berth/wire';
+import { contains, parseCidr, parseIpv4 } from './ipv4.ts';
+import type { LocalNode, Protocol, ServiceTarget } from './service-targets.ts';
+
+/** Asked of an address and port of this machine; `0.0.0.0` stands for all addresses at once. */
+export type PlaceTest = (protocol: Protocol, ip: string, port: number) => boolean;
+
+export interface OwnersInput {
+  readonly services: readonly agentV1.ServiceEntry[];
+  /** Every block of pod addresses of the cluster. */
+  readonly podCidrs: readonly string[];
+  /** Where services have their addresses; undefined when unknown. */
+  readonly serviceCidr: string | undefined;
+  /** Nodes whose pods are on this machine. */
+  readonly localNodes: readonly LocalNode[];
+  /** Addresses of this machine besides those of its nodes. */
+  readonly ownAddresses?: readonly string[];
+  /** Addresses of the cluster's nodes and servers. Those of other machines are never translated here. */
+  readonly machineAddresses?: readonly string[];
+  /** True where a program of the machine listens, or a port is reserved for a server or the agent. */
+  readonly isTaken: PlaceTest;
+}
+
+/** Where this machine sends traffic to one port of a Service, besides its cluster IP. */
+export interface OwnedAddresses {
+  readonly target: ServiceTarget;
+  /** External IPs that belong to no machine of the cluster. */
+  readonly externalIps: string[];
+  /** External IPs that are addresses of this machine. */
+  readonly localExternalIps: string[];
+  readonly balancerIps: string[];
+  /** 0 for none. */
+  readonly nodePort: number;
+  /** Addresses of this machine at which a program keeps the node port. */
+  readonly nodePortExceptions: readonly string[];
+}
+
+export interface AddressOwners {
+  readonly owned: readonly OwnedAddresses[];
+  /** One sentence for each address and port that a Service asks for and does not get. */
+  readonly conflicts: readonly string[];
+}
+
+const loopback = '127.0.0.1';
+const everywhere = '0.0.0.0';
+
+/**
+ * Gives each address and port to one owner. In order of precedence: the service and pod ranges, programs of the machine, node ports, and then the
+ * oldest Service that asks for it as an external IP or as a load balancer. Admission rejects most conflicts; stored Services may still have them.
+ */
+export function addressOwners(targets: readonly ServiceTarget[], input: OwnersInput): AddressOwners {
+  const table = new OwnerTable(targets, input);
+  const owned = targets.map((target) => table.nodePortOf(target));
+  const machines = new Set(input.machineAddresses);
+  for (const entry of owned.toSorted((a, b) => a.target.createdAtMs - b.target.createdAtMs)) {
+    const { target } = entry;
+    const claim = (ip: string): boolean => table.claim(target, ip);
+    const [, ...externalIps] = new Set(target.addresses);
+    entry.balancerIps.push(...target.balancerIps.filter(claim));
+    // Users of this machine reach a load balancer at localhost too.
+    if (entry.balancerIps.length > 0 && claim(loopback)) entry.balancerIps.push(loopback);
+    for (const ip of externalIps) {
+      if (table.own.has(ip)) {
+        if (claim(ip)) entry.localExternalIps.push(ip);
+      } else if (!machines.has(ip) && claim(ip)) entry.externalIps.push(ip);
+    }
+  }
+  return { owned, conflicts: table.conflicts };
+}
+
+class OwnerTable {
+  readonly own: ReadonlySet<string>;
+  readonly conflicts: string[] = [];
+  readonly #isTaken: PlaceTest;
+  readonly #isInternal: (ip: string) => boolean;
+  /** Services by `protocol ip port`; node ports are listed at `0.0.0.0`. */
+  readonly #owners = new Map<string, string>();
+
+  constructor(targets: readonly ServiceTarget[], input: OwnersInput) {
+    const { isTaken, localNodes, ownAddresses = [], podCidrs, serviceCidr, services } = input;
+    this.own = new Set([loopback, ...ownAddresses, ...localNodes.map(({ nodeIp }) => nodeIp)]);
+    this.#isTaken = isTaken;
+    const ranges = [...podCidrs, ...(serviceCidr === undefined ? [] : [serviceCidr])].map(parseCidr);
+    const clusterIps = new Set(targets.map(({ clusterIp }) => clusterIp));
+    this.#isInternal = (ip) => clusterIps.has(ip) || ranges.some((range) => contains(range, parseIpv4(ip)));
+    for (const { name, nodePort, protocol } of targets)
+      if (nodePort !== 0) this.#owners.set(`${protocol} ${everywhere} ${nodePort}`, name);
+    for (const { healthCheckNodePort: port = 0, name, namespace } of services)
+      if (port !== 0) this.#owners.set(`tcp ${everywhere} ${port}`, `${namespace}/${name}`);
+  }
+
+  nodePortOf(target: ServiceTarget): OwnedAddresses {
+    const { nodePort, protocol } = target;
+    const isTakenAt = (ip: string): boolean => nodePort !== 0 && this.#isTaken(protocol, ip, nodePort);
+    const isLost = isTakenAt(everywhere);
+    const exceptions = isLost ? [] : [...this.own].filter(isTakenAt);
+    for (const ip of isLost ? [everywhere] : exceptions) this.#refuse(target, ip, nodePort, aProgram);
+    const addresses = { externalIps: [], localExternalIps: [], balancerIps: [] };
+    return { target, ...addresses, nodePort: isLost ? 0 : nodePort, nodePortExceptions: exceptions };
+  }
+
+  /** Takes the port of a Service at an address; false when it has another owner. */
+  claim(target: ServiceTarget, ip: string): boolean {
+    const { name, port, protocol } = target;
+    const owner = this.#otherOwner(target, ip);
+    if (owner === undefined) this.#owners.set(`${protocol} ${ip} ${port}`, name);
+    else this.#refuse(target, ip, port, owner);
+    return owner === undefined;
+  }
+
+  #otherOwner({ balancerIps, name, port, protocol }: ServiceTarget, ip: string): string | undefined {
+    if (!balancerIps.includes(ip) && this.#isInternal(ip)) return 'the service or pod range';
+    const isOwn = this.own.has(ip);
+    if (isOwn && this.#isTaken(protocol, ip, port)) return aProgram;
+    const holder = (isOwn ? [everywhere, ip] : [ip])
+      .map((address) => this.#owners.get(`${protocol} ${address} ${port}`))
+      .find((other) => other !== undefined && other !== name);
+    return holder === undefined ? undefined : `service ${holder}`;
+  }
+
+  #refuse({ name, protocol }: ServiceTarget, ip: string, port: number, owner: string): void {
+    this.conflicts.push(`service ${name} does not get ${ip}:${port}/${protocol}: it belongs to ${owner}`);
+  }
+}
+
+const aProgram = 'a program of this machine';

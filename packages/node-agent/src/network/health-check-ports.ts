@@ -1,0 +1,81 @@
+import { createServer, type Server } from 'node:http';
+import type { agentV1 } from '@berth/wire';
+import { messageOf } from '../engine/engine-error.ts';
+import type { Log } from '../logging/log.ts';
+
+/** Of one port; further connections are closed at once. */
+const connectionsMax = 64;
+const requestTimeoutMs = 5_000;
+
+export interface HealthCheckPortsOptions {
+  readonly nodeName: string;
+  /** The address to listen on. */
+  readonly host: string;
+  readonly log: Log;
+}
+
+/**
+ * Serves the `healthCheckNodePort` of each Service as kube-proxy does: 200 while this node has a ready endpoint, otherwise 503. An external load
+ * balancer uses it to find the nodes that serve a Service with `externalTrafficPolicy: Local`.
+ */
+export class HealthCheckPorts implements Disposable {
+  readonly #options: HealthCheckPortsOptions;
+  readonly #servers = new Map<number, Server>();
+  /** Ports that could not be opened; each is logged once. */
+  readonly #failed = new Set<number>();
+  #services: ReadonlyMap<number, agentV1.ServiceEntry> = new Map();
+
+  constructor(options: HealthCheckPortsOptions) {
+    this.#options = options;
+  }
+
+  [Symbol.dispose](): void {
+    this.update([]);
+  }
+
+  /** Opens and closes ports to match the Services. A port that could not be opened is tried again with each call. */
+  update(services: readonly agentV1.ServiceEntry[]): void {
+    this.#services = new Map(
+      services.flatMap((service) => (service.healthCheckNodePort ? [[service.healthCheckNodePort, service]] : [])),
+    );
+    for (const [port, server] of this.#servers) {
+      if (this.#services.has(port)) continue;
+      server.close().closeAllConnections();
+      this.#servers.delete(port);
+    }
+    for (const port of this.#services.keys()) if (!this.#servers.has(port)) this.#open(port);
+  }
+
+  #open(port: number): void {
+    const { host, log } = this.#options;
+    const server = createServer({ requestTimeout: requestTimeoutMs }, (_request, response) => {
+      const { name, namespace, ports = [] } = this.#services.get(port) ?? {};
+      const localEndpoints = this.#readyHere(ports);
+      const headers = {
+        'content-type': 'application/json',
+        'x-content-type-options': 'nosniff',
+        'x-load-balancing-endpoint-weight': localEndpoints,
+      };
+      const body = { service: { namespace, name }, localEndpoints, serviceProxyHealthy: true };
+      response.writeHead(localEndpoints > 0 ? 200 : 503, headers).end(JSON.stringify(body));
+    });
+    server.maxConnections = connectionsMax;
+    server.setTimeout(requestTimeoutMs);
+    server.on('error', (error) => {
+      if (server.listening) return;
+      if (this.#servers.get(port) === server) this.#servers.delete(port);
+      if (!this.#failed.has(port))
+        log.warn({ port, error: messageOf(error) }, 'cannot open the health check node port of a Service; retrying');
+      this.#failed.add(port);
+    });
+    this.#servers.set(port, server);
+    server.listen(port, host, () => this.#failed.delete(port));
+  }
+
+  #readyHere(ports: readonly agentV1.ServicePort[]): number {
+    const here = ports
+      .flatMap(({ endpoints }) => endpoints)
+      .filter(({ nodeName, ready, terminating }) => nodeName === this.#options.nodeName && ready && !terminating);
+    return new Set(here.map(({ ip }) => ip)).size;
+  }
+}
