@@ -1,5 +1,6 @@
 import { constants } from 'node:crypto';
 import type { Http2SecureServer, Http2Server, ServerHttp2Session } from 'node:http2';
+import { aeadCipherSuites } from '@berth/wire';
 import { type FastifyInstance, fastify, LogController } from 'fastify';
 import type { ApiServerOptions, ServerLimits, TlsOptions } from './server-options.ts';
 
@@ -42,9 +43,17 @@ export function secureContext({ key, cert, ca }: TlsOptions): {
   readonly cert: string;
   readonly ca: string;
   readonly minVersion: 'TLSv1.2';
+  readonly ciphers: string;
   readonly secureOptions: number;
 } {
-  return { key, cert, ca, minVersion: 'TLSv1.2', secureOptions: constants.SSL_OP_NO_RENEGOTIATION };
+  return {
+    key,
+    cert,
+    ca,
+    minVersion: 'TLSv1.2',
+    ciphers: aeadCipherSuites,
+    secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
+  };
 }
 
 /**

@@ -1,4 +1,5 @@
 import type { PeerCertificate } from 'node:tls';
+import { withAeadCipherSuites } from '@berth/wire';
 import { type ChannelCredentials, experimental, type ServerCredentials } from '@grpc/grpc-js';
 import { groups, identityOf, requesterOf } from './identity.ts';
 import type { IdentityLedger } from './identity-ledger.ts';
@@ -8,7 +9,7 @@ import { certifiedKeyHash } from './x509.ts';
 /** Mutual TLS for a gRPC server that goes on with a renewed certificate: new connections get it, old ones stay. */
 export function grpcServerCredentials(source: TlsSource): ServerCredentials {
   const provider = new FollowingCertificateProvider(source);
-  return experimental.createCertificateProviderServerCredentials(provider, provider, true);
+  return withAeadCipherSuites(experimental.createCertificateProviderServerCredentials(provider, provider, true));
 }
 
 /**

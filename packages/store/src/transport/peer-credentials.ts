@@ -1,5 +1,6 @@
 import { createHash, X509Certificate } from 'node:crypto';
 import type { PeerCertificate } from 'node:tls';
+import { withAeadCipherSuites } from '@berth/wire';
 import { type ChannelCredentials, credentials, experimental, type ServerCredentials } from '@grpc/grpc-js';
 
 /** PEM of this server's certificate, its key, and the cluster's CA: two of them while it is being replaced. */
@@ -92,7 +93,7 @@ export class PeerCredentials {
       },
       removeIdentityCertificateListener: (listener) => void this.#identityListeners.delete(listener),
     };
-    return experimental.createCertificateProviderServerCredentials(provider, provider, true);
+    return withAeadCipherSuites(experimental.createCertificateProviderServerCredentials(provider, provider, true));
   }
 
   #ca(): Parameters<CaListener>[0] {
