@@ -1,7 +1,7 @@
 export { devicesAnnotation } from './device/devices.ts';
 export type { Diagnosis, NearestMiss } from './explain/diagnosis.ts';
 export type { Explanation, NodeVerdict, RuleRefusal, ScorePart } from './explain/explanation.ts';
-export type { Change, Suggestion } from './explain/suggestion.ts';
+export { type Change, type Suggestion, withVisiblePods } from './explain/suggestion.ts';
 export type { Headroom } from './plan/headroom.ts';
 export type { NodeLoss } from './plan/node-loss.ts';
 export type { Move, RebalanceLimits, RebalancePlan } from './plan/rebalancing.ts';

@@ -78,6 +78,8 @@ const writeEvents = [on('', ['events'], ['create', 'patch', 'update']), on('even
 
 /** Of the roles that are not made of others, by name. */
 export const plainRules: Readonly<Record<string, readonly PolicyRule[]>> = {
+  // The timeline shows each user only the objects that they may list.
+  'berth:timeline-viewer': [onPaths('/berth/v1/history')],
   'cluster-admin': everything,
   'system:auth-delegator': [
     on('authentication.k8s.io', ['tokenreviews'], ['create']),

@@ -35,6 +35,11 @@ export function withoutSession(cookie: string | undefined): string | undefined {
   return others.length === 0 ? undefined : others.join('; ');
 }
 
+/** Whether a `Set-Cookie` header would replace the session. */
+export function setsSessionCookie(header: string): boolean {
+  return header.split('=', 1)[0]?.trim() === name;
+}
+
 function cookiesIn(cookie: string | undefined): readonly string[] {
   return (cookie ?? '')
     .split(';')

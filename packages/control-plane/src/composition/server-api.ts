@@ -160,7 +160,7 @@ function ownRoutes(
       sessionRoutes(app, { door, ledger: sessions, limiter, serverName: self.name });
       pageRoutes(app, new PageFiles());
     },
-    guarded(app) {
+    guarded(app, server) {
       tokenRoutes(app, { ledger: tokens, clock: world.clock });
       personRoutes(app, { issuer: () => trust.issuer, clock: world.clock, ...identities });
       authorityRoutes(app, {
@@ -190,6 +190,7 @@ function ownRoutes(
       issuerRoutes(app, { tokens: state.tokens, apiAddress: self.apiAddress });
       placementRoutes(
         app,
+        server,
         new PlacementQuestions({ cache: state.cache, schedulers: options.schedulers, timers: world.timers }),
       );
       app.get('/metrics', async (_request, reply) => reply.type(metrics.contentType).send(await metrics.metrics()));

@@ -21,6 +21,9 @@ export interface Decision {
   readonly allowed: boolean;
   /** Of a refusal, shown to the client after the sentence that says what was refused. */
   readonly reason?: string;
+  /** Only a RoleBinding allows it. Such a right does not reach back before the creation of its namespace. */
+  readonly isNamespaced?: true;
 }
 
-export type Authorize = (requester: Requester, access: Access) => Promise<Decision>;
+/** A refusal is normally confirmed against the newest state of the cluster. With `cached`, the roles that this server has read decide. */
+export type Authorize = (requester: Requester, access: Access, freshness?: 'cached') => Promise<Decision>;

@@ -3,6 +3,7 @@ import { type Moment, type Query, queryText, type Requester } from '@berth/regis
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { type AnswerForm, answerMediaTypes, chooseForm } from './answer-form.ts';
 import type { BodyText } from './body-text.ts';
+import type { ReadScope } from './read-scope.ts';
 import type { ResourcePath } from './resource-path.ts';
 import type { ServerParts } from './server-parts.ts';
 
@@ -13,6 +14,8 @@ export interface ApiCall {
   readonly path: ResourcePath;
   readonly query: Query;
   readonly requester: Requester;
+  /** Which objects the request may read, and how far back. */
+  readonly scope: ReadScope;
   readonly request: FastifyRequest;
   readonly reply: FastifyReply;
   /** The state of the past that is asked for, and shown as it looked then. */

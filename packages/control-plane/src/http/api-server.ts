@@ -138,7 +138,7 @@ async function guardedRoutes(
   discoveryRoutes(app, kinds, options.clusterInfo.advertisedAddress, extensions);
   openApiRoutes(app, kinds, extensions);
   timelineRoutes(app, server);
-  await options.extend?.guarded?.(app);
+  await options.extend?.guarded?.(app, server);
   await app.register(scoped(async (proxied) => proxyRoutes(proxied, server)));
   await app.register(scoped(async (resources) => resourceRoutes(resources, server)));
 }

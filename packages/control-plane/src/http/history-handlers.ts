@@ -1,5 +1,6 @@
 import { ApiError, badRequest, type ToldChange } from '@berth/api';
 import {
+  decodeStored,
   keyOf,
   type ObjectName,
   type Past,
@@ -7,41 +8,54 @@ import {
   type Query,
   queryInteger,
   queryText,
-  storageKey,
-  storageRange,
 } from '@berth/registry';
-import { type Consistency, type KeyRange, type Revision, revision } from '@berth/store';
+import { type Consistency, type KeyRange, type Revision, revision, type StoreEvent } from '@berth/store';
 import { type Answer, jsonBytes } from './answer.ts';
 import type { ApiCall } from './api-call.ts';
 import { readConsistency } from './read-consistency.ts';
 import type { ServerParts } from './server-parts.ts';
 import { toldChange, withheld } from './told-change.ts';
-import { visibility } from './visibility.ts';
+import { Visibility } from './visibility.ts';
 
 const changesDefault = 50;
 const changesMax = 500;
 const apiVersion = 'berth.dev/v1';
 
-/** `?history=true`: what happened to an object, newest first, also when it is gone. */
-export async function objectHistory({ kind, query, server }: ApiCall, name: ObjectName): Promise<Answer> {
-  return whole(await changeList(server, query, { from: storageKey(kind, name) }));
+/** `?history=true`: what happened to an object or to the objects of a list, newest first, also when they are gone. */
+export async function changeHistory({ path, query, scope, server }: ApiCall): Promise<Answer> {
+  const [labelSelector = '', fieldSelector = ''] = ['labelSelector', 'fieldSelector'].map((name) =>
+    queryText(query, name),
+  );
+  const { range, selects } = scope.select(path.name === undefined ? { labelSelector, fieldSelector } : {});
+  const wants = async ({ event }: PastChange): Promise<boolean> => {
+    if (selects === undefined) return true;
+    const versions = [event.previous, event.kind === 'put' ? event.kv : undefined];
+    await server.registry.steps.next(valueBytes(event));
+    return versions.some((version) => version !== undefined && selects(decodeStored(version)));
+  };
+  return whole(await changeList(server, query, { range, firstRevision: await scope.firstRevision(), wants }));
 }
 
-/** The same for all objects of a kind, or those in one namespace. */
-export async function collectionHistory({ kind, path, query, server }: ApiCall): Promise<Answer> {
-  return whole(await changeList(server, query, storageRange(kind, path.namespace)));
-}
-
-/** `?causes=true`: the last change of an object, and what it followed from. Of objects that the asker may not read only the kind is told. */
-export async function objectCauses({ kind, query, requester, server }: ApiCall, name: ObjectName): Promise<Answer> {
-  const { past } = server.registry;
-  const fresh = readConsistency(query);
+/** `?causes=true`: the last change of an object, and what it followed from. Of objects that the user may not read only the kind is shown. */
+export async function objectCauses(
+  { kind, query, requester, scope, server }: ApiCall,
+  name: ObjectName,
+): Promise<Answer> {
   const { until } = await boundsOf(server, query);
-  const { origin, steps } = await past.causes(kind, name, until, fresh);
-  const maySee = visibility(server, requester, 'get');
-  const seen = await Promise.all(steps.map(({ event }) => maySee(keyOf(event))));
-  const items = steps.map((step, index) => (seen[index] === true ? toldChange(step) : withheld(toldChange(step))));
-  return whole({ kind: 'CauseList', apiVersion, origin: seen.at(-1) === true ? origin : { kind: origin.kind }, items });
+  const { origin, steps } = await server.registry.past.causes(kind, name, {
+    fresh: readConsistency(query),
+    after: revisionBefore(await scope.firstRevision()),
+    ...(until === undefined ? {} : { before: until }),
+  });
+  const visibility = new Visibility(server, requester, 'get');
+  const items: ToldChange[] = [];
+  let isOriginShown = false;
+  for (const step of steps) {
+    await server.registry.steps.next(valueBytes(step.event));
+    isOriginShown = await visibility.showsChange(keyOf(step.event), step.revision);
+    items.push(isOriginShown ? toldChange(step) : withheld(toldChange(step)));
+  }
+  return whole({ kind: 'CauseList', apiVersion, origin: isOriginShown ? origin : { kind: origin.kind }, items });
 }
 
 export interface ChangeList {
@@ -54,17 +68,19 @@ export interface ChangeList {
   readonly items: readonly ToldChange[];
 }
 
+/** The changes that a user may see and has asked for. */
 export interface ChangeFilter {
-  readonly wants?: (key: string) => boolean;
-  readonly shows?: (change: PastChange) => Promise<boolean>;
+  readonly range: KeyRange;
+  /** No change before this revision is shown, or searched for. */
+  readonly firstRevision: Revision;
+  wants(change: PastChange): Promise<boolean>;
 }
 
 /** Changes of a range as the query wants them: `limit`, `by` a kind of writer, `before` a revision, `since` and `until` a revision or time. */
 export async function changeList(
   server: ServerParts,
   query: Query,
-  range: KeyRange,
-  { shows, wants }: ChangeFilter = {},
+  { firstRevision, range, wants }: ChangeFilter,
 ): Promise<ChangeList> {
   const limit = queryInteger(query, 'limit') ?? changesDefault;
   if (limit < 1 || limit > changesMax) throw badRequest(`limit: wanted 1 to ${changesMax}, got ${limit}`);
@@ -75,14 +91,17 @@ export async function changeList(
     ...range,
     fresh: readConsistency(query),
     limit,
-    ...(wants === undefined ? {} : { wants }),
+    wants,
+    after: revision(Math.max(since ?? 0, revisionBefore(firstRevision))),
     ...(by === undefined ? {} : { by }),
     ...(until === undefined ? {} : { before: until }),
-    ...(since === undefined ? {} : { after: since }),
   });
   const items: ToldChange[] = [];
-  for (const change of changes) if (shows === undefined || (await shows(change))) items.push(toldChange(change));
-  const oldest = await past.oldest();
+  for (const change of changes) {
+    await server.registry.steps.next(valueBytes(change.event));
+    items.push(toldChange(change));
+  }
+  const oldest = await past.oldest(firstRevision);
   return {
     kind: 'ChangeList',
     apiVersion,
@@ -120,6 +139,14 @@ async function beginningOf(past: Past, since: string, fresh: Consistency): Promi
     if (error instanceof ApiError && error.reason === 'Expired') return revision(0);
     throw error;
   }
+}
+
+function revisionBefore(first: Revision): Revision {
+  return revision(Math.max(0, first - 1));
+}
+
+function valueBytes(event: StoreEvent): number {
+  return (event.previous?.value.length ?? 0) + (event.kind === 'put' ? event.kv.value.length : 0);
 }
 
 function whole(value: unknown): Answer {

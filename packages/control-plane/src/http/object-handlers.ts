@@ -4,20 +4,22 @@ import {
   type ObjectName,
   parseListOptions,
   queryFlag,
-  selectionOf,
+  type StoredBytes,
   type WriteContext,
 } from '@berth/registry';
 import type { Consistency } from '@berth/store';
+import { withoutIssuedToken } from '../security/account-secrets.ts';
 import { type Answer, successAnswer } from './answer.ts';
 import { type ApiCall, nameOf } from './api-call.ts';
 import { deleteOptions } from './delete-options.ts';
 import { applierOf, refuseForce } from './field-manager.ts';
-import { collectionHistory, objectCauses, objectHistory } from './history-handlers.ts';
+import { changeHistory, objectCauses } from './history-handlers.ts';
 import { momentOf, optionsAt } from './moment-query.ts';
 import { listAnswer, objectAnswer } from './object-answer.ts';
 import { isApply, patchOf } from './patch-body.ts';
 import { getConsistency, readConsistency } from './read-consistency.ts';
 import { parsedBody, textOf } from './request-body.ts';
+import { permit } from './request-hooks.ts';
 import { stateOf } from './request-state.ts';
 import { writeContext } from './write-context.ts';
 
@@ -26,7 +28,7 @@ import { writeContext } from './write-context.ts';
 export async function getObject(call: ApiCall): Promise<Answer> {
   const { kind, query, server } = call;
   const name = objectNameOf(call);
-  if (queryFlag(query, 'history') === true) return await objectHistory(call, name);
+  if (queryFlag(query, 'history') === true) return await changeHistory(call);
   if (queryFlag(query, 'causes') === true) return await objectCauses(call, name);
   const moment = await momentOf(call);
   if (moment === undefined) return objectAnswer(call, await server.registry.read(kind, name, getConsistency(query)));
@@ -34,11 +36,11 @@ export async function getObject(call: ApiCall): Promise<Answer> {
 }
 
 export async function listObjects(call: ApiCall): Promise<Answer> {
-  if (queryFlag(call.query, 'history') === true) return await collectionHistory(call);
+  if (queryFlag(call.query, 'history') === true) return await changeHistory(call);
   const asked = parseListOptions(call.query);
   const moment = await momentOf(call);
   const options = moment === undefined ? asked : optionsAt(asked, moment);
-  const selection = selectionOf(call.kind, { ...options, ...placeOf(call) });
+  const selection = call.scope.select(options);
   const fresh: Consistency = readConsistency(call.query);
   const page = await call.server.registry.list(call.kind, selection, options, fresh);
   return listAnswer(moment === undefined ? call : { ...call, moment }, page);
@@ -49,7 +51,12 @@ export async function createObject(call: ApiCall): Promise<Answer> {
   const { value, ...text } = parsedBody(call, kind);
   stateOf(call.request).sentName = (value as { readonly metadata?: ObjectMeta } | null)?.metadata?.name;
   const context = { ...writeContext(call), ...text };
-  return objectAnswer(call, await server.registry.create(kind, path.namespace, value, context), 201);
+  return createdAnswer(call, await server.registry.create(kind, path.namespace, value, context));
+}
+
+/** The permission to create a Secret does not include reading what the server has written into it. */
+function createdAnswer(call: ApiCall, created: StoredBytes): Answer {
+  return objectAnswer(call, withoutIssuedToken(call.kind, created), 201);
 }
 
 type SentPart = Exclude<ChangedPart, 'status'>;
@@ -90,9 +97,15 @@ async function createMissing(call: ApiCall, sent: unknown, context: WriteContext
   if ((given.uid ?? '') !== '') throw missing;
   if ((given.name ?? name) !== name)
     throw badRequest(`the name of the object (${given.name}) does not match the name on the URL (${name})`);
+  await permitCreation(call);
   const value = { ...rest, metadata: { ...given, name } };
   const { path, server } = call;
-  return objectAnswer(call, await server.registry.create(call.kind, path.namespace, value, context), 201);
+  return createdAnswer(call, await server.registry.create(call.kind, path.namespace, value, context));
+}
+
+/** An update or an apply that creates the object also needs the permission to `create`, as in Kubernetes. */
+async function permitCreation({ request, requester, server }: ApiCall): Promise<void> {
+  await permit(server.authorize, requester, { attributes: { ...stateOf(request).target.attributes, verb: 'create' } });
 }
 
 export function patchObject(part: SentPart) {
@@ -113,8 +126,14 @@ async function applyPatch(call: ApiCall, part: SentPart): Promise<Answer> {
   const { json, repeatedKeys } = textOf(call, 'yaml');
   const patch = { ...applierOf(call), value: parseExactJson(json) };
   const name = objectNameOf(call);
-  const { written, isNew } = await server.registry.apply(kind, name, part, patch, { ...context, repeatedKeys });
-  return objectAnswer(call, written, isNew ? 201 : 200);
+  const { written, isNew } = await server.registry.apply(
+    kind,
+    name,
+    part,
+    { ...patch, permitCreation: () => permitCreation(call) },
+    { ...context, repeatedKeys },
+  );
+  return isNew ? createdAnswer(call, written) : objectAnswer(call, written);
 }
 
 /** The object when it stays for a while; when it is gone, the object or a Success, as the kind has it. */
@@ -131,7 +150,7 @@ export async function deleteObject(call: ApiCall): Promise<Answer> {
 export async function deleteCollection(call: ApiCall): Promise<Answer> {
   const options = parseListOptions(call.query);
   const { request, dryRun } = deleteOptions(call);
-  const selection = selectionOf(call.kind, { ...options, ...placeOf(call) });
+  const selection = call.scope.select(options);
   const page = await call.server.registry.deleteAll(call.kind, selection, options, request, writeContext(call, dryRun));
   return listAnswer(call, page);
 }

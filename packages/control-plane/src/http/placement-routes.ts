@@ -1,7 +1,10 @@
-import { badRequest, notFound } from '@berth/api';
-import type { Explanation } from '@berth/scheduler';
+import { badRequest, notFound, resources, unauthorized } from '@berth/api';
+import { type Explanation, type Suggestion, withVisiblePods } from '@berth/scheduler';
 import type { FastifyInstance } from 'fastify';
 import type { PlacementQuestions } from '../scheduling/placement-questions.ts';
+import { stateOf } from './request-state.ts';
+import type { ServerParts } from './server-parts.ts';
+import { Visibility } from './visibility.ts';
 
 /** Nodes told of in full, if nothing else is asked for. */
 const nodesDefault = 20;
@@ -11,17 +14,18 @@ const copiesDefault = 1_000;
 const gainDefault = 100;
 
 /** What `berth explain` and `berth rebalance --plan` speak. Reads that change nothing; behind the authorisation of the API. */
-export function placementRoutes(app: FastifyInstance, questions: PlacementQuestions): void {
-  app.get<{ Params: { namespace: string; name: string } }>(
-    '/berth/v1/explain/:namespace/:name',
-    async ({ params, query }) => {
-      const nodesMax = countIn(query, 'nodes', nodesDefault);
-      const answered = await questions.explain(params.namespace, params.name);
-      if (answered === undefined) throw notFound({ group: '', resource: 'pods' }, params.name);
-      const { revision, answer } = answered;
-      return { ...params, revision, ...told(answer, nodesMax) };
-    },
-  );
+export function placementRoutes(app: FastifyInstance, server: ServerParts, questions: PlacementQuestions): void {
+  app.get<{ Params: { namespace: string; name: string } }>('/berth/v1/explain/:namespace/:name', async (request) => {
+    const { params, query } = request;
+    const { requester } = stateOf(request);
+    if (requester === undefined) throw unauthorized();
+    const nodesMax = countIn(query, 'nodes', nodesDefault);
+    const answered = await questions.explain(params.namespace, params.name);
+    if (answered === undefined) throw notFound({ group: '', resource: 'pods' }, params.name);
+    const { revision, answer } = answered;
+    const suggestions = await visibleSuggestions(server, new Visibility(server, requester, 'get'), answer.suggestions);
+    return { ...params, revision, ...told({ ...answer, suggestions }, nodesMax) };
+  });
 
   app.get<{ Params: { namespace: string; name: string } }>(
     '/berth/v1/headroom/:namespace/:name',
@@ -44,6 +48,22 @@ export function placementRoutes(app: FastifyInstance, questions: PlacementQuesti
     const { revision, answer } = await questions.rebalance({ movesMax, gainMin });
     return { revision, ...answer };
   });
+}
+
+/** Suggestions name only the pods that the user may read. */
+async function visibleSuggestions(
+  { cache }: ServerParts,
+  visibility: Visibility,
+  suggestions: readonly Suggestion[],
+): Promise<readonly Suggestion[]> {
+  const changes = suggestions.flatMap((suggestion) => suggestion.changes);
+  const uids = new Set(changes.flatMap((change) => (change.kind === 'evict' ? change.uids : [])));
+  if (uids.size === 0) return suggestions;
+  const names = new Map<string, string>();
+  for (const { metadata } of cache.of(resources.pods).list())
+    if (uids.has(metadata.uid) && (await visibility.scopeOf(resources.pods.resource, metadata)) !== undefined)
+      names.set(metadata.uid, `${metadata.namespace}/${metadata.name}`);
+  return suggestions.map((suggestion) => withVisiblePods(suggestion, (uid) => names.get(uid)));
 }
 
 /** The best nodes, or the nearest misses; what the others are is in the counts. */

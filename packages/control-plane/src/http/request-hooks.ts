@@ -7,7 +7,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { ExtensionApis } from '../aggregation/extension-apis.ts';
 import type { AuditTrail } from '../audit/audit-trail.ts';
 import { ownPageSession } from '../browser/session-cookie.ts';
-import type { Authenticate, Authorize } from './access.ts';
+import type { Authenticate, Authorize, Decision } from './access.ts';
 import { logAccess } from './access-log.ts';
 import type { ActiveRequests } from './active-requests.ts';
 import type { ConcurrencyLimit } from './concurrency-limit.ts';
@@ -76,7 +76,7 @@ export function requestHooks(options: RequestHooksOptions): RequestHooks {
       const { own, requester } = await sender(options, request);
       state.requester = requester;
       if (requester !== own) state.impersonator = own;
-      await permit(options.authorize, requester, state.target.attributes);
+      state.decision = await permit(options.authorize, requester, state.target);
       const place = limits[state.target.kind].enter();
       if (place === undefined) throw tooManyRequests('Too many requests, please try again later.', retryAfterSeconds);
       state.place = place;
@@ -110,7 +110,7 @@ function keepAdmitted(
     sender: own,
     async admit() {
       const { requester } = await sender(options, request);
-      await permit(options.authorize, requester, stateOf(request).target.attributes);
+      await permit(options.authorize, requester, stateOf(request).target);
     },
     end() {
       request.log.info('a stream ends: who opened it may not have it any more');
@@ -156,12 +156,19 @@ async function identify(authenticate: Authenticate, request: FastifyRequest, { p
   return requester;
 }
 
-async function permit(authorize: Authorize, requester: Requester, attributes: Access): Promise<void> {
-  const { allowed, reason } = await authorize(requester, attributes);
-  if (allowed) return;
-  const refusal = refusalOf(requester, attributes);
-  if (reason === undefined) throw refusal;
-  throw new ApiError('Forbidden', `${refusal.message}: ${reason}`, refusal.status.details);
+/** Rejects with 403 unless the user may make the request. */
+export async function permit(
+  authorize: Authorize,
+  requester: Requester,
+  { attributes, equivalent }: Pick<RequestTarget, 'attributes' | 'equivalent'>,
+): Promise<Decision> {
+  const decision = await authorize(requester, equivalent ?? attributes);
+  if (decision.allowed) return decision;
+  const byPath = equivalent === undefined ? decision : await authorize(requester, attributes, 'cached');
+  if (byPath.allowed) return byPath;
+  const refusal = refusalOf(requester, equivalent ?? attributes);
+  if (decision.reason === undefined) throw refusal;
+  throw new ApiError('Forbidden', `${refusal.message}: ${decision.reason}`, refusal.status.details);
 }
 
 function refusalOf({ user }: Requester, { verb, path, resource }: Access): ApiError {

@@ -1,5 +1,6 @@
 import type { Requester } from '@berth/registry';
 import type { FastifyRequest } from 'fastify';
+import type { Decision } from './access.ts';
 import type { RequestTarget } from './request-target.ts';
 
 /** What the hooks know of a request and hand on to its handler. */
@@ -7,6 +8,8 @@ export interface RequestState {
   readonly startedMs: number;
   readonly target: RequestTarget;
   requester: Requester | undefined;
+  /** The result of authorization, once the request is allowed. */
+  decision?: Decision;
   /** Who sent the request, when he asked to be taken for somebody else. */
   impersonator?: Requester;
   /** What webhooks and policies want to have noted. */

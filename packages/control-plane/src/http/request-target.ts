@@ -6,6 +6,8 @@ import { parseResourcePath, type ResourcePath } from './resource-path.ts';
 /** What a request is about, told from its method and address alone: for access, limits, metrics and the log. */
 export interface RequestTarget {
   readonly attributes: Access;
+  /** A permission on a resource that allows this path too, besides a permission on the path itself. */
+  readonly equivalent?: Access;
   readonly path?: ResourcePath;
   readonly labels: RequestLabels;
   /** `longRunning`: has no end of its own, and its duration says nothing. */
@@ -80,11 +82,20 @@ function resourceLabels(path: ResourcePath): Omit<RequestLabels, 'verb'> {
 }
 
 function besideTheApi(method: string, path: string): RequestTarget {
+  const equivalent = method === 'GET' ? explainedPod(path) : undefined;
   return {
     attributes: { verb: method.toLowerCase(), path },
+    ...(equivalent === undefined ? {} : { equivalent }),
     labels: { verb: method, ...noResource },
     kind: method === 'GET' || method === 'HEAD' ? 'readOnly' : 'mutating',
   };
+}
+
+/** A user who may get a pod may have its placement explained. Valid names need no percent-encoding, so the router reads the same names. */
+function explainedPod(path: string): Access | undefined {
+  const [, namespace, name] = /^\/berth\/v1\/explain\/([-a-z0-9]+)\/([-.a-z0-9]+)\/?$/.exec(path) ?? [];
+  if (namespace === undefined || name === undefined) return undefined;
+  return { verb: 'get', path, resource: { group: '', version: 'v1', plural: 'pods', namespace, name } };
 }
 
 const verbByMethod: Readonly<Record<string, string>> = {

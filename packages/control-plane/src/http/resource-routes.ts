@@ -20,6 +20,7 @@ import {
   updateObject,
 } from './object-handlers.ts';
 import { podLog } from './pod-log.ts';
+import { ReadScope } from './read-scope.ts';
 import { receiveBody } from './received-body.ts';
 import { isLarge, largeText } from './request-body.ts';
 import { stateOf } from './request-state.ts';
@@ -76,17 +77,19 @@ export function resourceRoutes(app: FastifyInstance, server: ServerParts): void 
   app.removeAllContentTypeParsers();
   app.addContentTypeParser('*', receiveBody(server.limits.bodyBytes));
   const serve = async (request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> => {
-    const { target, requester } = stateOf(request);
-    if (target.path === undefined || requester === undefined) throw routeNotFound();
+    const { decision, target, requester } = stateOf(request);
+    if (target.path === undefined || requester === undefined || decision === undefined) throw routeNotFound();
     const warnings = warningHeader(reply);
     using _large = isLarge(request) ? server.largeBodies.begin() : undefined;
     const text = isLarge(request) ? await largeText(server, request) : undefined;
+    const kind = kindAt(server, target.path);
     const call: ApiCall = {
       server,
       path: target.path,
-      kind: kindAt(server, target.path),
+      kind,
       query: request.query as Query,
       requester,
+      scope: new ReadScope(server, { requester, kind, access: target.attributes, decision }),
       request,
       reply,
       ...(text === undefined ? {} : { largeText: text }),

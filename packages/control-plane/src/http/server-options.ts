@@ -11,6 +11,7 @@ import type { RulesOf } from '../security/authorization.ts';
 import type { ServiceAccountTokens } from '../security/service-account-tokens.ts';
 import type { Authenticate, Authorize } from './access.ts';
 import type { Readiness } from './readiness.ts';
+import type { ServerParts } from './server-parts.ts';
 import type { OpenStream } from './stream-port.ts';
 import type { OpenTunnel } from './tunnel-port.ts';
 
@@ -48,7 +49,7 @@ export interface RouteExtension {
   /** Answered to everybody: the route itself must establish who asks (join, renewal). */
   open?(app: FastifyInstance): void | Promise<void>;
   /** Behind authentication and authorisation, by path. */
-  guarded?(app: FastifyInstance): void | Promise<void>;
+  guarded?(app: FastifyInstance, server: ServerParts): void | Promise<void>;
 }
 
 /** PEM texts. */

@@ -1,11 +1,11 @@
 import { badRequest } from '@berth/api';
-import { keyOf, type PastChange, parseStorageKey, type Query, queryText } from '@berth/registry';
-import { prefixRange } from '@berth/store';
+import { keyOf, parseStorageKey, type Query, queryText } from '@berth/registry';
+import { prefixRange, type Revision, revision } from '@berth/store';
 import type { FastifyInstance } from 'fastify';
 import { type ChangeList, changeList } from './history-handlers.ts';
 import { stateOf } from './request-state.ts';
 import type { ServerParts } from './server-parts.ts';
-import { visibility } from './visibility.ts';
+import { Visibility } from './visibility.ts';
 
 /** Written all the time, and about something else that has its own history. */
 const unasked = new Set(['events', 'leases.coordination.k8s.io', 'endpoints', 'endpointslices.discovery.k8s.io']);
@@ -18,16 +18,34 @@ export function timelineRoutes(app: FastifyInstance, server: ServerParts): void 
     const query = request.query as Query;
     const namespace = queryText(query, 'namespace');
     const kinds = wantedKinds(server, query);
-    const maySee = visibility(server, requester, 'list');
-    return await changeList(server, query, prefixRange('/registry/'), {
-      wants(key) {
-        const place = parseStorageKey(key);
+    const isWanted = (resource: string): boolean => kinds?.has(resource) ?? !unasked.has(resource);
+    const visibility = new Visibility(server, requester, 'list');
+    return await changeList(server, query, {
+      range: prefixRange('/registry/'),
+      firstRevision:
+        namespace === undefined ? revision(0) : await firstVisible(server, visibility, namespace, isWanted),
+      async wants({ event, revision: at }) {
+        const place = parseStorageKey(keyOf(event));
         if (place === undefined || (namespace !== undefined && place.namespace !== namespace)) return false;
-        return kinds === undefined ? !unasked.has(place.resource) : kinds.has(place.resource);
+        return isWanted(place.resource) && (await visibility.showsChange(keyOf(event), at));
       },
-      shows: ({ event }: PastChange) => maySee(keyOf(event)),
     });
   });
+}
+
+/** The first revision at which the user may see any wanted change in a namespace, so that nothing older is searched. */
+async function firstVisible(
+  { registry, store }: ServerParts,
+  visibility: Visibility,
+  namespace: string,
+  isWanted: (resource: string) => boolean,
+): Promise<Revision> {
+  let first: number = store.status().revision;
+  for (const { namespaced, resource } of registry.kinds.all) {
+    const scope = namespaced && isWanted(resource) ? await visibility.scopeOf(resource, { namespace }) : undefined;
+    if (scope !== undefined) first = Math.min(first, await scope.firstRevision());
+  }
+  return revision(first);
 }
 
 /** `kinds=pods,deployments.apps`; undefined: all that are worth a line. */

@@ -1,36 +1,59 @@
-import { parseStorageKey, type Requester } from '@berth/registry';
-import type { ServerParts } from './server-parts.ts';
+import type { Kind } from '@berth/api';
+import { type KindDirectory, type ObjectName, parseStorageKey, type Requester } from '@berth/registry';
+import { ReadScope, type ScopeParts } from './read-scope.ts';
+
+type VisibilityParts = ScopeParts & { readonly registry: { readonly kinds: KindDirectory } };
 
 /**
- * Whether somebody may see objects that an answer tells of besides what was asked for: each by its own name with `get`, all of a kind in a namespace
- * with `list`. The same question is asked once.
+ * Authorizes the objects that an answer mentions besides the one that was asked for: with `get` each by its name, with `list` by kind and
+ * namespace. One instance serves one request, and asks each question once.
  */
-export function visibility(
-  { authorize, registry }: Pick<ServerParts, 'authorize' | 'registry'>,
-  requester: Requester,
-  verb: 'get' | 'list',
-): (key: string) => Promise<boolean> {
-  const known = new Map<string, Promise<boolean>>();
-  return (key) => {
-    const { name, namespace, resource = '' } = parseStorageKey(key) ?? {};
-    const kind = registry.kinds.all.find((each) => each.resource === resource);
-    if (kind === undefined) return Promise.resolve(false);
+export class Visibility {
+  readonly #parts: VisibilityParts;
+  readonly #requester: Requester;
+  readonly #verb: 'get' | 'list';
+  readonly #scopes = new Map<string, Promise<ReadScope | undefined>>();
+  /** The first refusal has brought the roles up to date, so further ones need no quorum read. */
+  #freshness: 'cached' | undefined;
+
+  constructor(parts: VisibilityParts, requester: Requester, verb: 'get' | 'list') {
+    this.#parts = parts;
+    this.#requester = requester;
+    this.#verb = verb;
+  }
+
+  /** Whether the user may see the change of a storage key at a revision. */
+  async showsChange(key: string, at: number): Promise<boolean> {
+    const place = parseStorageKey(key);
+    const scope = place === undefined ? undefined : await this.scopeOf(place.resource, place);
+    return scope !== undefined && at >= (await scope.firstRevision());
+  }
+
+  /** Undefined when the user may not read there, or the resource is not served. */
+  scopeOf(resource: string, { name, namespace }: Partial<ObjectName>): Promise<ReadScope | undefined> {
+    const place = {
+      ...(namespace === undefined ? {} : { namespace }),
+      ...(this.#verb === 'list' || name === undefined ? {} : { name }),
+    };
+    const question = `${resource}/${namespace ?? ''}/${place.name ?? ''}`;
+    let scope = this.#scopes.get(question);
+    if (scope === undefined) {
+      const kind = this.#parts.registry.kinds.all.find((each) => each.resource === resource);
+      scope = kind === undefined ? Promise.resolve(undefined) : this.#authorize(kind, place);
+      this.#scopes.set(question, scope);
+    }
+    return scope;
+  }
+
+  async #authorize(kind: Kind, place: Partial<ObjectName>): Promise<ReadScope | undefined> {
     const { group, plural, version } = kind;
-    const question = verb === 'get' ? key : `${resource}/${namespace ?? ''}`;
-    const asked =
-      known.get(question) ??
-      authorize(requester, {
-        verb,
-        path: '',
-        resource: {
-          group,
-          version,
-          plural,
-          ...(namespace === undefined ? {} : { namespace }),
-          ...(verb === 'get' && name !== undefined ? { name } : {}),
-        },
-      }).then(({ allowed }) => allowed);
-    known.set(question, asked);
-    return asked;
-  };
+    // As in requests, a role in a namespace covers the Namespace object itself.
+    const own = kind.resource === 'namespaces' && place.name !== undefined ? { namespace: place.name } : {};
+    const access = { verb: this.#verb, path: '', resource: { group, version, plural, ...place, ...own } };
+    const requester = this.#requester;
+    const decision = await this.#parts.authorize(requester, access, this.#freshness);
+    if (decision.allowed) return new ReadScope(this.#parts, { requester, kind, access, decision });
+    this.#freshness = 'cached';
+    return undefined;
+  }
 }

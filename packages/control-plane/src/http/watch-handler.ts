@@ -3,7 +3,6 @@ import {
   parseWatchOptions,
   type Selection,
   ShownEvents,
-  selectionOf,
   showAll,
   type WatchOptions,
 } from '@berth/registry';
@@ -13,7 +12,6 @@ import type { Answer } from './answer.ts';
 import { contentTypes } from './answer-form.ts';
 import { type ApiCall, formOf, includedObject } from './api-call.ts';
 import { readConsistency } from './read-consistency.ts';
-import type { ResourcePath } from './resource-path.ts';
 import { lingerMs, type StreamedResponse } from './response-stream.ts';
 import { type WatchForm, watchForm } from './watch-form.ts';
 import { startWatch, type WatchStart } from './watch-start.ts';
@@ -25,17 +23,14 @@ const initialEventsEnd = { 'k8s.io/initial-events-end': 'true' } as const;
 
 /** Answers changes as they happen, until the client leaves, its time is up or the server closes. */
 export async function watchObjects(call: ApiCall): Promise<Answer> {
-  const { server, kind, path, query, request } = call;
+  const { server, kind, query, request, scope } = call;
   const options = parseWatchOptions(query);
-  const fieldSelector = [selectedName(path), options.fieldSelector].filter((each) => each !== undefined).join(',');
-  const selection = selectionOf(kind, {
-    ...options,
-    fieldSelector,
-    ...(path.namespace === undefined ? {} : { namespace: path.namespace }),
-  });
+  const selection = scope.select(options);
   const form = formOf(call);
   const { initial, ...from } = await startWatch(server.store, selection, options, readConsistency(query));
-  const start = { ...from, initial: await showAll(kind, initial) };
+  // A watch that begins with a state has not asked for the past.
+  const limit = from.resumes ? await scope.limitAfter(from.revision) : undefined;
+  const start = { ...from, initial: await showAll(kind, initial), hiddenUpTo: limit?.revision ?? 0 };
   const contentType = contentTypes[form.encoding];
   const response = await openResponse(call, { contentType, protocols: 'any', messages: 'text' });
   const lines = watchForm(kind, form, includedObject(query), server.world);
@@ -46,17 +41,13 @@ export async function watchObjects(call: ApiCall): Promise<Answer> {
   return { kind: 'streamed' };
 }
 
-function selectedName({ watched }: ResourcePath): string | undefined {
-  return watched?.name === undefined ? undefined : `metadata.name=${watched.name}`;
-}
-
 async function followUntilEnd(
   call: ApiCall,
   response: StreamedResponse,
   form: WatchForm,
   selection: Selection,
   options: WatchOptions,
-  start: WatchStart,
+  start: WatchStart & { readonly hiddenUpTo: number },
 ): Promise<void> {
   const { world, streams, limits, metrics } = call.server;
   const ended = Promise.withResolvers<WatchEnd>();
@@ -79,6 +70,7 @@ async function followUntilEnd(
   sink = new WatchStream({
     response,
     start: start.revision,
+    hiddenUpTo: start.hiddenUpTo,
     encodings: call.server.encodings,
     form,
     selects: selection.selects,

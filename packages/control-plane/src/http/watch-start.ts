@@ -11,6 +11,8 @@ export interface WatchStart {
   readonly revision: Revision;
   /** The client waits for a bookmark that says that the initial state is complete. */
   readonly announceEnd: boolean;
+  /** The client has named the revision, which may lie far back. */
+  readonly resumes: boolean;
 }
 
 /**
@@ -29,12 +31,12 @@ export async function startWatch(
   if (wantsState) {
     const version = resourceVersion === undefined ? {} : { resourceVersion };
     const { items, revision } = await listObjects(store, selection, version, fresh);
-    return { initial: items, revision, announceEnd: sendInitialEvents === true };
+    return { initial: items, revision, announceEnd: sendInitialEvents === true, resumes: false };
   }
   const revision = await startRevision(store, selection, resourceVersion, fresh);
   const { compactRevision } = store.status();
   if (revision < compactRevision) throw resourceVersionTooOld(String(revision), String(compactRevision));
-  return { initial: [], revision, announceEnd: false };
+  return { initial: [], revision, announceEnd: false, resumes: revision === resourceVersion };
 }
 
 async function startRevision(

@@ -13,6 +13,8 @@ export interface WatchStreamOptions {
   readonly bookmarks: boolean;
   /** What the client has already. */
   readonly start: Revision;
+  /** The user may not see changes up to this revision. If there is one, the watch ends with 410 and the client lists again. */
+  readonly hiddenUpTo?: number;
   /** Counts what was sent. */
   onSent(events: number): void;
   /** Last call. */
@@ -24,6 +26,7 @@ export class WatchStream implements WatchSink {
   readonly #options: WatchStreamOptions;
   /** How far the client has come. */
   #place: Revision;
+  #isExpired = false;
 
   constructor(options: WatchStreamOptions) {
     this.#options = options;
@@ -35,11 +38,13 @@ export class WatchStream implements WatchSink {
    * have the same resourceVersion.
    */
   events(events: readonly StoreEvent[], revision: Revision): boolean {
-    const { response, encodings, form, selects, onSent } = this.#options;
+    const { response, encodings, form, selects, hiddenUpTo = 0, onSent } = this.#options;
     const lines = events.flatMap((event) => {
       const transition = transitionOf(event, selects);
       return transition === undefined ? [] : [encodings.of(event, transition, form)];
     });
+    this.#isExpired ||= lines.length > 0 && revision <= hiddenUpTo;
+    if (this.#isExpired) return false;
     if (lines.length > 0 && !response.offer(...lines)) return false;
     this.#place = revision;
     onSent(lines.length);
@@ -58,9 +63,9 @@ export class WatchStream implements WatchSink {
   }
 
   end(reason: WatchEnd): void {
-    const error = refusalOf(reason);
+    const error = this.#isExpired ? expired() : refusalOf(reason);
     if (error !== undefined) this.#options.response.offer(errorLine(error.status));
-    this.#options.onEnd(reason);
+    this.#options.onEnd(this.#isExpired ? { kind: 'closed' } : reason);
   }
 }
 

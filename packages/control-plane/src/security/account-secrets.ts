@@ -1,5 +1,5 @@
-import { resources, type Secret } from '@berth/api';
-import { type AdmissionRequest, type AdmissionStep, decodeStored, storageKey } from '@berth/registry';
+import { type Kind, resources, type Secret } from '@berth/api';
+import { type AdmissionRequest, type AdmissionStep, decodeStored, type StoredBytes, storageKey } from '@berth/registry';
 import type { ServiceAccountTokens } from './service-account-tokens.ts';
 
 const tokenType = 'kubernetes.io/service-account-token';
@@ -37,6 +37,15 @@ export function accountSecrets({ authorities, tokens }: AccountSecretsOptions): 
       draft['data'] = { ...data, 'ca.crt': base64(authorities()), namespace: base64(namespace), token: base64(token) };
     },
   };
+}
+
+/** A new object as its creator is shown it: a service account token Secret has no token. Other objects are unchanged. */
+export function withoutIssuedToken({ resource }: Kind, created: StoredBytes): StoredBytes {
+  if (resource !== resources.secrets.resource) return created;
+  const secret = JSON.parse(Buffer.from(created.value).toString()) as Secret;
+  if (secret.type !== tokenType || secret.data?.['token'] === undefined) return created;
+  const { token: _, ...data } = secret.data;
+  return { value: Buffer.from(JSON.stringify({ ...secret, data })), modRevision: created.modRevision };
 }
 
 async function accountOf(

@@ -26,13 +26,13 @@ export interface RoleAuthorityOptions {
  * counts. Nodes have no business at the API, whatever roles say: what an agent needs it gets through its session, filtered to its own pods.
  */
 export function roleAuthority({ cache, newest }: RoleAuthorityOptions): Authorize {
-  return async (requester, access) => {
+  return async (requester, access, freshness) => {
     if (isAlmighty(requester)) return { allowed: true };
     if (requester.groups.includes(groups.nodes))
       return { allowed: false, reason: 'a node is served by the agent gateway, not by the API' };
     if (cache.synced) {
       const decision = decide(cache, requester, access);
-      if (decision.allowed) return decision;
+      if (decision.allowed || freshness === 'cached') return decision;
     }
     await newest();
     if (!cache.synced) throw serviceUnavailable('this server has not read the roles yet: ask again, or another one');
@@ -76,12 +76,17 @@ function accountNamed(user: string): Requester {
   return { user, groups: ['system:serviceaccounts', `system:serviceaccounts:${namespace}`, 'system:authenticated'] };
 }
 
+/** Grants for the whole cluster come first, so a RoleBinding decides only when none of them allows the request. */
 function decide(cache: RoleCache, requester: Requester, access: Access): Decision {
   const missing = new Set<string>();
-  for (const { binding, roleName, rules } of grantsOf(cache, requester, access.resource?.namespace)) {
+  for (const { binding, isEverywhere, roleName, rules } of grantsOf(cache, requester, access.resource?.namespace)) {
     if (rules === undefined) missing.add(`${binding} names ${roleName}, which does not exist`);
     else if (rules.some((rule) => ruleAllows(rule, access)))
-      return { allowed: true, reason: `RBAC: allowed by ${binding} of ${roleName}` };
+      return {
+        allowed: true,
+        reason: `RBAC: allowed by ${binding} of ${roleName}`,
+        ...(isEverywhere ? {} : { isNamespaced: true }),
+      };
   }
   return missing.size === 0 ? { allowed: false } : { allowed: false, reason: `RBAC: ${[...missing].join(', ')}` };
 }

@@ -7,7 +7,7 @@ import { LoopCluster, node, webDeployment } from './loop-cluster.ts';
 async function causesOf(cluster: LoopCluster, name: string): Promise<Pick<CauseChain, 'origin'> & { by: string[] }> {
   const place = { namespace: 'default', name };
   const { past } = cluster.registry.typed;
-  const { origin, steps } = await past.causes(resources.pods, place, undefined, { kind: 'linearizable' });
+  const { origin, steps } = await past.causes(resources.pods, place, { fresh: { kind: 'linearizable' } });
   return { origin, by: steps.map(({ cause }) => parseCause(cause).name ?? '') };
 }
 

@@ -10,9 +10,10 @@ import { openServer, type ServerFixture } from '../http/server-fixture.ts';
 async function serverWith(nodes: Readonly<Record<string, string>>): Promise<ServerFixture> {
   const server: ServerFixture = await openServer({
     extend: {
-      guarded: (app) =>
+      guarded: (app, parts) =>
         placementRoutes(
           app,
+          parts,
           new PlacementQuestions({
             // The server makes its cache itself, after its routes.
             cache: {

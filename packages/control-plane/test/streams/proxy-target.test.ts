@@ -43,3 +43,26 @@ test.each([
 test.each(['0.0.0.0', '127.0.0.2', '169.254.1.1', '224.0.0.1', '::1'])('an endpoint at %s is no target', (address) => {
   expect(() => serviceTarget('web:80', address)).toThrow(`address not allowed: ${address}`);
 });
+
+/** Of a service in `a` whose only endpoint, 10.244.0.7, refers to a pod. */
+function referredWay(namespace: string, podIP: string): ProxyTarget['way'] {
+  const endpoints = [{ addresses: ['10.244.0.7'], targetRef: { kind: 'Pod', namespace, name: 'web' } }];
+  const objects: Readonly<Record<string, object>> = {
+    'a/front': { spec: { ports: [{ port: 9000 }] } },
+    [`${namespace}/web`]: { metadata: { uid: 'u' }, spec: { nodeName: 'n' }, status: { podIP } },
+  };
+  const cache = {
+    of: () => ({ get: (key: string) => objects[key], labelled: () => [{ ports: [{ port: 9000 }], endpoints }] }),
+  };
+  const server = { cache, world: { random: { integer: () => 0 } } } as unknown as ProxyQuestion['server'];
+  return proxyTarget({
+    path: { plural: 'services', namespace: 'a', name: 'front:9000' } as ProxyQuestion['path'],
+    server,
+  }).way;
+}
+
+test('a targetRef leads into a pod only if that is in the namespace of the service and has the address', () => {
+  expect(referredWay('a', '10.244.0.7')).toEqual({ kind: 'node', nodeName: 'n', podUid: 'u' });
+  expect(referredWay('b', '10.244.0.7')).toEqual({ kind: 'address', address: '10.244.0.7' });
+  expect(() => referredWay('a', '10.244.0.8')).toThrow('no endpoints available');
+});

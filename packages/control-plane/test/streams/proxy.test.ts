@@ -18,6 +18,9 @@ beforeEach(async () => {
       answer.writeHead(200, { 'content-type': 'text/html' });
       answer.write('<a class=x hr');
       answer.end('ef="/there">/there</a><img src=\'/b.png\'><a href="//other/">\u00e4</a>');
+    } else if (asked.url === '/login') {
+      answer.setHeader('set-cookie', ['own=1', '__Host-berth-session=planted; Path=/; Secure']);
+      answer.writeHead(200, { 'content-security-policy': 'img-src *', 'clear-site-data': '"*"' }).end();
     } else if (asked.url === '/moved') answer.writeHead(302, { location: '/there?a=b' }).end();
     else {
       const { authorization = 'nobody', host: name } = asked.headers;
@@ -38,11 +41,19 @@ async function ask(
   path: string,
   method = 'GET',
   body?: Buffer,
+  headers: Readonly<Record<string, string>> = {},
 ): Promise<{ readonly answer: IncomingMessage; readonly body: string }> {
   const { address, admin, ca } = host.server;
-  const call = secureRequest({ ...address, path, method, ca, ...admin, servername: 'localhost', agent: false }).end(
-    body,
-  );
+  const call = secureRequest({
+    ...address,
+    path,
+    method,
+    headers,
+    ca,
+    ...admin,
+    servername: 'localhost',
+    agent: false,
+  }).end(body);
   const [answer] = (await once(call, 'response')) as [IncomingMessage];
   return { answer, body: await text(answer) };
 }
@@ -88,6 +99,22 @@ describe('a request through the API', () => {
     );
   });
 
+  test('gives a page no scripts and no cookies on the origin of the API', async () => {
+    const { headers } = (await ask(`${objects}/pods/box:${port}/proxy/login`)).answer;
+    expect([headers['content-security-policy'], headers['set-cookie'], headers['clear-site-data']]).toEqual([
+      'img-src *, sandbox',
+      undefined,
+      undefined,
+    ]);
+  });
+
+  test('leaves a page its scripts and its own cookies behind kubectl proxy', async () => {
+    const { headers } = (
+      await ask(`${objects}/pods/box:${port}/proxy/login`, 'GET', undefined, { 'x-forwarded-for': '127.0.0.1' })
+    ).answer;
+    expect([headers['content-security-policy'], headers['set-cookie']]).toEqual(['img-src *', ['own=1']]);
+  });
+
   test('to a service reaches one of its ready pods, by the number or the name of its port', async () => {
     const { call } = host.server.server;
     await call('POST', `${objects}/services`, {
@@ -99,6 +126,12 @@ describe('a request through the API', () => {
       503,
       'no endpoints available for service "web:80"',
     ]);
+    await call(
+      'PATCH',
+      `${objects}/pods/box/status`,
+      { status: { podIP: '10.0.0.1' } },
+      { 'content-type': 'application/merge-patch+json' },
+    );
     await call('POST', `/apis/discovery.k8s.io/v1/namespaces/default/endpointslices`, {
       metadata: { name: 'web-1', labels: { 'kubernetes.io/service-name': 'web' } },
       addressType: 'IPv4',

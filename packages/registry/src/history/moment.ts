@@ -50,8 +50,8 @@ export async function present(store: Store, consistency: Consistency): Promise<R
 }
 
 /** Where the kept history begins; undefined while nothing has happened. */
-export async function oldestMoment(store: Store): Promise<Moment | undefined> {
-  const from = revision(Math.max(1, store.status().compactRevision));
+export async function oldestMoment(store: Store, notBefore = 0): Promise<Moment | undefined> {
+  const from = revision(Math.max(1, notBefore, store.status().compactRevision));
   const [first] = (await store.history({ from, limit: 1 })).transactions;
   return first === undefined ? undefined : { revision: first.revision, wallMs: first.wallMs };
 }

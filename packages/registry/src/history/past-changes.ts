@@ -12,6 +12,7 @@ import {
   type Transaction,
 } from '@berth/store';
 import { parseCause } from './cause.ts';
+import { keyOf } from './cause-chain.ts';
 import { present } from './moment.ts';
 
 /** One change of one key. */
@@ -23,8 +24,8 @@ export interface PastChange {
 }
 
 export interface PastChangesRequest extends KeyRange {
-  /** Of the keys in the range only these. */
-  readonly wants?: (key: string) => boolean;
+  /** Of the changes in the range only these. Others do not count towards the limit. */
+  readonly wants?: (change: PastChange) => boolean | Promise<boolean>;
   /** Only what was caused so: `user`, `controller`… */
   readonly by?: string;
   /** Only what happened before this revision; absent: up to the present. */
@@ -43,10 +44,14 @@ export interface PastChanges {
   readonly before?: Revision;
 }
 
-/** Transactions read at once while something is looked for. */
+/** Transactions read at once while something is looked for, and their size unless there is only one. */
 const blockTransactions = 256;
-/** One question looks through so many revisions: who wants to know more asks again from there. */
+const blockBytes = 8 * 1024 * 1024;
+/** One request looks through so many revisions and bytes: a client that wants more asks again from there. */
 const searchedMax = 20_000;
+const searchedBytesMax = 64 * 1024 * 1024;
+/** A request ends once the old and new values of the changes that it has found are this large. */
+export const foundBytesMax: number = 16 * 1024 * 1024;
 
 /** What is still to be looked at: everything up to `upTo`, or that transaction alone when it is known to be the next one. */
 interface Search {
@@ -60,38 +65,48 @@ interface Search {
  */
 export async function pastChanges(store: Store, request: PastChangesRequest): Promise<PastChanges> {
   const range = boundedRange(request);
-  const isWanted = (event: StoreEvent): boolean => {
-    const key = event.kind === 'put' ? event.kv.key : event.key;
-    return inRange(range, key) && (request.wants?.(key) ?? true);
-  };
   const isSingle = request.to === undefined;
+  const reader = new BackwardReader(store);
   const changes: PastChange[] = [];
+  let foundBytes = 0;
+  const isFull = (): boolean => changes.length >= request.limit || foundBytes >= foundBytesMax;
   let search = await beginning(store, request);
-  for (let searched = 0; changes.length < request.limit && searched < searchedMax; ) {
+  while (!isFull() && !reader.isExhausted) {
     const { compactRevision, gaps = [] } = store.status();
     const floor = Math.max(2, compactRevision, (request.after ?? 0) + 1);
     const gap = gapAt(gaps, search.upTo);
     if (gap !== undefined) search = { upTo: gap.from - 1, isNext: false };
     if (search.upTo < floor) return { changes };
-    const from = search.isNext ? search.upTo : Math.max(floor, search.upTo - blockTransactions + 1);
-    const block = await transactionsBetween(store, from, search.upTo);
+    const block = await reader.endingAt(search.upTo, search.isNext ? search.upTo : floor);
     if (block === undefined) return { changes };
-    searched += search.upTo - from + 1;
-    search = { upTo: from - 1, isNext: false };
-    for (const transaction of block.toReversed()) {
-      const isBy = request.by === undefined || parseCause(transaction.cause).kind === request.by;
-      const found = isBy ? transaction.events.filter(isWanted) : [];
-      changes.push(...found.map((event) => changeOf(transaction, event)));
-      const replaced = found[0]?.previous?.modRevision;
-      if (found.length === 0 || (!isSingle && changes.length < request.limit)) continue;
-      search =
-        isSingle && replaced !== undefined
-          ? { upTo: replaced, isNext: true }
-          : { upTo: transaction.revision - 1, isNext: false };
+    search = { upTo: block.from - 1, isNext: false };
+    for (const transaction of block.transactions.toReversed()) {
+      const events = transaction.events.filter((event) => inRange(range, keyOf(event)));
+      if (events.length === 0) continue;
+      const found = await wantedChanges(transaction, events, request);
+      changes.push(...found);
+      if (found.length > 0) foundBytes += transaction.bytes;
+      if (!isSingle && !isFull()) continue;
+      const replaced = isSingle ? events[0]?.previous?.modRevision : undefined;
+      search = { upTo: replaced ?? transaction.revision - 1, isNext: replaced !== undefined };
       break;
     }
   }
   return { changes, before: revision(search.upTo + 1) };
+}
+
+async function wantedChanges(
+  { cause, revision: at, wallMs }: Transaction,
+  events: readonly StoreEvent[],
+  { by, wants }: PastChangesRequest,
+): Promise<readonly PastChange[]> {
+  if (by !== undefined && parseCause(cause).kind !== by) return [];
+  const wanted: PastChange[] = [];
+  for (const event of events) {
+    const change = { revision: at, wallMs, cause, event };
+    if (wants === undefined || (await wants(change))) wanted.push(change);
+  }
+  return wanted;
 }
 
 async function beginning(store: Store, { before, fresh, from, to }: PastChangesRequest): Promise<Search> {
@@ -102,26 +117,60 @@ async function beginning(store: Store, { before, fresh, from, to }: PastChangesR
   return { upTo: kvs[0]?.modRevision ?? newest, isNext: kvs[0] !== undefined };
 }
 
-/** Both revisions included; undefined when they were forgotten meanwhile. */
-async function transactionsBetween(
-  store: Store,
-  from: number,
-  to: number,
-): Promise<readonly Transaction[] | undefined> {
-  const found: Transaction[] = [];
-  try {
-    for (let next = from; next <= to; ) {
-      const page = await store.history({ from: revision(next), limit: to - next + 1 });
-      found.push(...page.transactions.filter((transaction) => transaction.revision <= to));
-      next = page.through + 1;
-    }
-    return found;
-  } catch (error) {
-    if (error instanceof StoreError && error.code === 'compacted') return undefined;
-    throw error;
-  }
+interface Block {
+  readonly from: number;
+  readonly transactions: readonly Transaction[];
 }
 
-function changeOf({ cause, revision: at, wallMs }: Transaction, event: StoreEvent): PastChange {
-  return { revision: at, wallMs, cause, event };
+/** Reads the history from new to old in blocks of bounded size. The store reads only forwards, so a block that turns out too large is read again, shorter. */
+class BackwardReader {
+  readonly #store: Store;
+  #length = blockTransactions;
+  #revisions = 0;
+  #bytes = 0;
+
+  constructor(store: Store) {
+    this.#store = store;
+  }
+
+  get isExhausted(): boolean {
+    return this.#revisions >= searchedMax || this.#bytes >= searchedBytesMax;
+  }
+
+  /** A block that ends at `to` and begins at `floor` or later; undefined when it was compacted meanwhile. */
+  async endingAt(to: number, floor: number): Promise<Block | undefined> {
+    try {
+      for (;;) {
+        const from = Math.max(floor, to - this.#length + 1);
+        const transactions = await this.#between(from, to);
+        if (transactions === undefined) continue;
+        this.#revisions += to - from + 1;
+        return { from, transactions };
+      }
+    } catch (error) {
+      if (error instanceof StoreError && error.code === 'compacted') return undefined;
+      throw error;
+    }
+  }
+
+  /** Both revisions included. Undefined when they are too large; the next block is then shorter. */
+  async #between(from: number, to: number): Promise<readonly Transaction[] | undefined> {
+    const found: Transaction[] = [];
+    let bytes = 0;
+    for (let next = from; next <= to; ) {
+      const page = await this.#store.history({ from: revision(next), limit: to - next + 1 });
+      for (const transaction of page.transactions) {
+        if (transaction.revision > to) break;
+        found.push(transaction);
+        bytes += transaction.bytes;
+        this.#bytes += transaction.bytes;
+        if (bytes <= blockBytes || from === to) continue;
+        this.#length = Math.ceil((to - from + 1) / 4);
+        return undefined;
+      }
+      next = page.through + 1;
+    }
+    if (bytes < blockBytes / 4) this.#length = Math.min(blockTransactions, this.#length * 2);
+    return found;
+  }
 }

@@ -15,19 +15,23 @@ import { valueAt } from './past-value.ts';
 export interface Past {
   /** See `findMoment`. */
   moment(text: string, fresh: Consistency): Promise<Moment>;
-  /** Where the kept history begins; undefined while nothing has happened. */
-  oldest(): Promise<Moment | undefined>;
+  /** Where the kept history begins, at `notBefore` at the earliest; undefined while nothing has happened. */
+  oldest(notBefore?: Revision): Promise<Moment | undefined>;
   read<T extends ApiObject>(kind: Kind<T>, name: ObjectName, at: Revision): Promise<Written<T>>;
   /** What happened to the keys of a range, newest first. */
   changes(request: PastChangesRequest): Promise<PastChanges>;
-  /** What the last change of an object before a revision followed from; 404 when nothing is known of it. */
-  causes(kind: Kind, name: ObjectName, before: Revision | undefined, fresh: Consistency): Promise<CauseChain>;
+  /** What the last change of an object between two revisions followed from; 404 when nothing is known of it. */
+  causes(
+    kind: Kind,
+    name: ObjectName,
+    bounds: Pick<PastChangesRequest, 'after' | 'before' | 'fresh'>,
+  ): Promise<CauseChain>;
 }
 
 export function openPast(store: Store, world: World, kinds: KindDirectory): Past {
   return {
     moment: (text, fresh) => refusing(() => findMoment(store, text, fresh, world.clock.wallMs())),
-    oldest: () => refusing(() => oldestMoment(store)),
+    oldest: (notBefore) => refusing(() => oldestMoment(store, notBefore)),
     read: <T extends ApiObject>(kind: Kind<T>, name: ObjectName, at: Revision) =>
       refusing(async () => {
         const found = await valueAt(store, storageKey(kind, name), at);
@@ -35,10 +39,10 @@ export function openPast(store: Store, world: World, kinds: KindDirectory): Past
         return new Written<T>(found);
       }),
     changes: (request) => refusing(() => pastChanges(store, request)),
-    causes: (kind, name, before, fresh) =>
+    causes: (kind, name, bounds) =>
       refusing(async () => {
-        const search = { from: storageKey(kind, name), fresh, limit: 1 };
-        let found = await pastChanges(store, before === undefined ? search : { ...search, before });
+        const search = { ...bounds, from: storageKey(kind, name), limit: 1 };
+        let found = await pastChanges(store, search);
         while (found.changes.length === 0 && found.before !== undefined)
           found = await pastChanges(store, { ...search, before: found.before });
         const [last] = found.changes;

@@ -57,6 +57,8 @@ export async function listObjects(
       ...(sinceMs === undefined ? {} : { sinceMs }),
     });
   try {
+    if (plan.exact !== undefined && (await selection.isReadableAt?.(plan.exact)) === false)
+      throw new StoreError('compacted', `revision ${plan.exact} is older than the reader may see`);
     return await readPage(store, selection, options.limit, point, plan, token);
   } catch (error) {
     throw refusal(error, point, plan, store);

@@ -12,7 +12,7 @@ import {
   SelectorError,
   unselectableFields,
 } from '@berth/api';
-import type { KeyRange } from '@berth/store';
+import type { KeyRange, Revision } from '@berth/store';
 import type { StoredObject } from '../registry.ts';
 import { storageKey, storageRange } from '../stored/resource-key.ts';
 
@@ -22,17 +22,23 @@ export interface Selection {
   readonly range: KeyRange;
   /** Absent when the range says it all: then nothing needs to be parsed. */
   readonly selects?: (object: StoredObject) => boolean;
+  /** Whether the reader may see the state at a past revision. If not, it is answered like a compacted one. Default: yes. */
+  isReadableAt?(at: Revision): Promise<boolean>;
 }
 
 export interface SelectionRequest {
   readonly namespace?: string;
+  /** Only objects of this name. */
+  readonly name?: string;
   readonly labelSelector?: string;
   readonly fieldSelector?: string;
 }
 
 export function selectionOf(kind: Kind, request: SelectionRequest): Selection {
   const labels = parsed(() => parseLabelQuery(request.labelSelector ?? ''));
-  const fields = parsed(() => parseFieldQuery(request.fieldSelector ?? ''));
+  const named: FieldRequirements =
+    request.name === undefined ? [] : [{ field: 'metadata.name', operator: '=', value: request.name }];
+  const fields = [...named, ...parsed(() => parseFieldQuery(request.fieldSelector ?? ''))];
   checkFields(kind, fields);
   const namespace = request.namespace ?? (kind.namespaced ? wanted(fields, 'metadata.namespace') : undefined);
   const range = narrowed(kind, namespace, wanted(fields, 'metadata.name'));

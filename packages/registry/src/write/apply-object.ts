@@ -26,6 +26,8 @@ export interface ApplyPatch {
   readonly manager: string;
   /** Takes fields from other managers. */
   readonly force: boolean;
+  /** Called when the object does not exist; rejects if the sender may not create it. */
+  permitCreation?(): Promise<void>;
 }
 
 export interface AppliedObject<T extends ApiObject> {
@@ -55,6 +57,7 @@ export async function applyToObject<T extends ApiObject>(
     } catch (error) {
       if (!isReason(error, 'NotFound') || part !== 'object') throw error;
     }
+    await patch.permitCreation?.();
     const { uid, resourceVersion: _, ...metadata } = applied['metadata'] as Fields;
     if (uid !== undefined) throw preconditionFailed(groupResource(kind), name.name, 'UID', String(uid), '');
     const value = merge({ ...applied, metadata }, undefined);

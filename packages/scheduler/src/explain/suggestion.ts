@@ -23,11 +23,29 @@ export interface Suggestion {
   readonly text: string;
 }
 
-export function suggestionText(node: string, changes: readonly Change[], nameOfPod: (uid: string) => string): string {
+/** `NAMESPACE/NAME` of a pod; undefined for one that the reader may not see. */
+type NameOfPod = (uid: string) => string | undefined;
+
+export function suggestionText(node: string, changes: readonly Change[], nameOfPod: NameOfPod): string {
   return `would fit on ${node} if ${changes.map((change) => changeText(change, nameOfPod)).join(' and ')}`;
 }
 
-function changeText(change: Change, nameOfPod: (uid: string) => string): string {
+/** The same suggestion for a reader who may see only some pods: the others are counted, without their names and uids. */
+export function withVisiblePods({ changes, node }: Suggestion, nameOfPod: NameOfPod): Suggestion {
+  const visible = changes.map((change) =>
+    change.kind === 'evict' ? { ...change, uids: change.uids.filter((uid) => nameOfPod(uid) !== undefined) } : change,
+  );
+  return { node, changes: visible, text: suggestionText(node, changes, nameOfPod) };
+}
+
+function podsText(uids: readonly string[], nameOfPod: NameOfPod): string {
+  const names = uids.flatMap((uid) => nameOfPod(uid) ?? []);
+  const hidden = uids.length - names.length;
+  const others = hidden === 0 ? [] : [`${hidden} ${hidden === 1 ? 'pod' : 'pods'} that you may not read`];
+  return [...names, ...others].join(', ');
+}
+
+function changeText(change: Change, nameOfPod: NameOfPod): string {
   switch (change.kind) {
     case 'request':
       return `it asked for at most ${Object.entries(change.atMost)
@@ -36,7 +54,7 @@ function changeText(change: Change, nameOfPod: (uid: string) => string): string 
     case 'node':
       return nodeText(change);
     case 'evict':
-      return `${change.uids.map(nameOfPod).join(', ')} left the node`;
+      return `${podsText(change.uids, nameOfPod)} left the node`;
     default:
       return unreachable(change);
   }

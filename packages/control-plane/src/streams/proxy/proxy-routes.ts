@@ -6,6 +6,7 @@ import type { ServerParts } from '../../http/server-parts.ts';
 import { upgradeOf } from '../../http/upgrade.ts';
 import { clientPresence } from '../client-presence.ts';
 import { rewriteLinks } from './link-rewriting.ts';
+import { isolatingHeaders } from './page-isolation.ts';
 import { exchange, unverified } from './proxy-exchange.ts';
 import { type ProxyTarget, proxyTarget } from './proxy-target.ts';
 import { relayAnswer } from './relayed-answer.ts';
@@ -56,7 +57,10 @@ async function proxy(server: ServerParts, request: FastifyRequest, reply: Fastif
   const isPage = headers['content-type']?.startsWith('text/html') === true && headers['content-encoding'] === undefined;
   await relayAnswer(reply, answer, {
     upgrade,
-    headers: headers.location === undefined ? {} : { location: locationFor(headers.location, target, prefix) },
+    headers: {
+      ...isolatingHeaders(request.headers, headers),
+      ...(headers.location === undefined ? {} : { location: locationFor(headers.location, target, prefix) }),
+    },
     through: isPage ? rewriteLinks((link) => locationFor(link, target, prefix)) : undefined,
   });
   return reply;

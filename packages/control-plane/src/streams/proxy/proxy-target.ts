@@ -93,9 +93,11 @@ function serviceTarget({ path, server }: ProxyQuestion, address: ProxyAddress): 
     if (port === undefined) return [];
     return endpoints.flatMap(({ addresses: [ip = ''], conditions, targetRef }) => {
       if (conditions?.ready === false) return [];
-      if (targetRef?.kind !== 'Pod') return [() => targetAt(ip, scheme, port)];
-      const pod = server.cache.of(resources.pods).get(`${targetRef.namespace}/${targetRef.name}`);
-      return pod === undefined ? [] : [() => targetInPod(pod, scheme, port)];
+      // A connection inside a pod reaches its loopback ports. The author of the slice has no right to that in another namespace.
+      const isOwnPod = targetRef?.kind === 'Pod' && (targetRef.namespace ?? path.namespace) === path.namespace;
+      if (!isOwnPod) return [() => targetAt(ip, scheme, port)];
+      const pod = server.cache.of(resources.pods).get(`${path.namespace}/${targetRef.name}`);
+      return pod?.status?.podIP === ip ? [() => targetInPod(pod, scheme, port)] : [];
     });
   });
   const chosen = targets[server.world.random.integer(Math.max(1, targets.length))];

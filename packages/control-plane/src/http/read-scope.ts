@@ -1,0 +1,95 @@
+import { type Access, ApiError, type Kind, resources } from '@berth/api';
+import { type Requester, type Selection, type SelectionRequest, selectionOf, storageKey } from '@berth/registry';
+import { type Revision, revision } from '@berth/store';
+import type { Decision } from './access.ts';
+import type { ServerParts } from './server-parts.ts';
+
+/** Every user who may read a Secret may read the values that it had for this long, so that watches and paged lists can resume. */
+const recentSecretsMs = 5 * 60_000;
+
+export type ScopeParts = Pick<ServerParts, 'authorize' | 'cache' | 'store' | 'world'>;
+
+/** A request that authorization has allowed. */
+export interface AllowedAccess {
+  readonly requester: Requester;
+  readonly kind: Kind;
+  readonly access: Access;
+  readonly decision: Decision;
+}
+
+/** The oldest state that a user may read, and the answer to a request for an older one. */
+export interface PastLimit {
+  readonly revision: Revision;
+  readonly refusal: ApiError;
+}
+
+/**
+ * What an allowed request may read: which objects, and how far back. Every handler that reads more than the present state of one named
+ * object takes both from here, never from the path or the query.
+ */
+export class ReadScope {
+  readonly #parts: ScopeParts;
+  readonly #allowed: AllowedAccess;
+  #firstRevision: Promise<Revision> | undefined;
+
+  constructor(parts: ScopeParts, allowed: AllowedAccess) {
+    this.#parts = parts;
+    this.#allowed = allowed;
+  }
+
+  /** The authorized objects that also match the client's selectors. */
+  select(selectors: Pick<SelectionRequest, 'fieldSelector' | 'labelSelector'> = {}): Selection {
+    const { access, kind } = this.#allowed;
+    const { name, namespace } = access.resource ?? {};
+    const selection = selectionOf(kind, {
+      ...selectors,
+      ...(name === undefined ? {} : { name }),
+      ...(namespace === undefined || !kind.namespaced ? {} : { namespace }),
+    });
+    return { ...selection, isReadableAt: async (at) => (await this.limitAfter(at)) === undefined };
+  }
+
+  /** The first revision whose changes may be shown: for a right from a RoleBinding, the creation of the present namespace. */
+  firstRevision(): Promise<Revision> {
+    this.#firstRevision ??= this.#beginningFor(this.#allowed.decision);
+    return this.#firstRevision;
+  }
+
+  /** Undefined when whole objects may be read as they were at `at`, and at every later revision. */
+  async limitAfter(at: Revision): Promise<PastLimit | undefined> {
+    const ofNamespace = this.#namespaceLimitAfter(at, await this.firstRevision());
+    return (await this.#secretsLimitAfter(ofNamespace?.revision ?? at)) ?? ofNamespace;
+  }
+
+  #namespaceLimitAfter(at: Revision, first: Revision): PastLimit | undefined {
+    if (at >= first) return undefined;
+    const namespace = JSON.stringify(this.#allowed.access.resource?.namespace);
+    const message = `revision ${at} is before the creation of the namespace ${namespace}: its history begins at revision ${first}`;
+    return { revision: first, refusal: new ApiError('Expired', message) };
+  }
+
+  async #beginningFor({ isNamespaced }: Decision): Promise<Revision> {
+    if (isNamespaced !== true) return revision(0);
+    const { cache, store } = this.#parts;
+    const from = storageKey(resources.namespaces, { name: this.#allowed.access.resource?.namespace ?? '' });
+    // At least as new as the RoleBinding that allowed the request.
+    const found = await store.range({ from, consistency: { kind: 'atLeast', revision: cache.revision } });
+    return found.kvs[0]?.createRevision ?? found.revision;
+  }
+
+  async #secretsLimitAfter(at: Revision): Promise<PastLimit | undefined> {
+    const { access, kind, requester } = this.#allowed;
+    if (kind.resource !== resources.secrets.resource || access.resource === undefined) return undefined;
+    const { authorize, store, world } = this.#parts;
+    const recent = await store.revisionAt(world.clock.wallMs() - recentSecretsMs);
+    if (recent === undefined || at >= recent) return undefined;
+    const verb = access.verb === 'deletecollection' ? 'list' : access.verb;
+    const resource = { ...access.resource, subresource: 'history' };
+    const decision = await authorize(requester, { ...access, verb, resource });
+    if (decision.allowed) return this.#namespaceLimitAfter(at, await this.#beginningFor(decision));
+    const message =
+      `User ${JSON.stringify(requester.user)} cannot read Secrets as they were more than ${recentSecretsMs / 60_000} minutes ago: ` +
+      `that needs the permission to ${verb} the resource "secrets/history"`;
+    return { revision: recent, refusal: new ApiError('Forbidden', message) };
+  }
+}
