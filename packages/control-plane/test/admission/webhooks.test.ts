@@ -244,6 +244,9 @@ describe('a mutating webhook', () => {
       metadata: { name: 'gate-1' },
       spec: { containers: [{ name: 'c', image: 'c:1' }], nodeName: 'n1' },
     });
+    const withAddress = (pod: object) => ({ ...pod, status: { podIP: '10.244.0.5' } });
+    const place = { namespace: 'default', name: 'gate-1' };
+    await cluster.registry.modify(resources.pods, place, 'status', withAddress, cluster.context);
     await cluster.put('endpointslices.discovery.k8s.io', {
       metadata: { name: 'gate-1', labels: { 'kubernetes.io/service-name': 'gate' } },
       addressType: 'IPv4',

@@ -32,6 +32,13 @@ beforeAll(async () => {
   await addNode(server.registry);
   const made = await server.registry.create('pods', 'default', pod('box'), admin);
   await server.registry.bind('default', 'box', made.metadata.uid, 'n1', admin);
+  const mergePatch = { 'content-type': 'application/merge-patch+json' };
+  await server.call(
+    'PATCH',
+    '/api/v1/namespaces/default/pods/box/status',
+    { status: { podIP: '10.0.0.1' } },
+    mergePatch,
+  );
 });
 afterAll(async () => {
   await extensions[Symbol.asyncDispose]();
