@@ -1,3 +1,4 @@
+import { type Pod, resources } from '@berth/api';
 import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { type GuardedCluster, openGuardedCluster } from './guarded-cluster.ts';
@@ -244,7 +245,7 @@ describe('a mutating webhook', () => {
       metadata: { name: 'gate-1' },
       spec: { containers: [{ name: 'c', image: 'c:1' }], nodeName: 'n1' },
     });
-    const withAddress = (pod: object) => ({ ...pod, status: { podIP: '10.244.0.5' } });
+    const withAddress = (pod: Pod) => ({ ...pod, status: { ...pod.status, podIP: '10.244.0.5' } });
     const place = { namespace: 'default', name: 'gate-1' };
     await cluster.registry.modify(resources.pods, place, 'status', withAddress, cluster.context);
     await cluster.put('endpointslices.discovery.k8s.io', {

@@ -194,7 +194,8 @@ describe('a Secret for a service account', () => {
     Buffer.from((body['data'] as Record<string, string> | undefined)?.['token'] ?? '', 'base64').toString();
 
   test('holds a token that lasts as long as the Secret', async () => {
-    const token = tokenIn(await create(`${core}/secrets`, secret('app-token', 'app')));
+    await create(`${core}/secrets`, secret('app-token', 'app'));
+    const token = tokenIn(await admin.get(`${core}/secrets/app-token`));
     expect((await ask(token, `${core}/pods`)).status).toBe(200);
     await admin.send(`${core}/secrets/app-token`, { method: 'DELETE' });
     expect((await ask(token, `${core}/pods`)).status).toBe(401);

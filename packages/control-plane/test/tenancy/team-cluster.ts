@@ -50,7 +50,7 @@ export interface TeamCluster extends AsyncDisposable {
   grant(namespace: string, user: string, role: string | readonly object[]): Promise<void>;
 }
 
-export const rbac = '/apis/rbac.authorization.k8s.io/v1';
+const rbac = '/apis/rbac.authorization.k8s.io/v1';
 export const mergePatch = { 'content-type': 'application/merge-patch+json' } as const;
 
 export async function openTeamCluster({ flags = [], retention = {} }: TeamClusterOptions = {}): Promise<TeamCluster> {
@@ -132,7 +132,7 @@ function revisionOf({ body, status }: Answer): number {
 }
 
 /** A client certificate of the CA in a server's data directory. */
-export async function issueIdentity(dataDir: string, commonName: string, group: string): Promise<AgentIdentity> {
+async function issueIdentity(dataDir: string, commonName: string, group: string): Promise<AgentIdentity> {
   const [certificate = '', privateKey = ''] = await Promise.all(
     ['ca.crt', 'ca.key'].map((name) => readFile(join(dataDir, 'pki', name), 'utf8')),
   );
