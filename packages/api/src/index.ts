@@ -5,6 +5,7 @@ export {
   type GroupVersionResource,
 } from './admission/admission-attributes.ts';
 export type { Authority } from './admission/authorizer.ts';
+export { podSecurityHome, podSecuritySettings } from './admission/pod-security/cluster-settings.ts';
 export {
   checkPodSecurityLabels,
   podSecurityPolicy,
@@ -27,6 +28,8 @@ export type * from './admissionregistration/v1/validating-admission-policy-bindi
 export type * from './admissionregistration/v1/validating-webhook-configuration.ts';
 export { type MutatingWebhook, reviewVersions, type ValidatingWebhook } from './admissionregistration/v1/webhook.ts';
 export type { WebhookClientConfig } from './admissionregistration/v1/webhook-client-config.ts';
+export { annotationChanges, annotationWarnings, checkAnnotationValues } from './annotation/annotation-changes.ts';
+export { annotationRule, annotationTable } from './annotation/annotation-table.ts';
 export type { WebhookConversion } from './apiextensions/v1/custom-resource-conversion.ts';
 export {
   type CustomResourceDefinition,
@@ -109,6 +112,7 @@ export {
 export { takesBundle, trustAnchors } from './certificates/v1/trust-anchors.ts';
 export type { Lease, LeaseSpec } from './coordination/v1/lease.ts';
 export { lease } from './coordination/v1/lease.ts';
+export { annotatedAppArmorProfile } from './core/v1/app-armor-annotation.ts';
 export type { Binding } from './core/v1/binding.ts';
 export { bindingMessage } from './core/v1/binding.ts';
 export { pendingNodeSize } from './core/v1/claim-expansion.ts';

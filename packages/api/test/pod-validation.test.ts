@@ -138,8 +138,8 @@ test.each<[object, string]>([
     'spec.securityContext.runAsUser: Invalid value: -1: must be between 0 and 2147483647, inclusive',
   ],
   [
-    { securityContext: { seccompProfile: { type: 'Localhost', localhostProfile: 'x' } } },
-    'spec.securityContext.seccompProfile.type: Forbidden: seccomp profiles of files are not served by Berth yet',
+    { securityContext: { seccompProfile: { type: 'Localhost', localhostProfile: '../x' } } },
+    `spec.securityContext.seccompProfile.localhostProfile: Invalid value: "../x": must not contain '..'`,
   ],
   [
     { securityContext: { sysctls: [{ name: 'vm.swappiness', value: '1' }] } },

@@ -43,6 +43,8 @@ export const agentUsage: string = `usage: berth agent --name NAME --data-dir DIR
   --device RESOURCE=PATH  a device for pods, e.g. example.com/modem=/dev/ttyUSB0, or
                           PATH,PATH for one of several files; may be repeated
   --max-pods N            (default 110)
+  --pod-max-pids N        processes and threads of one pod; 0: no limit (default: a quarter
+                          of the kernel's limit, at least 4096)
   --image-gc-high-threshold PERCENT
                           of the disk in use, above which unused images are removed
                           (default 85; 100: never)
@@ -89,6 +91,7 @@ export function parseAgentOptions(args: readonly string[]): AgentOptions {
     reserved: parseReserved(values.reserve ?? []),
     devices: (values.device ?? []).map(parseDevice),
     podsMax: wholeNumber('--max-pods', values['max-pods'] ?? '110'),
+    ...parsePodPids(values['pod-max-pids']),
     imageCleaning: parseImageCleaning(values),
     metricsListen,
     logLevel: parseLevel(values['log-level'] ?? 'info'),
@@ -137,6 +140,7 @@ function parseFlags(args: readonly string[]) {
         reserve: { type: 'string', multiple: true },
         device: { type: 'string', multiple: true },
         'max-pods': { type: 'string' },
+        'pod-max-pids': { type: 'string' },
         'image-gc-high-threshold': { type: 'string' },
         'image-gc-low-threshold': { type: 'string' },
         'minimum-image-ttl-duration': { type: 'string' },
@@ -194,6 +198,17 @@ function parseDevice(text: string): NamedDevice {
   )
     throw new FlagError(`--device must look like example.com/NAME=/dev/FILE[,/dev/FILE], got ${JSON.stringify(text)}`);
   return { resource, paths };
+}
+
+function parsePodPids(text: string | undefined): Pick<AgentOptions, 'podPidsMax'> {
+  if (text === undefined) return {};
+  // The largest value that the kernel accepts in `pids.max`.
+  const most = 2 ** 22;
+  if (!/^(?:0|[1-9]\d*)$/.test(text) || Number(text) > most)
+    throw new FlagError(
+      `--pod-max-pids must be a whole number from 0 (no limit) to ${most}, got ${JSON.stringify(text)}`,
+    );
+  return { podPidsMax: Number(text) };
 }
 
 function parseImageCleaning(values: FlagValues): ImageCleaningOptions {

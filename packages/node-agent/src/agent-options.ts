@@ -33,6 +33,8 @@ export interface AgentOptions {
   /** Devices that pods can ask for. */
   readonly devices: readonly NamedDevice[];
   readonly podsMax: number;
+  /** Processes and threads of one pod; 0 = no limit, absent = a part of the machine's limit. */
+  readonly podPidsMax?: number;
   readonly imageCleaning: ImageCleaningOptions;
   /** `host:port` on a loopback address; undefined = none. */
   readonly metricsListen: string | undefined;

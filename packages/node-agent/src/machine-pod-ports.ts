@@ -1,10 +1,12 @@
 import { availableParallelism } from 'node:os';
+import { join } from 'node:path';
 import type { ConfigStore } from './container/config-store.ts';
 import { MachineComposer } from './container/machine-composer.ts';
-import { DeviceBook } from './device/device-book.ts';
+import { DeviceBook, type DeviceHolder } from './device/device-book.ts';
 import { ContainerProcesses } from './host/container-processes.ts';
 import { MachineGroups } from './host/machine-groups.ts';
 import { EngineImageProvider } from './image/image-provider.ts';
+import { defaultPodPidsMax } from './node/node-resources.ts';
 import type { NodeNetwork } from './node-network.ts';
 import type { NodeWorkOptions } from './node-work.ts';
 import type { ContainerTable } from './pod/container-table.ts';
@@ -27,12 +29,17 @@ export interface OpenedParts {
   readonly access: VolumeAccess;
   readonly events: EventSink;
   readonly checker: HealthChecker;
+  readonly podOf: (uid: string) => DeviceHolder['pod'];
 }
 
-function devicesOfOthers(containers: ContainerTable, uid: string): readonly string[] {
+function devicesOfOthers({ containers, podOf }: OpenedParts, uid: string): readonly DeviceHolder[] {
   return containers
     .existing()
-    .flatMap(({ identity }) => (identity.role === 'sandbox' && identity.uid !== uid ? [identity.devices] : []));
+    .flatMap(({ identity }) =>
+      identity.role === 'sandbox' && identity.uid !== uid
+        ? [{ devices: identity.devices, pod: podOf(identity.uid) }]
+        : [],
+    );
 }
 
 /** What pods' workers act through on a real machine. */
@@ -52,7 +59,7 @@ export function machinePodPorts(parts: NodeWorkOptions, opened: OpenedParts): Po
     network: network.pods,
     processes: new ContainerProcesses(machine.commands),
     groups: new MachineGroups(machine.commands, engineInfo.groupKeeper),
-    devices: new DeviceBook({ inventory: devices, given: (uid) => devicesOfOthers(containers, uid) }),
+    devices: new DeviceBook({ inventory: devices, given: (uid) => devicesOfOthers(opened, uid) }),
     served: network.cluster,
     images: new EngineImageProvider({ engine, defaultRegistry: engineInfo.defaultRegistry, config, events, world }),
     hooks: new LifecycleHooks({ checker, world, hostIps: () => hostIps }),
@@ -66,6 +73,11 @@ export function machinePodPorts(parts: NodeWorkOptions, opened: OpenedParts): Po
       config,
       groupKeeper: engineInfo.groupKeeper,
       inventory: devices,
+      profiles: {
+        seccompDirectory: folders.own(join(parts.options.kubeletDir, 'seccomp')),
+        features: engineInfo.securityFeatures,
+      },
+      podPidsMax: parts.options.podPidsMax ?? defaultPodPidsMax(machine.pidsMax),
       nodeMemoryBytes: engineInfo.memoryBytes,
       clusterDomain: () => identity.settings.clusterDomain,
       services: () => network.cluster.current?.services ?? [],

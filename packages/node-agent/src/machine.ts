@@ -9,6 +9,7 @@ import { HostCommands } from './host/host-commands.ts';
 import { ensureRuntimeFolder } from './host/runtime-folder.ts';
 import type { Log } from './logging/log.ts';
 import { NftTool } from './network/nft-tool.ts';
+import { machinePidsMax } from './node/machine-facts.ts';
 import { MountTool } from './volume/mount-tool.ts';
 import { PodFolders } from './volume/pod-folders.ts';
 
@@ -21,6 +22,8 @@ export interface Machine {
   readonly mounts: MountTool;
   readonly nft: NftTool;
   readonly devices: DeviceInventory;
+  /** The kernel's limit for processes and threads. */
+  readonly pidsMax: number;
 }
 
 const lookAgainMs = 1000;
@@ -53,7 +56,7 @@ export async function openMachine(
     filePrefix: commands.filePrefix,
     onMissing: ({ resource }, path) => log.warn({ resource, path }, 'a device of --device is not there: not offered'),
   });
-  return { engine, engineInfo, commands, folders, mounts, nft, devices };
+  return { engine, engineInfo, commands, folders, mounts, nft, devices, pidsMax: await machinePidsMax() };
 }
 
 async function waitForEngine(engine: Engine, world: World, log: Log, signal: AbortSignal): Promise<EngineInfo> {

@@ -290,7 +290,7 @@ function openPods(
     onOutcome: (kind, ok) => metrics.probes.inc({ kind, outcome: ok ? 'success' : 'failure' }),
   });
   const keeper: PodKeeper = new PodKeeper({
-    ports: machinePodPorts(parts, { ...opened, events, checker }),
+    ports: machinePodPorts(parts, { ...opened, events, checker, podOf: (uid) => keeper.find(uid)?.pod }),
     hostIps,
     allocatable: facts.allocatable,
     onStatus: (pod, status) => statuses.status(pod, status),

@@ -159,20 +159,6 @@ test('what is kept back is not offered to pods', () => {
   expect(() => nodeAllocatable(capacity, { cpu: '3' })).toThrow('--reserve cpu=3 is more than the machine has (2)');
 });
 
-test('AppArmor is left out for whoever asks for it, also by the older annotation', () => {
-  const unconfined = { appArmorProfile: { type: 'Unconfined' } };
-  const annotated = aPod({}, { annotations: { 'container.apparmor.security.beta.kubernetes.io/web': 'unconfined' } });
-  expect(security({}).appArmor).toBe('default');
-  expect(security({ securityContext: unconfined }).appArmor).toBe('unconfined');
-  expect(security({}, { securityContext: unconfined }).appArmor).toBe('unconfined');
-  expect(
-    security({ securityContext: { appArmorProfile: { type: 'RuntimeDefault' } } }, { securityContext: unconfined })
-      .appArmor,
-  ).toBe('default');
-  expect(securitySettings(annotated, { name: 'web' }, '').appArmor).toBe('unconfined');
-  expect(securitySettings(annotated, { name: 'other' }, '').appArmor).toBe('default');
-});
-
 test('of an SELinux label the engine gets the parts that are set', () => {
   expect(security({ securityContext: { seLinuxOptions: {} } }).seLinux).toEqual([]);
   const seLinuxOptions = { level: 's0:c1,c2', type: 'web_t' };

@@ -40,7 +40,7 @@ test('a node offers the devices that were named and are there', async () => {
 
 test('no device is given to two pods, whether the other one has its sandbox yet or not', async () => {
   const inventory = await inventoryOf('/dev/null', '/dev/zero', '/dev/full');
-  const book = new DeviceBook({ inventory, given: () => [`{"${modem}":[0]}`] });
+  const book = new DeviceBook({ inventory, given: () => [{ devices: `{"${modem}":[0]}`, pod: undefined }] });
   const reserved = book.reserve(podOf('a', [asking('web', 1)]));
   expect(reserved.devices).toBe(`{"${modem}":[1]}`);
   expect(() => book.reserve(podOf('b', [asking('web', 2)]))).toThrow(
@@ -54,6 +54,20 @@ test('a pod gets the devices that the scheduler has chosen', async () => {
   const book = new DeviceBook({ inventory: await inventoryOf('/dev/null', '/dev/zero'), given: () => [] });
   const chosen = { 'berth.dev/devices': `{"${modem}":[1]}` };
   expect(book.reserve(podOf('a', [asking('web', 1)], chosen)).devices).toBe(`{"${modem}":[1]}`);
+});
+
+const part: Container = { name: 'web', image: 'web', resources: { requests: { [`${modem}-milli`]: '500' } } };
+
+test.each([
+  ['a whole device', 'a whole device', asking('web', 1), asking('web', 1), 1],
+  ['a part', 'a whole device', part, asking('web', 1), 1],
+  ['a whole device', 'a part', asking('web', 1), part, 1],
+  ['a part', 'a part', part, part, 0],
+])('a pod that asks for %s and names the device of a pod with %s', async (_own, _other, own, other, wanted) => {
+  const given = () => [{ devices: `{"${modem}":[0]}`, pod: podOf('other', [other]) }];
+  const pod = podOf('a', [own], { 'berth.dev/devices': `{"${modem}":[0]}` });
+  const book = new DeviceBook({ inventory: await inventoryOf('/dev/null', '/dev/zero'), given });
+  expect(book.reserve(pod).devices).toBe(`{"${modem}":[${wanted}]}`);
 });
 
 test('containers share out the devices of their pod', async () => {

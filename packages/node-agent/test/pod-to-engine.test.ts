@@ -30,6 +30,8 @@ beforeAll(async () => {
     nodeMemoryBytes: 2 ** 34,
     groupKeeper: 'cgroupfs',
     inventory: new Map(),
+    profiles: { seccompDirectory: root, features: ['apparmor', 'seccomp'] },
+    podPidsMax: 6000,
     clusterDomain: () => 'cluster.local',
     services: () => [],
     facts: () => ({ nodeName: 'n1', hostIps: ['192.0.2.1'], allocatable: {} }),
@@ -65,6 +67,7 @@ test('a container that asks for nothing has no special right, no limit, and shar
     SecurityOpt: [],
     Sysctls: {},
     CpuShares: 2,
+    PidsLimit: 6000,
     OomScoreAdj: 1000,
     RestartPolicy: { Name: 'no' },
     LogConfig: { Type: 'local', Config: { 'max-size': String(10 * 2 ** 20), 'max-file': '5', compress: 'false' } },
@@ -105,6 +108,7 @@ test.each<[NonNullable<Container['securityContext']>, object]>([
   [{ seccompProfile: { type: 'Unconfined' } }, { SecurityOpt: ['seccomp=unconfined'] }],
   [{ seccompProfile: { type: 'RuntimeDefault' } }, {}],
   [{ appArmorProfile: { type: 'Unconfined' } }, { SecurityOpt: ['apparmor=unconfined'] }],
+  [{ appArmorProfile: { type: 'Localhost', localhostProfile: 'web' } }, { SecurityOpt: ['apparmor=web'] }],
   [{ seLinuxOptions: { type: 'web_t' } }, { SecurityOpt: ['label=type:web_t'] }],
 ])('%j gives or takes this right and no other', async (securityContext, changed) => {
   expect((await bodyOf({ securityContext })).HostConfig).toEqual({ ...(await bodyOf({})).HostConfig, ...changed });
@@ -113,6 +117,10 @@ test.each<[NonNullable<Container['securityContext']>, object]>([
 test.each<[Partial<PodSpec>, object]>([
   [{ terminationGracePeriodSeconds: 90 }, { StopTimeout: 90 }],
   [{ hostIPC: true }, { HostConfig: { IpcMode: 'host', PidMode: '' } }],
+  [
+    { initContainers: [{ name: 'once' }, { name: 'sidecar', restartPolicy: 'Always' }] },
+    { HostConfig: { PidsLimit: 3000 } },
+  ],
   [{ hostPID: true }, { HostConfig: { IpcMode: 'container:s', PidMode: 'host' } }],
   [{ shareProcessNamespace: true }, { HostConfig: { PidMode: 'container:s' } }],
   [{ securityContext: { fsGroup: 0, supplementalGroups: [4] } }, { HostConfig: { GroupAdd: ['4', '0'] } }],

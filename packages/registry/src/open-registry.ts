@@ -3,6 +3,7 @@ import type { Consistency, Store } from '@berth/store';
 import type { World } from '@berth/world';
 import { Admission } from './admission/admission.ts';
 import type { AdmissionStep } from './admission/admission-step.ts';
+import { annotationAdmission, appArmorAnnotations, type MayOverride } from './admission/annotations.ts';
 import { claimGrowth, defaultStorageClass } from './admission/claim-classes.ts';
 import { customResourceLifecycle } from './admission/custom-resource-lifecycle.ts';
 import type { DynamicAdmission } from './admission/dynamic-admission.ts';
@@ -47,6 +48,8 @@ export interface RegistryOptions extends NetworkRanges {
   readonly admission?: readonly AdmissionStep[];
   /** Asked about writes between the steps that complete objects and those that take something. */
   readonly dynamicAdmission?: DynamicAdmission;
+  /** Who may set annotations that are reserved for administrators. Default: the group `system:masters`. */
+  readonly mayOverrideAnnotation?: MayOverride;
 }
 
 /** The one implementation of the contract in `registry.ts`. */
@@ -132,6 +135,7 @@ function builtInSteps(options: RegistryOptions): readonly AdmissionStep[] {
     podPriority,
     podServiceAccount,
     podDependencyGate,
+    appArmorAnnotations,
     runtimeClasses,
     defaultStorageClass,
     claimGrowth,
@@ -140,6 +144,7 @@ function builtInSteps(options: RegistryOptions): readonly AdmissionStep[] {
     serviceAddresses(options),
     podSecurityLabels,
     podSecurity,
+    annotationAdmission(options.mayOverrideAnnotation),
     resourceQuotas(),
   ];
 }

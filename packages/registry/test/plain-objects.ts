@@ -54,7 +54,7 @@ export class PlainObjects {
   /** Undefined when there was nothing to do. */
   async modify(
     ref: ObjectRef,
-    part: 'object' | 'status',
+    part: Parameters<Registry['modify']>[2],
     change: Change,
     context: WriteContext,
   ): Promise<StoredObject | undefined> {

@@ -28,8 +28,9 @@ import type { ConfigView } from './config-store.ts';
 import { blockDevices, checkDeviceVolumes, containerMounts } from './container-mounts.ts';
 import type { DownwardFacts } from './downward-value.ts';
 import { binaryVariables, environmentOf } from './environment.ts';
-import { groupLimits, resourceSettings } from './resource-settings.ts';
+import { containerPidsMax, groupLimits, resourceSettings } from './resource-settings.ts';
 import { chosenRuntime } from './runtime-choice.ts';
+import { type NodeProfiles, securityProfiles } from './security-profiles.ts';
 import { securitySettings } from './security-settings.ts';
 import { serviceEnvironment } from './service-environment.ts';
 import { expandVariables } from './variable-expansion.ts';
@@ -46,6 +47,9 @@ export interface MachineComposerOptions extends VolumeTools {
   /** See `EngineInfo`. */
   readonly groupKeeper: string;
   readonly inventory: DeviceInventory;
+  readonly profiles: NodeProfiles;
+  /** Processes and threads of one pod; 0 = no limit. */
+  readonly podPidsMax: number;
   readonly clusterDomain: () => string;
   readonly services: () => readonly agentV1.ServiceEntry[];
   /** About this node; the pod's own address is added. */
@@ -147,7 +151,11 @@ export class MachineComposer implements ContainerComposer {
       ...(runtime === '' ? {} : { runtime }),
       ...(init === undefined ? {} : { init }),
       ...(ulimits === undefined ? {} : { ulimits }),
-      security: securitySettings(pod, spec, imageUser),
+      security: {
+        ...securitySettings(pod, spec, imageUser),
+        ...(await securityProfiles(pod, spec, this.#options.profiles)),
+      },
+      pidsMax: containerPidsMax(pod, this.#options.podPidsMax),
       resources: resourceSettings(pod, spec, nodeMemoryBytes),
       terminal: { tty: spec.tty ?? false, stdin: spec.stdin ?? false, stdinOnce: spec.stdinOnce ?? false },
       ...(stopSignal === undefined ? {} : { stopSignal }),

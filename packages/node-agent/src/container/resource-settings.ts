@@ -26,6 +26,15 @@ export function groupLimits({ spec: { resources } }: Pod): ContainerLimits | und
   return isSaid ? limitsOf(resources ?? {}) : undefined;
 }
 
+/**
+ * The engine limits containers, not pods, so the containers that run at the same time get equal parts of the pod's
+ * limit. 0 means no limit.
+ */
+export function containerPidsMax({ spec: { containers, initContainers = [] } }: Pod, podPidsMax: number): number {
+  const sidecars = initContainers.filter(({ restartPolicy }) => restartPolicy === 'Always').length;
+  return podPidsMax === 0 ? 0 : Math.max(1, Math.floor(podPidsMax / (containers.length + sidecars)));
+}
+
 function limitsOf({ limits, requests }: ResourceRequirements): ContainerLimits {
   const [cpuLimit, memoryLimit] = [limits?.['cpu'], limits?.['memory']];
   const cpuRequest = requests?.['cpu'] ?? cpuLimit;

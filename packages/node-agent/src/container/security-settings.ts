@@ -3,14 +3,17 @@ import type { ContainerSecurity } from '../engine/container-spec.ts';
 import { PodStepError } from '../pod/pod-ports.ts';
 
 /** The engine's settings for a container's and its pod's security contexts; the container's own wishes win. */
-export function securitySettings(pod: Pod, container: Container, imageUser: string): ContainerSecurity {
+export function securitySettings(
+  pod: Pod,
+  container: Container,
+  imageUser: string,
+): Omit<ContainerSecurity, 'appArmor' | 'seccomp'> {
   const ofPod = pod.spec.securityContext ?? {};
   const own = container.securityContext ?? {};
   const uid = own.runAsUser ?? ofPod.runAsUser;
   const gid = own.runAsGroup ?? ofPod.runAsGroup;
   if (own.runAsNonRoot ?? ofPod.runAsNonRoot ?? false) refuseRoot(pod, container, uid, imageUser);
   const groups = [...(ofPod.supplementalGroups ?? []), ...(ofPod.fsGroup === undefined ? [] : [ofPod.fsGroup])];
-  const profile = own.seccompProfile ?? ofPod.seccompProfile;
   return {
     user: userText(uid, gid, imageUser),
     supplementalGroups: [...new Set(groups)],
@@ -19,18 +22,8 @@ export function securitySettings(pod: Pod, container: Container, imageUser: stri
     dropCapabilities: own.capabilities?.drop ?? [],
     readOnlyRoot: own.readOnlyRootFilesystem ?? false,
     noNewPrivileges: own.allowPrivilegeEscalation === false,
-    seccomp: profile?.type === 'Unconfined' ? 'unconfined' : 'default',
-    appArmor: isFreeOfAppArmor(pod, container) ? 'unconfined' : 'default',
     seLinux: seLinuxParts(own.seLinuxOptions ?? ofPod.seLinuxOptions ?? {}),
   };
-}
-
-/** An annotation of the pod is the older way to say it for one container. */
-function isFreeOfAppArmor({ metadata, spec }: Pod, { name, securityContext }: Container): boolean {
-  const own = securityContext?.appArmorProfile?.type;
-  const older = metadata.annotations?.[`container.apparmor.security.beta.kubernetes.io/${name}`];
-  if (own === undefined && older !== undefined) return older === 'unconfined';
-  return (own ?? spec.securityContext?.appArmorProfile?.type) === 'Unconfined';
 }
 
 function seLinuxParts({ user, role, type, level }: SELinuxOptions): readonly string[] {

@@ -10,16 +10,23 @@ const shareSuffix = '-milli';
 /** By resource the numbers of the devices that a pod has. */
 type Numbers = Readonly<Record<string, readonly number[]>>;
 
+export interface DeviceHolder {
+  /** As `DeviceReservation.devices`. */
+  readonly devices: string;
+  /** Undefined when the pod is not known (any more). */
+  readonly pod: Pod | undefined;
+}
+
 export interface DeviceBookOptions {
   readonly inventory: DeviceInventory;
-  /** What the sandboxes of other pods say that they have, as `DeviceReservation.devices`. */
-  readonly given: (exceptUid: string) => readonly string[];
+  /** The sandboxes of other pods. */
+  readonly given: (exceptUid: string) => readonly DeviceHolder[];
 }
 
 /** Which pod has which devices of the node. The sandbox carries it in a label; until there is one, the reservation counts. */
 export class DeviceBook implements PodDevices {
   readonly #options: DeviceBookOptions;
-  readonly #reserved = new Map<string, string>();
+  readonly #reserved = new Map<string, DeviceHolder>();
 
   constructor(options: DeviceBookOptions) {
     this.#options = options;
@@ -29,7 +36,7 @@ export class DeviceBook implements PodDevices {
     const { uid = '' } = pod.metadata;
     const chosen = this.#choose(pod, uid);
     const devices = Object.keys(chosen).length === 0 ? '' : JSON.stringify(chosen);
-    if (devices !== '') this.#reserved.set(uid, devices);
+    if (devices !== '') this.#reserved.set(uid, { devices, pod });
     return { devices, [Symbol.dispose]: () => this.#reserved.delete(uid) };
   }
 
@@ -42,10 +49,15 @@ export class DeviceBook implements PodDevices {
       const nanos = wanted.get(resource)?.nanos ?? 0n;
       const count = Number(nanos / 1_000_000_000n) + (wanted.has(resource + shareSuffix) ? 1 : 0);
       if (count === 0) continue;
-      const others = [...given(uid), ...[...this.#reserved].flatMap(([other, text]) => (other === uid ? [] : [text]))];
-      const taken = new Set(others.flatMap((text) => parsedNumbers(text)[resource] ?? []));
+      const others = [...given(uid), ...[...this.#reserved].flatMap(([other, each]) => (other === uid ? [] : [each]))];
+      const heldBy = (holders: readonly DeviceHolder[]) =>
+        new Set(holders.flatMap((holder) => parsedNumbers(holder.devices)[resource] ?? []));
+      const taken = heldBy(others);
       const free = devices.flatMap((_, number) => (taken.has(number) ? [] : [number]));
-      const numbers = told[resource] ?? free.slice(0, count);
+      // The annotation is followed only where that takes nothing from another pod.
+      const blocked = shares(pod, resource) ? heldBy(others.filter((other) => !shares(other.pod, resource))) : taken;
+      const named = told[resource];
+      const numbers = named === undefined || named.some((number) => blocked.has(number)) ? free.slice(0, count) : named;
       if (numbers.length < count || numbers.some((number) => devices[number] === undefined)) {
         const figures = `requested: ${count}, available: ${free.length}`;
         throw new PodStepError('FailedCreatePodSandBox', `the node lacks devices of ${resource}: ${figures}`);
@@ -54,6 +66,12 @@ export class DeviceBook implements PodDevices {
     }
     return chosen;
   }
+}
+
+/** Whether the pod asks for a part of one device, and no whole one. */
+function shares(pod: Pod | undefined, resource: string): boolean {
+  const wanted = pod === undefined ? undefined : podAmounts(pod.spec, 'requests');
+  return wanted?.has(resource + shareSuffix) === true && (wanted.get(resource)?.nanos ?? 0n) === 0n;
 }
 
 /**

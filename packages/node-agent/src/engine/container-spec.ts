@@ -33,6 +33,8 @@ export interface ContainerSpec {
   readonly init?: boolean;
   /** Limits of the processes by name, e.g. `nofile`; -1 is none. */
   readonly ulimits?: Readonly<Record<string, { readonly soft: number; readonly hard: number }>>;
+  /** The most processes and threads; absent or 0 = no limit. */
+  readonly pidsMax?: number;
   /** Devices of the machine that the container may use. */
   readonly devices?: readonly DeviceMapping[];
   /** GPUs that a runtime of the engine hands over, by their ids. */
@@ -62,8 +64,10 @@ export interface ContainerSecurity {
   readonly dropCapabilities: readonly string[];
   readonly readOnlyRoot: boolean;
   readonly noNewPrivileges: boolean;
-  readonly seccomp: 'default' | 'unconfined';
-  readonly appArmor: 'default' | 'unconfined';
+  /** `json`: the content of a profile. */
+  readonly seccomp: 'default' | 'unconfined' | { readonly json: string };
+  /** `name`: of a profile that is loaded on the machine. */
+  readonly appArmor: 'default' | 'unconfined' | { readonly name: string };
   /** Parts of the SELinux label, e.g. `level:s0:c100,c200`; an engine without SELinux passes over them. */
   readonly seLinux: readonly string[];
 }

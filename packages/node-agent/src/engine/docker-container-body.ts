@@ -27,6 +27,7 @@ export function dockerContainerBody(spec: ContainerSpec): Docker.ContainerCreate
 
 function hostConfig(spec: ContainerSpec): Docker.HostConfig {
   const { security, resources } = spec;
+  const { appArmor, seccomp } = security;
   return {
     NetworkMode: namespaceMode(spec.network),
     IpcMode: spec.ipc.kind === 'shareable' ? 'shareable' : namespaceMode(spec.ipc),
@@ -39,13 +40,14 @@ function hostConfig(spec: ContainerSpec): Docker.HostConfig {
     ReadonlyRootfs: security.readOnlyRoot,
     SecurityOpt: [
       ...(security.noNewPrivileges ? ['no-new-privileges'] : []),
-      ...(security.seccomp === 'unconfined' ? ['seccomp=unconfined'] : []),
-      ...(security.appArmor === 'unconfined' ? ['apparmor=unconfined'] : []),
+      ...(seccomp === 'default' ? [] : [`seccomp=${seccomp === 'unconfined' ? seccomp : seccomp.json}`]),
+      ...(appArmor === 'default' ? [] : [`apparmor=${appArmor === 'unconfined' ? appArmor : appArmor.name}`]),
       ...security.seLinux.map((part) => `label=${part}`),
     ],
     Sysctls: { ...spec.sysctls },
     ...dockerLimits(resources),
     ...(spec.parentGroup === undefined ? {} : { CgroupParent: spec.parentGroup }),
+    ...((spec.pidsMax ?? 0) === 0 ? {} : { PidsLimit: spec.pidsMax }),
     OomScoreAdj: resources.oomScoreAdjust,
     ...(spec.runtime === undefined ? {} : { Runtime: spec.runtime }),
     ...(spec.init === true ? { Init: true } : {}),

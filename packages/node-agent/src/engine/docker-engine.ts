@@ -75,6 +75,7 @@ export class DockerEngine implements Engine {
       defaultRegistry: registryHost(info.IndexServerAddress ?? ''),
       groupKeeper: info.CgroupDriver ?? 'cgroupfs',
       runtimes: Object.keys(info.Runtimes ?? {}),
+      securityFeatures: securityFeaturesOf(info.SecurityOptions ?? []),
       hindrances: hindrancesOf(info.SecurityOptions ?? []),
     };
   }
@@ -283,7 +284,7 @@ export async function inspectEngine(socketPath: string): Promise<Pick<EngineInfo
 
 /** Pods share the machine's namespaces, files and network rules with the agent: both must mean the same users by the same numbers. */
 export function hindrancesOf(securityOptions: readonly string[]): readonly string[] {
-  const names = securityOptions.map((option) => /(?:^|,)name=([^,]+)/.exec(option)?.[1]);
+  const names = securityFeaturesOf(securityOptions);
   return [
     ...(names.includes('userns')
       ? ['it maps user ids (userns-remap): remove "userns-remap" from its daemon.json']
@@ -292,6 +293,10 @@ export function hindrancesOf(securityOptions: readonly string[]): readonly strin
       ? ['it runs without root (rootless mode): install Docker Engine for the whole machine']
       : []),
   ];
+}
+
+function securityFeaturesOf(securityOptions: readonly string[]): readonly string[] {
+  return securityOptions.flatMap((option) => /(?:^|,)name=([^,]+)/.exec(option)?.[1] ?? []);
 }
 
 function labelFilter(labels: Readonly<Record<string, string>>): string[] {

@@ -102,6 +102,8 @@ export interface EngineInfo {
   readonly groupKeeper: string;
   /** Names of the ways in which it can run containers, e.g. `runc`. */
   readonly runtimes: readonly string[];
+  /** The enabled ones of `seccomp`, `apparmor`, `selinux` and others. */
+  readonly securityFeatures: readonly string[];
   /** Why it cannot run pods, and what to do about it; empty when it can. */
   readonly hindrances: readonly string[];
 }

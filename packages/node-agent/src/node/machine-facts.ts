@@ -42,6 +42,13 @@ export async function memoryAvailableBytes(): Promise<number | undefined> {
   return kib === undefined ? undefined : Number(kib) * 1024;
 }
 
+/** The most processes and threads that the kernel allows. */
+export async function machinePidsMax(): Promise<number> {
+  const limits = await Promise.all(['pid_max', 'threads-max'].map((name) => firstLine(`/proc/sys/kernel/${name}`)));
+  // The kernel's own maximum stands in for a limit that cannot be read.
+  return Math.min(...limits.map((text) => Number(text) || 2 ** 22));
+}
+
 async function firstLine(path: string): Promise<string> {
   const text = await readFile(path, 'utf8').catch(() => '');
   return text.split('\n')[0]?.trim() ?? '';

@@ -18,6 +18,13 @@ export function nodeCapacity(machine: MachineSize, podsMax: number): ResourceLis
   };
 }
 
+const podPidsMin = 4096;
+
+/** A quarter of the machine's process ids: enough for programs with many threads, while one pod cannot use them all up. */
+export function defaultPodPidsMax(machinePidsMax: number): number {
+  return Math.max(podPidsMin, Math.floor(machinePidsMax / 4));
+}
+
 /** What pods may ask for: the capacity without what is kept back. Throws a RangeError when more is kept back than there is. */
 export function nodeAllocatable(capacity: ResourceList, reserved: ResourceList): ResourceList {
   const entries = Object.entries(capacity).map(([resource, amount]): [string, string] => {

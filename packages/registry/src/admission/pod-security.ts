@@ -1,11 +1,13 @@
 import {
   type ApiObject,
+  annotationChanges,
   checkPodSecurityLabels,
   FaultList,
   forbidden,
   type Pod,
-  type PodSpec,
+  podSecurityHome,
   podSecurityPolicy,
+  podSecuritySettings,
   podViolations,
   podViolationText,
   resources,
@@ -15,55 +17,77 @@ import { storageKey, storageRange } from '../stored/resource-key.ts';
 import { decodeStored } from '../stored/stored-object.ts';
 import type { ObjectDraft } from '../write/object-draft.ts';
 import type { AdmissionRequest, AdmissionStep } from './admission-step.ts';
+import { podTemplateOf, podTemplatePath } from './pod-templates.ts';
 
 type CheckedPod = Parameters<typeof podViolations>[1];
 
-/** Where the template of a kind's pods stands. */
-const templates: Readonly<Record<string, (object: Fields) => Fields | undefined>> = {
-  [resources.pods.resource]: (pod) => pod,
-  [resources.podTemplates.resource]: (object) => part(object, 'template'),
-  [resources.cronJobs.resource]: (object) => part(part(part(part(object, 'spec'), 'jobTemplate'), 'spec'), 'template'),
-  ...Object.fromEntries(
-    ['replicationControllers', 'replicaSets', 'deployments', 'statefulSets', 'daemonSets', 'jobs'].map((name) => [
-      resources[name as 'jobs'].resource,
-      (object: Fields) => part(part(object, 'spec'), 'template'),
-    ]),
-  ),
-};
-
-type Fields = Readonly<Record<string, unknown>>;
-
-function part(object: Fields | undefined, name: string): Fields | undefined {
-  return object?.[name] as Fields | undefined;
-}
+type PodSecuritySettings = ReturnType<typeof podSecuritySettings>;
+type Labels = Readonly<Record<string, string>>;
+type Mode = keyof PodSecuritySettings['defaults'];
 
 /**
- * Pod Security Standards, as the labels of a namespace ask for them. Pods that may not run there are refused; of workloads only what their pods
- * would run into is told.
+ * Pod Security Standards, at the level that a namespace's labels or the cluster's default ask for. A pod that violates
+ * the enforced level is refused. A workload only gets a warning, because its pods are checked when they are created.
  */
 export const podSecurity: AdmissionStep = {
   name: 'pod-security',
   concerns: ({ resource }, operation) =>
-    (operation === 'create' || operation === 'update') && Object.hasOwn(templates, resource),
+    resource === resources.pods.resource
+      ? operation !== 'delete' && operation !== 'resize'
+      : (operation === 'create' || operation === 'update') && podTemplatePath(resource) !== undefined,
   async admit(draft, request) {
-    const { before, context, kind, name, reader } = request;
-    const kv = await reader.get(storageKey(resources.namespaces, { name: name.namespace ?? '' }));
-    const { labels = {} } = kv === undefined ? {} : decodeStored(kv).metadata;
+    const { before, context, kind, name } = request;
+    const { namespace = '' } = name;
     const pod = checkedPod(kind.resource, draft);
     if (pod === undefined) return;
     const isPod = kind.resource === resources.pods.resource;
-    const enforced = podSecurityPolicy(labels, 'enforce');
-    const fault = isPod ? podViolationText(enforced, pod) : undefined;
-    // What runs already may be changed, as long as it gets no worse.
-    const former = before === undefined || fault === undefined ? undefined : checkedPod(kind.resource, before);
-    if (fault !== undefined && (former === undefined || podViolationText(enforced, former) !== fault))
+    const former = isPod && before !== undefined ? checkedPod(kind.resource, before) : undefined;
+    // A pod that is older than the level can still be labelled, bound or finished.
+    if (former !== undefined && !changesWhatRuns(pod, former)) return;
+    const settings = await settingsOf(request);
+    if (isExempt(settings, namespace, pod) || settings.exemptUsers.includes(context.requester.user)) return;
+    const { labels = {} } = await namespaceMetadata(request, namespace);
+    const violation = (mode: Mode) => podViolationText(policyOf(settings, namespace, labels, mode), pod);
+    const fault = isPod ? violation('enforce') : undefined;
+    if (fault !== undefined)
       throw forbidden({ group: kind.group, resource: kind.plural }, name.name, `violates ${fault}`);
-    const warning = podViolationText(podSecurityPolicy(labels, 'warn'), pod);
+    const [warning, note] = [violation('warn'), violation('audit')];
     if (warning !== undefined) context.warn?.(`would violate ${warning}`);
-    const note = podViolationText(podSecurityPolicy(labels, 'audit'), pod);
     if (note !== undefined) context.annotate?.('pod-security.kubernetes.io/audit-violations', `would violate ${note}`);
   },
 };
+
+/** An update can change a pod's images, add ephemeral containers, and change annotations that the agent acts on. */
+function changesWhatRuns(pod: CheckedPod, former: CheckedPod): boolean {
+  const images = ({ spec: { containers, ephemeralContainers = [], initContainers = [] } }: CheckedPod): string =>
+    JSON.stringify([...initContainers, ...containers, ...ephemeralContainers].map(({ image }) => image));
+  const changes = annotationChanges('Pod', pod.annotations, former.annotations);
+  return changes.some(({ rule }) => rule?.podSecurity !== undefined) || images(pod) !== images(former);
+}
+
+async function namespaceMetadata({ reader }: AdmissionRequest, name: string): Promise<Pod['metadata']> {
+  const kv = await reader.get(storageKey(resources.namespaces, { name }));
+  return kv === undefined ? {} : decodeStored(kv).metadata;
+}
+
+async function settingsOf(request: AdmissionRequest): Promise<PodSecuritySettings> {
+  return podSecuritySettings(await namespaceMetadata(request, podSecurityHome));
+}
+
+function isExempt(settings: PodSecuritySettings, namespace: string, { spec }: CheckedPod): boolean {
+  return (
+    settings.exemptNamespaces.includes(namespace) || settings.exemptRuntimeClasses.includes(spec.runtimeClassName ?? '')
+  );
+}
+
+function policyOf(
+  { defaults }: PodSecuritySettings,
+  namespace: string,
+  labels: Labels,
+  mode: Mode,
+): ReturnType<typeof podSecurityPolicy> {
+  return podSecurityPolicy(labels, mode, namespace === podSecurityHome ? undefined : defaults[mode]);
+}
 
 /** Pods of a namespace that are looked at when it gets stricter. */
 const podsLookedAtMax = 3_000;
@@ -87,19 +111,20 @@ function hasSoundLabels({ metadata }: StoredObject): boolean {
   return faults.faults.length === 0;
 }
 
-async function tellViolators(
-  before: StoredObject,
-  labels: Readonly<Record<string, string>>,
-  { context, name, reader }: AdmissionRequest,
-): Promise<void> {
-  const former = podSecurityPolicy(before.metadata.labels ?? {}, 'enforce');
-  const next = podSecurityPolicy(labels, 'enforce');
+async function tellViolators(before: StoredObject, labels: Labels, request: AdmissionRequest): Promise<void> {
+  const { context, name, reader } = request;
+  const settings = await settingsOf(request);
+  const former = policyOf(settings, name.name, before.metadata.labels ?? {}, 'enforce');
+  const next = policyOf(settings, name.name, labels, 'enforce');
   if (next.level === 'privileged' || (next.level === former.level && next.version === former.version)) return;
   const { kvs } = await reader.range(storageRange(resources.pods, name.name));
   const byFault = new Map<string, string[]>();
   for (const pod of kvs.slice(0, podsLookedAtMax).map((kv) => decodeStored<Pod>(kv))) {
     const checked = checkedPod(resources.pods.resource, pod);
-    const reasons = checked === undefined ? [] : podViolations(next, checked).map(({ reason }) => reason);
+    const reasons =
+      checked === undefined || isExempt(settings, name.name, checked)
+        ? []
+        : podViolations(next, checked).map(({ reason }) => reason);
     if (reasons.length > 0)
       byFault.set(reasons.join(', '), [...(byFault.get(reasons.join(', ')) ?? []), pod.metadata.name]);
   }
@@ -115,9 +140,6 @@ async function tellViolators(
 }
 
 function checkedPod(resource: string, object: ApiObject | ObjectDraft): CheckedPod | undefined {
-  const found = templates[resource]?.(object as object as Fields);
-  const spec = found?.['spec'] as PodSpec | undefined;
-  if (spec === undefined) return undefined;
-  const metadata = part(found, 'metadata') as { readonly annotations?: Readonly<Record<string, string>> } | undefined;
-  return { annotations: metadata?.annotations ?? {}, spec };
+  const { metadata, spec } = podTemplateOf(resource, object) ?? {};
+  return spec === undefined ? undefined : { annotations: metadata?.annotations ?? {}, spec };
 }

@@ -1,3 +1,4 @@
+import { appArmorPrefix } from '../../core/v1/app-armor-annotation.ts';
 import type { Container } from '../../core/v1/container.ts';
 import {
   type CheckedPod,
@@ -13,7 +14,6 @@ import {
 } from './pod-check.ts';
 
 const profileTypes = ['Localhost', 'RuntimeDefault'];
-const appArmorPrefix = 'container.apparmor.security.beta.kubernetes.io/';
 
 const appArmor: PodCheck = {
   reason: 'forbidden AppArmor profile',

@@ -1,12 +1,15 @@
+import { annotationRules } from '../../annotation/annotation-table.ts';
 import type { FaultList } from '../../errors/fault-list.ts';
 import { baselineChecks } from './baseline-checks.ts';
 import type { CheckedPod, PodCheck } from './pod-check.ts';
 import { restrictedChecks } from './restricted-checks.ts';
 
+const annotationChecks = annotationRules.flatMap(({ podSecurity }) => podSecurity?.checks ?? []);
+
 const checks: Readonly<Record<PodSecurityLevel, readonly PodCheck[]>> = {
   privileged: [],
-  baseline: baselineChecks,
-  restricted: restrictedChecks,
+  baseline: [...baselineChecks, ...annotationChecks],
+  restricted: [...restrictedChecks, ...annotationChecks],
 };
 
 export type PodSecurityLevel = 'privileged' | 'baseline' | 'restricted';
@@ -48,10 +51,18 @@ export function podViolationText(policy: PodSecurityPolicy, pod: CheckedPod): st
   return `PodSecurity "${policy.level}:${policy.version}": ${list}`;
 }
 
-/** What the labels of a namespace say. A level that does not exist forbids all that any does. */
-export function podSecurityPolicy(labels: Readonly<Record<string, string>>, mode: PodSecurityMode): PodSecurityPolicy {
-  const level = labels[`${prefix}${mode}`] ?? 'privileged';
-  const version = labels[`${prefix}${mode}-version`] ?? 'latest';
+/**
+ * What the labels of a namespace say. `fallback` applies where they name no level, and is written as `baseline` or
+ * `baseline:v1.33`. A level that does not exist forbids all that any does.
+ */
+export function podSecurityPolicy(
+  labels: Readonly<Record<string, string>>,
+  mode: PodSecurityMode,
+  fallback = 'privileged',
+): PodSecurityPolicy {
+  const [defaultLevel = '', defaultVersion = 'latest'] = fallback.split(':');
+  const level = labels[`${prefix}${mode}`] ?? defaultLevel;
+  const version = labels[`${prefix}${mode}-version`] ?? defaultVersion;
   const closed = mode === 'enforce' ? 'restricted' : 'privileged';
   return {
     level: Object.hasOwn(checks, level) ? (level as PodSecurityLevel) : closed,

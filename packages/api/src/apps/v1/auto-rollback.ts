@@ -1,4 +1,3 @@
-import type { FaultList } from '../../errors/fault-list.ts';
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 
 /** On a workload: a release that fails is undone. */
@@ -23,18 +22,7 @@ function parse(text: string): number | undefined {
   return seconds >= monitorSecondsMin && seconds <= monitorSecondsMax ? seconds : undefined;
 }
 
-/** What was stored before the rule was made does not keep its owner from changing other things. */
-export function checkAutoRollback({ annotations }: ObjectMeta, faults: FaultList, old: ObjectMeta = {}): void {
-  const text = annotations?.[autoRollbackAnnotation];
-  if (text === undefined || text === old.annotations?.[autoRollbackAnnotation]) return;
-  if (text === 'false' || parse(text) !== undefined) return;
-  faults.within('metadata', () =>
-    faults.within('annotations', () =>
-      faults.invalid(
-        `[${autoRollbackAnnotation}]`,
-        text,
-        `must be "true", "false", or a time from ${monitorSecondsMin}s to 1h, e.g. "45s"`,
-      ),
-    ),
-  );
+export function autoRollbackFault(text: string): string | undefined {
+  if (text === 'false' || parse(text) !== undefined) return undefined;
+  return `must be "true", "false", or a time from ${monitorSecondsMin}s to 1h, e.g. "45s"`;
 }

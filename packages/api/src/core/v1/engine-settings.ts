@@ -18,9 +18,11 @@ export interface EngineSettings {
   readonly devices?: readonly string[];
 }
 
+export const engineSettingsPrefix = 'engine.berth.dev/';
+
 /** Key of the annotation. */
 export function engineSettingsKey(container: string): string {
-  return `engine.berth.dev/${container}`;
+  return `${engineSettingsPrefix}${container}`;
 }
 
 const limitName = /^[a-z]{1,20}$/;
@@ -31,16 +33,26 @@ export function engineSettingsOf({ metadata }: Pick<Pod, 'metadata'>, container:
   const key = engineSettingsKey(container);
   const text = metadata.annotations?.[key];
   if (text === undefined) return {};
-  let value: unknown;
+  const settings = parseEngineSettings(text);
+  if (settings === undefined) throw new Error(`annotation ${key}: ${expected}`);
+  return settings;
+}
+
+const expected =
+  'must be {"init": true, "ulimits": {"nofile": {"soft": 1024, "hard": 4096}}, "fill": ["/data"], "devices": ["/dev/dri"]} or a part of it';
+
+export function engineSettingsFault(text: string): string | undefined {
+  return parseEngineSettings(text) === undefined ? expected : undefined;
+}
+
+/** Undefined when the text is not valid. */
+export function parseEngineSettings(text: string): EngineSettings | undefined {
   try {
-    value = JSON.parse(text);
+    const value: unknown = JSON.parse(text);
+    return isSettings(value) ? value : undefined;
   } catch {
-    value = undefined;
+    return undefined;
   }
-  if (isSettings(value)) return value;
-  throw new Error(
-    `annotation ${key}: wanted {"init": true, "ulimits": {"nofile": {"soft": 1024, "hard": 4096}}, "fill": ["/data"], "devices": ["/dev/dri"]} or a part of it`,
-  );
 }
 
 function isSettings(value: unknown): value is EngineSettings {

@@ -1,7 +1,6 @@
 import { ApiError } from '../../errors/api-error.ts';
 import { badRequest } from '../../errors/request-error.ts';
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
-import type { WarningList } from '../../schema/field-warnings.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import type { Pod } from './pod.ts';
 import type { PodCondition } from './pod-status.ts';
@@ -34,14 +33,13 @@ export interface PodDependency {
   readonly name: string;
 }
 
-/** In a template, where nobody can refuse it: pods made from it will be refused. */
-export function warnOfDependencies(metadata: ObjectMeta, warnings: WarningList): void {
+export function dependenciesFault(text: string): string | undefined {
   try {
-    podDependencies(metadata);
+    podDependencies({ annotations: { [dependsOnAnnotation]: text } });
+    return undefined;
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    const path = `metadata.annotations[${dependsOnAnnotation}]`;
-    warnings.add(path, `no pod can be made: ${error.message.replace(`${path}: `, '')}`);
+    return `no pod can be made: ${error.message.replace(`metadata.annotations[${dependsOnAnnotation}]: `, '')}`;
   }
 }
 

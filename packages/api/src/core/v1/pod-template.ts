@@ -1,7 +1,6 @@
 import { type ObjectMeta, objectMeta } from '../../meta/v1/object-meta.ts';
 import { nested } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
-import { warnOfDependencies } from './pod-dependencies.ts';
 import { type PodSpec, podSpec } from './pod-spec.ts';
 import { warnOfPodAnnotations } from './pod-warnings.ts';
 
@@ -17,8 +16,5 @@ export const podTemplateSpec: Message<PodTemplateSpec> = message({
     metadata: nested(1, 'Labels and annotations of the pods.', objectMeta, { default: {} }),
     spec: nested(2, 'What the pods are to be.', podSpec, { default: { containers: [] } }),
   },
-  warn: (template, warnings) => {
-    warnOfPodAnnotations(template, warnings);
-    warnOfDependencies(template.metadata ?? {}, warnings);
-  },
+  warn: warnOfPodAnnotations,
 });

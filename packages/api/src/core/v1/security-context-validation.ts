@@ -1,15 +1,22 @@
 import type { FaultList } from '../../errors/fault-list.ts';
-import { notServed } from '../../schema/field-facts.ts';
 import type { AppArmorProfile, PodSecurityContext, SeccompProfile, SecurityContext } from './security-context.ts';
 
 export function checkSeccompProfile(profile: SeccompProfile, faults: FaultList): void {
   checkLocalProfile(profile, faults);
-  if (profile.type === 'Localhost') faults.forbidden('type', notServed('seccomp profiles of files'));
+  if (profile.type !== 'Localhost') return;
+  const { localhostProfile: path } = profile;
+  if (path === undefined) faults.required('localhostProfile', 'must be set when seccomp type is Localhost');
+  else if (path.startsWith('/')) faults.invalid('localhostProfile', path, 'must be a relative path');
+  else if (path.split('/').includes('..')) faults.invalid('localhostProfile', path, "must not contain '..'");
 }
 
 export function checkAppArmorProfile(profile: AppArmorProfile, faults: FaultList): void {
   checkLocalProfile(profile, faults);
-  if (profile.type === 'Localhost') faults.forbidden('type', notServed('AppArmor profiles loaded on the node'));
+  if (profile.type !== 'Localhost') return;
+  const { localhostProfile: name = '' } = profile;
+  if (name !== name.trim()) faults.invalid('localhostProfile', name, 'must not be padded with whitespace');
+  else if (name === '') faults.required('localhostProfile', 'must be set when AppArmor type is Localhost');
+  else if (name.length > 4095) faults.tooLong('localhostProfile', 4095);
 }
 
 /** Kernel parameters that every pod has for itself; others would change the node. */

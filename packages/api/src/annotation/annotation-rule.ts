@@ -1,0 +1,67 @@
+import type { PodCheck } from '../admission/pod-security/pod-check.ts';
+import { checkQualifiedName } from '../text/name-format.ts';
+
+/** What the value of an annotation has to look like. */
+export interface AnnotationSchema {
+  /** For the manual, in Markdown. */
+  readonly description: string;
+  /** Returns what is wrong with a value, as "must be …"; undefined when it is valid. */
+  fault(value: string): string | undefined;
+}
+
+/** An annotation that makes a server, a controller, the scheduler or an agent act. */
+export interface AnnotationRule {
+  /** A key that ends in `/` is a prefix, which the name of a container follows. */
+  readonly key: string;
+  /** The kinds on which it has an effect. `Pod` includes the pod templates of workloads. */
+  readonly kinds: readonly string[];
+  /** For the manual, in Markdown. */
+  readonly effect: string;
+  readonly schema: AnnotationSchema;
+  /** `warn` is for values that Kubernetes or a released version accepts and ignores. */
+  readonly onInvalid: 'refuse' | 'warn';
+  /**
+   * - `writer`: anyone who may write the object.
+   * - `controller`: Berth writes it. Writers may too, as when they restore a backup; it affects only their own objects.
+   * - `binding`: a write to `pods/binding`, or an administrator.
+   * - `administrator`: a user with the permission `override` on `annotations.berth.dev`.
+   */
+  readonly setBy: 'writer' | 'controller' | 'binding' | 'administrator';
+  /** Only an administrator may add, change or remove it once the pod has the container that it is about. */
+  readonly isImmutable?: true;
+  /** What the Pod Security levels `baseline` and `restricted` allow. */
+  readonly podSecurity?: { readonly allowed: string; readonly checks: readonly PodCheck[] };
+}
+
+export function anyText(description = 'any text'): AnnotationSchema {
+  return { description, fault: () => undefined };
+}
+
+export function oneOf(...values: readonly string[]): AnnotationSchema {
+  return {
+    description: values.map((value) => `\`${value}\``).join(', '),
+    fault: (value) =>
+      values.includes(value) ? undefined : `must be ${values.map((each) => `"${each}"`).join(' or ')}`,
+  };
+}
+
+export function integer(least: number, most: number): AnnotationSchema {
+  const description = `an integer from ${least} to ${most}`;
+  const isValid = (value: string) => /^-?\d+$/.test(value) && Number(value) >= least && Number(value) <= most;
+  return { description, fault: (value) => (isValid(value) ? undefined : `must be ${description}`) };
+}
+
+export function matching(pattern: RegExp, description: string): AnnotationSchema {
+  return {
+    description,
+    fault: (value) => (pattern.test(value) ? undefined : `must be ${description.replaceAll('`', '"')}`),
+  };
+}
+
+export const nodeLabel: AnnotationSchema = {
+  description: 'the key of a node label',
+  fault(value) {
+    const fault = checkQualifiedName(value);
+    return fault === undefined ? undefined : `must be a label of nodes, e.g. "topology.kubernetes.io/zone": ${fault}`;
+  },
+};

@@ -1,0 +1,223 @@
+import { engineChecks, engineLimitsText } from '../admission/pod-security/engine-checks.ts';
+import { autoRollbackFault } from '../apps/v1/auto-rollback.ts';
+import { appArmorPrefix } from '../core/v1/app-armor-annotation.ts';
+import { engineSettingsFault } from '../core/v1/engine-settings.ts';
+import { dependenciesFault } from '../core/v1/pod-dependencies.ts';
+import { type AnnotationRule, anyText, integer, matching, nodeLabel, oneOf } from './annotation-rule.ts';
+
+const int32Max = 2 ** 31 - 1;
+const boolean = oneOf('true', 'false');
+const pod = ['Pod'];
+const workloads = ['Deployment', 'StatefulSet', 'DaemonSet'];
+const revisions = ['ReplicaSet', 'ControllerRevision'];
+const claim = ['PersistentVolumeClaim'];
+const volume = ['PersistentVolume'];
+const autoscaler = ['HorizontalPodAutoscaler'];
+
+type Schema = AnnotationRule['schema'];
+
+/** Set by whoever writes the object. An invalid value is ignored, with a warning. */
+function option(key: string, kinds: readonly string[], schema: Schema, effect: string): AnnotationRule {
+  return { key, kinds, schema, effect, onInvalid: 'warn', setBy: 'writer' };
+}
+
+/** As `option`, but an invalid value is refused. */
+function checked(key: string, kinds: readonly string[], schema: Schema, effect: string): AnnotationRule {
+  return { ...option(key, kinds, schema, effect), onInvalid: 'refuse' };
+}
+
+/** State that a controller writes. */
+function state(key: string, kinds: readonly string[], effect: string): AnnotationRule {
+  return { ...option(key, kinds, anyText(), effect), setBy: 'controller' };
+}
+
+function podSecuritySetting(name: string, schema: Schema, effect: string): AnnotationRule {
+  const rule = checked(`pod-security.berth.dev/${name}`, ['Namespace'], schema, `On \`kube-system\`: ${effect}`);
+  return { ...rule, setBy: 'administrator' };
+}
+
+const level = matching(
+  /^(?:privileged|baseline|restricted)(?::(?:latest|v1\.(?:0|[1-9]\d*)))?$/,
+  '`privileged`, `baseline` or `restricted`, optionally with a version, as in `baseline:v1.33`',
+);
+const names = anyText('names, separated by commas');
+
+const podRules: readonly AnnotationRule[] = [
+  {
+    ...checked(
+      'engine.berth.dev/',
+      pod,
+      { description: 'a JSON object', fault: engineSettingsFault },
+      'Sets [engine options](pod-model.md#what-kubernetes-has-no-field-for) of the container: `init`, `ulimits`, `fill`, `devices`.',
+    ),
+    isImmutable: true,
+    podSecurity: { allowed: `no \`devices\`; \`ulimits\` up to ${engineLimitsText}`, checks: engineChecks },
+  },
+  {
+    ...checked(
+      appArmorPrefix,
+      pod,
+      matching(
+        /^(?:|runtime\/default|unconfined|localhost\/\S(?:.*\S)?)$/,
+        '`runtime/default`, `unconfined` or `localhost/NAME`',
+      ),
+      'Sets `securityContext.appArmorProfile` of the container.',
+    ),
+    isImmutable: true,
+    // The AppArmor check of the Pod Security Standards covers it.
+    podSecurity: { allowed: 'not `unconfined`', checks: [] },
+  },
+  {
+    ...option(
+      'berth.dev/devices',
+      pod,
+      anyText('a JSON object of resources and device numbers'),
+      'Lists the GPUs that the scheduler has chosen.',
+    ),
+    setBy: 'binding',
+  },
+  option('restart.berth.dev/', pod, oneOf('OnFailure'), 'The container is done, and ready, once it has exited with 0.'),
+  option(
+    'berth.dev/depends-on',
+    pod,
+    { description: '`KIND/NAME`, separated by commas', fault: dependenciesFault },
+    'The pod is not scheduled before these workloads are available. A new pod with an invalid value is refused.',
+  ),
+  option('berth.dev/gang', pod, anyText('a name'), 'Pods with the same name are scheduled together or not at all.'),
+  option('berth.dev/gang-size', pod, integer(1, int32Max), 'The number of pods that the gang needs.'),
+  option('berth.dev/gang-topology', pod, nodeLabel, 'All pods of the gang go to nodes with one value of this label.'),
+  checked(
+    'controller.kubernetes.io/pod-deletion-cost',
+    pod,
+    integer(-int32Max - 1, int32Max),
+    'A ReplicaSet that scales down deletes pods with a lower cost first.',
+  ),
+  option('kubectl.kubernetes.io/default-container', pod, anyText('a name'), 'The container for logs and exec.'),
+  option('prometheus.io/scrape', pod, anyText('`true`'), "The agent reads the pod's metrics, for autoscaling."),
+  option('prometheus.io/port', pod, anyText('a port number'), "The port of the pod's metrics."),
+  option('prometheus.io/path', pod, anyText('a path'), "The path of the pod's metrics."),
+  state('batch.kubernetes.io/job-completion-index', pod, 'The index of a pod of an indexed Job.'),
+  state('batch.kubernetes.io/job-index-failure-count', pod, 'How often that index has failed.'),
+  state('berth.dev/config-hash', pod, 'Changes the template when followed configuration changes.'),
+  state('berth.dev/contents', pod, "Changes the template when a stack's configs or secrets change."),
+  state('berth.dev/replaces', pod, 'The pod on a lost node that this pod replaces.'),
+  state('kubernetes.io/limit-ranger', pod, 'The defaults that a LimitRange has set.'),
+];
+
+const workloadRules: readonly AnnotationRule[] = [
+  checked(
+    'berth.dev/auto-rollback',
+    workloads,
+    { description: '`true`, `false`, or a time from `5s` to `1h`', fault: autoRollbackFault },
+    'A rollout that fails is rolled back.',
+  ),
+  checked(
+    'berth.dev/upgrade-domains',
+    workloads,
+    nodeLabel,
+    'A rollout proceeds through one value of the label at a time.',
+  ),
+  option('berth.dev/follow-config', workloads, boolean, 'A change of a ConfigMap or Secret starts a rollout.'),
+  option('kubernetes.io/change-cause', workloads, anyText(), 'Is copied into the rollout history.'),
+  state('berth.dev/config-seen', workloads, 'A hash of the followed configuration.'),
+  state('berth.dev/config-sources', workloads, 'The followed ConfigMaps and Secrets.'),
+  state('berth.dev/proven', revisions, 'The revision has run successfully, and is a target for rollbacks.'),
+  state('berth.dev/undone', revisions, 'The revision was rolled back, and why.'),
+  state('deployment.kubernetes.io/revision', ['Deployment', 'ReplicaSet'], 'The number of the revision.'),
+  state('deployment.kubernetes.io/revision-history', ['ReplicaSet'], 'Its earlier numbers.'),
+  state('deployment.kubernetes.io/desired-replicas', ['ReplicaSet'], 'The size of the Deployment.'),
+  state('deployment.kubernetes.io/max-replicas', ['ReplicaSet'], 'The size of the Deployment, with its surge.'),
+  state('batch.kubernetes.io/cronjob-scheduled-timestamp', ['Job'], 'The time for which a CronJob created it.'),
+  ...['behavior', 'metrics'].map((field) =>
+    option(
+      `autoscaling.alpha.kubernetes.io/${field}`,
+      autoscaler,
+      anyText('JSON'),
+      `\`spec.${field}\` in \`autoscaling/v1\`.`,
+    ),
+  ),
+  state('autoscaling.alpha.kubernetes.io/conditions', autoscaler, '`status.conditions` in `autoscaling/v1`.'),
+  state('autoscaling.alpha.kubernetes.io/current-metrics', autoscaler, '`status.currentMetrics` in `autoscaling/v1`.'),
+  state('berth.dev/autoscaler-memory', autoscaler, 'Recent recommendations, for stabilization.'),
+  state('berth.dev/scaling-decisions', autoscaler, 'The last ten decisions.'),
+];
+
+const storageRules: readonly AnnotationRule[] = [
+  option(
+    'storageclass.kubernetes.io/is-default-class',
+    ['StorageClass'],
+    boolean,
+    'Claims without a class get this one.',
+  ),
+  option('storageclass.beta.kubernetes.io/is-default-class', ['StorageClass'], boolean, 'The older name of the same.'),
+  option(
+    'volume.beta.kubernetes.io/storage-class',
+    [...claim, ...volume],
+    anyText('a name'),
+    'Overrides `spec.storageClassName`.',
+  ),
+  state('folder.berth.dev/made', volume, 'The directory was created, and is never replaced by an empty one.'),
+  state('pv.kubernetes.io/provisioned-by', volume, 'The provisioner that created the volume.'),
+  state('pv.kubernetes.io/bound-by-controller', [...claim, ...volume], 'The controller chose the binding.'),
+  state('pv.kubernetes.io/bind-completed', claim, 'The claim has been bound.'),
+  state('volume.kubernetes.io/selected-node', claim, 'The node for which the volume is provisioned.'),
+  state('volume.kubernetes.io/storage-provisioner', claim, 'The provisioner that is to create the volume.'),
+  state('volume.beta.kubernetes.io/storage-provisioner', claim, 'The older name of the same.'),
+  state('volume.kubernetes.io/node-expansion-not-required', claim, 'Nodes have nothing to do when the claim grows.'),
+];
+
+const clusterRules: readonly AnnotationRule[] = [
+  podSecuritySetting('default-enforce', level, 'the level that is enforced in namespaces without a label.'),
+  podSecuritySetting('default-warn', level, 'the same for warnings.'),
+  podSecuritySetting('default-audit', level, 'the same for the audit log.'),
+  podSecuritySetting('exempt-namespaces', names, 'namespaces in which Pod Security does not apply.'),
+  podSecuritySetting('exempt-users', names, 'users to whose own requests it does not apply.'),
+  podSecuritySetting('exempt-runtime-classes', names, 'RuntimeClasses to whose pods it does not apply.'),
+  option(
+    'api-approved.kubernetes.io',
+    ['CustomResourceDefinition'],
+    anyText(),
+    'Required in the groups of Kubernetes.',
+  ),
+  option('kubernetes.io/service-account.name', ['Secret'], anyText('a name'), 'The service account of a token Secret.'),
+  option(
+    'rbac.authorization.kubernetes.io/autoupdate',
+    ['ClusterRole', 'ClusterRoleBinding', 'Role', 'RoleBinding'],
+    boolean,
+    'With `false`, a default role or binding is not restored.',
+  ),
+  option(
+    'kubectl.kubernetes.io/last-applied-configuration',
+    [],
+    anyText('JSON'),
+    'Server-side apply keeps it up to date.',
+  ),
+  state(
+    'berth.dev/default-storage-class',
+    ['Namespace'],
+    'On `kube-system`: the default StorageClass has been created once.',
+  ),
+  state('berth.dev/labels-of-agent', ['Node'], "The labels that came from the agent's flags."),
+  state('berth.dev/lost', ['Secret'], 'The key with which the Secret was encrypted is lost.'),
+  state('endpoints.kubernetes.io/over-capacity', ['Endpoints'], 'The list of addresses is truncated.'),
+  state('kubernetes.io/service-account.uid', ['Secret'], 'The uid of the service account of a token Secret.'),
+];
+
+/**
+ * Every annotation that has an effect, by section of `docs/annotations.md`. Admission and that page are generated from
+ * it, and `test/house/annotations.test.ts` fails when the sources read any other.
+ */
+export const annotationTable: Readonly<Record<string, readonly AnnotationRule[]>> = {
+  Pods: podRules,
+  Workloads: workloadRules,
+  Storage: storageRules,
+  'Other objects': clusterRules,
+};
+
+export const annotationRules: readonly AnnotationRule[] = Object.values(annotationTable).flat();
+
+const byKey = new Map(annotationRules.map((rule) => [rule.key, rule]));
+
+export function annotationRule(key: string): AnnotationRule | undefined {
+  return byKey.get(key) ?? byKey.get(key.slice(0, key.indexOf('/') + 1));
+}
