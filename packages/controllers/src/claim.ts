@@ -4,6 +4,7 @@ import {
   type LabelSelector,
   labelSelectorTerms,
   matchesLabels,
+  type PodTemplateSpec,
   type Stored,
 } from '@berth/api';
 import type { AnyObject, View, Write } from './controller.ts';
@@ -16,9 +17,38 @@ export interface Claims<T> {
   readonly writes: readonly Write[];
 }
 
+/** Labels that the controller of each kind sets on what it creates, whatever the template says. */
+const controllerLabels: Readonly<Record<string, readonly string[]>> = {
+  DaemonSet: ['controller-revision-hash', 'pod-template-generation'],
+  Deployment: ['pod-template-hash'],
+  Job: ['batch.kubernetes.io/job-completion-index'],
+  StatefulSet: ['controller-revision-hash', 'statefulset.kubernetes.io/pod-name', 'apps.kubernetes.io/pod-index'],
+};
+
+/** A generated name keeps no more of its prefix. */
+const namePrefixMax = 58;
+
+/**
+ * An empty selector would adopt every pod of the namespace. One that does not match what its owner creates would release each new pod and create the next,
+ * without end. Earlier releases stored such objects.
+ */
+export function isUsableSelector(owner: AnyObject, selector: LabelSelector): boolean {
+  const { spec } = owner as AnyObject & { readonly spec?: { readonly template?: PodTemplateSpec } };
+  const keys = [...Object.keys(selector.matchLabels ?? {}), ...(selector.matchExpressions ?? []).map(({ key }) => key)];
+  if (keys.length === 0 || keys.some((key) => controllerLabels[owner.kind]?.includes(key))) return false;
+  return spec?.template === undefined || matchesLabels(labelSelectorTerms(selector), spec.template.metadata?.labels);
+}
+
+function isNamedAfter({ metadata }: AnyObject, owner: AnyObject): boolean {
+  const generates = owner.kind === 'Job' || owner.kind === 'ReplicationController';
+  return (generates ? (metadata.generateName ?? '') : metadata.name).startsWith(
+    `${owner.metadata.name}-`.slice(0, namePrefixMax),
+  );
+}
+
 /**
  * Makes ownership follow the selector: objects that match, suit and have no controller are adopted, owned ones that no longer
- * do are released. An owner that is being deleted does neither.
+ * do are released. An owner that is being deleted does neither. One with an unusable selector keeps what it has created, and nothing else.
  */
 export function claimDependents<T extends ApiObject>(
   view: View,
@@ -33,14 +63,15 @@ export function claimDependents<T extends ApiObject>(
   const held = dependents.ownedBy(owner.metadata.uid);
   if (isDeleting(owner)) return { owned: held, writes: [] };
 
-  const kept = held.filter(
-    (object) => isDeleting(object) || (matchesLabels(terms, object.metadata.labels) && suits(object)),
-  );
+  const isUsable = isUsableSelector(owner, selector);
+  const belongs = (object: Stored<T>): boolean =>
+    (isUsable ? matchesLabels(terms, object.metadata.labels) : isNamedAfter(object, owner)) && suits(object);
+  const kept = held.filter((object) => isDeleting(object) || belongs(object));
   const strays = kept.length === held.length ? [] : [...new Set(held).difference(new Set(kept))];
-  const orphans = dependents
-    .labelled(owner.metadata.namespace ?? '', selector.matchLabels ?? {})
-    .filter((object) => controllerOf(object) === undefined && !isDeleting(object))
-    .filter((object) => matchesLabels(terms, object.metadata.labels) && suits(object));
+  const candidates = isUsable ? dependents.labelled(owner.metadata.namespace ?? '', selector.matchLabels ?? {}) : [];
+  const orphans = candidates.filter(
+    (object) => controllerOf(object) === undefined && !isDeleting(object) && belongs(object),
+  );
   return {
     owned:
       orphans.length === 0

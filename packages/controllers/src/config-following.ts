@@ -39,7 +39,7 @@ export const configFollowingController: Controller = {
   reconcile(view, key): Plan {
     const [resource = '', objectKeyText = ''] = key.split(' ');
     const found = view.of(resource).get(objectKeyText);
-    if (found === undefined || isDeleting(found) || !follows(found)) return { writes: [] };
+    if (found === undefined || isDeleting(found) || !followsConfig(found)) return { writes: [] };
     const workload = found as Workload;
     const now = configurationOf(workload, view);
     const { annotations } = workload.metadata;
@@ -64,7 +64,7 @@ export const configFollowingController: Controller = {
   },
 };
 
-function follows({ metadata }: AnyObject): boolean {
+export function followsConfig({ metadata }: AnyObject): boolean {
   return metadata.annotations?.[followAnnotation] === 'true';
 }
 
@@ -79,7 +79,7 @@ function followersOf({ metadata }: AnyObject, kind: ConfigReference['kind'], vie
     view
       .of(resource)
       .list(metadata.namespace)
-      .filter(follows)
+      .filter(followsConfig)
       .filter((workload) =>
         referencesOf(workload as Workload).some((each) => each.kind === kind && each.name === metadata.name),
       )

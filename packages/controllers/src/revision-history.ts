@@ -9,6 +9,7 @@ import {
   podTemplateHash,
   resources,
   type Stored,
+  templateGenerationAnnotation,
 } from '@berth/api';
 import { claimDependents } from './claim.ts';
 import type { AnyObject, NewObject, View, Write } from './controller.ts';
@@ -20,8 +21,11 @@ const { controllerRevisions } = resources;
 /** On pods and revisions: the state that a pod was made from. */
 export const revisionLabel = 'controller-revision-hash';
 
-/** What `kubectl rollout history` shows beside a revision. */
-const causeAnnotation = 'kubernetes.io/change-cause';
+/** On the revisions of a StatefulSet, in place of `revisionLabel`. */
+const hashLabel = 'controller.kubernetes.io/hash';
+
+/** From a workload to its new revision. `kubectl rollout history` shows the first. */
+const copiedAnnotations: ReadonlySet<string> = new Set(['kubernetes.io/change-cause', templateGenerationAnnotation]);
 
 export function revisionOfPod({ metadata }: Stored<Pod>): string {
   return metadata.labels?.[revisionLabel] ?? '';
@@ -127,8 +131,9 @@ function adoptions(workload: Workload, view: View): readonly Write[] {
   ).writes;
 }
 
-export function labelOf({ metadata }: Stored<ControllerRevision>): string {
-  return metadata.labels?.[revisionLabel] ?? metadata.name;
+/** What the pods of a revision carry as `revisionLabel`. */
+export function labelOf({ metadata: { labels = {}, name } }: Stored<ControllerRevision>): string {
+  return hashLabel in labels ? name : (labels[revisionLabel] ?? name);
 }
 
 function creation(
@@ -137,8 +142,10 @@ function creation(
   data: object,
   revision: Int64,
 ): Write {
-  const labels = { ...workload.spec.template.metadata?.labels, [revisionLabel]: label };
-  const cause = workload.metadata.annotations?.[causeAnnotation];
+  // A revision without `revisionLabel` goes by its name, see `labelOf`.
+  const own = label === name ? { [hashLabel]: name.slice(name.lastIndexOf('-') + 1) } : { [revisionLabel]: label };
+  const labels = { ...workload.spec.template.metadata?.labels, ...own };
+  const annotations = Object.entries(workload.metadata.annotations ?? {}).filter(([key]) => copiedAnnotations.has(key));
   const object: NewObject & Pick<ControllerRevision, 'revision'> & { readonly data: object } = {
     apiVersion: controllerRevisions.apiVersion,
     kind: controllerRevisions.kind,
@@ -146,7 +153,7 @@ function creation(
       name,
       namespace: workload.metadata.namespace ?? '',
       labels,
-      ...(cause === undefined ? {} : { annotations: { [causeAnnotation]: cause } }),
+      ...(annotations.length === 0 ? {} : { annotations: Object.fromEntries(annotations) }),
       ownerReferences: [controllerReference(workload)],
     },
     data,

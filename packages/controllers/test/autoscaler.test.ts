@@ -258,7 +258,10 @@ describe('an autoscaler that cannot work says why', () => {
     const active = condition(autoscaler(), 'ScalingActive');
     expect(active).toMatchObject({ status: 'False', reason: `FailedGet${metric.type}Metric` });
     expect(active?.message).toContain(why);
-    expect(cluster.events.map(({ reason }) => reason)).toEqual([`FailedGet${metric.type}Metric`]);
+    expect(cluster.events.map(({ reason }) => reason)).toEqual([
+      `FailedGet${metric.type}Metric`,
+      'FailedComputeMetricsReplicas',
+    ]);
   });
 
   test('in the words of an adapter, where one is asked', () => {

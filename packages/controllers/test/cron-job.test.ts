@@ -125,3 +125,62 @@ test('says why a Job could not be made', () => {
     { type: 'Warning', reason: 'FailedCreate', message: 'Error creating: no quota' },
   ]);
 });
+
+function edit(change: object): void {
+  cluster.edit(resource, key, ({ spec }) => ({ spec: { ...spec, ...change } }));
+  loops.settle();
+}
+
+test.each([
+  [{ schedule: '0 0 29 2 *' }, { schedule: '0 11 * * *' }],
+  [{ schedule: '0 13 * * *' }, { timeZone: 'Europe/Helsinki' }],
+  [
+    { schedule: '0 0 29 2 *', suspend: true },
+    { schedule: '0 11 * * *', suspend: false },
+  ],
+])(
+  '%j, changed with %j to a time that has just passed, starts nothing before that time comes again',
+  (spec, change) => {
+    create(spec);
+    pass(90 * minuteMs);
+    edit(change);
+    pass(23 * 60 * minuteMs);
+    expect(jobNames()).toEqual([]);
+    pass(30 * minuteMs);
+    expect(jobNames()).toHaveLength(1);
+  },
+);
+
+test('a change of something else than the schedule does not lose a missed time', () => {
+  create({ schedule: '0 11 * * *', suspend: true });
+  pass(90 * minuteMs);
+  edit({ suspend: false, failedJobsHistoryLimit: 5 });
+  expect(jobNames()).toHaveLength(1);
+});
+
+test('@every counts from the creation, whenever the controller looks', () => {
+  create({ schedule: '@every 90s' });
+  pass(100_000);
+  expect(cluster.at(resource, key).status).toMatchObject({ lastScheduleTime: '2026-03-01T10:02:00Z' });
+  expect(cronJobController.reconcile(cluster, key, cluster.now).requeueAfterMs).toBe(80_000);
+  pass(10 * minuteMs);
+  expect(jobNames()).toHaveLength(2);
+  expect(cluster.at(resource, key).status).toMatchObject({ lastScheduleTime: '2026-03-01T10:11:00Z' });
+});
+
+test.each(['created', 'run'])('a CronJob that was %s while the clock was far ahead runs at its next time', (what) => {
+  const aheadMs = 400 * 24 * 60 * minuteMs;
+  if (what === 'run') create({ successfulJobsHistoryLimit: 1 });
+  cluster.advance(aheadMs);
+  if (what === 'created') create({ successfulJobsHistoryLimit: 1 });
+  pass(5 * minuteMs);
+  finish(jobNames()[0] ?? '');
+  pass(-aheadMs);
+  expect(jobNames()).toHaveLength(1);
+  pass(5 * minuteMs);
+  const name = `report-${(parseTime('2026-03-01T10:10:00Z') ?? 0) / minuteMs}`;
+  finish(name);
+  expect(jobNames()).toEqual([name]);
+  expect(cluster.at(resource, key).status).toMatchObject({ lastSuccessfulTime: formatTime(cluster.now.wallMs) });
+  expect(cluster.events.map(({ reason }) => reason)).toContain('SawCompletedJob');
+});

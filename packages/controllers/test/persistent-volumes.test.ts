@@ -170,6 +170,11 @@ test('a folder goes with its claim: the object waits for the agent that removes 
   expect(cluster.at('persistentvolumes', 'f').metadata.finalizers).toEqual([folderFinalizer]);
 });
 
+test('a volume that is created again from a backup keeps its data although its claim is missing', () => {
+  cluster.have(node('n1'), folder('f', { claimRef: { namespace: 'default', name: 'data', uid: 'of-the-backup' } }));
+  expect(cluster.volume('f')).toBe('Failed data');
+});
+
 test('the data of a folder stays where the policy is Retain, also when its object goes', () => {
   cluster.have(node('n1'), folder('f', { persistentVolumeReclaimPolicy: 'Retain' }));
   cluster.delete('persistentvolumes', 'f');

@@ -78,11 +78,12 @@ export class PlayedNodes {
     const key = `default/${pod.metadata.name}`;
     const nodeName =
       pod.spec.nodeName ?? (targetNode({ spec: { containers: [], ...pod.spec } }) || this.#emptiestNode());
-    if (!this.#connected.has(nodeName) || pod.status?.phase === 'Failed') return;
+    if (!this.#connected.has(nodeName)) return;
     if (pod.metadata.deletionTimestamp !== undefined) {
       cluster.finishDeletion(key);
       return;
     }
+    if (pod.status?.phase === 'Failed') return;
     cluster.edit('pods', key, ({ spec }) => ({ spec: { ...spec, nodeName } }));
     const status = this.booting.has(nodeName) ? 'False' : 'True';
     const ready = condition(pod, 'Ready');

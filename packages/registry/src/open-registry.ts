@@ -15,6 +15,7 @@ import { podDependencyGate } from './admission/pod-dependency-gate.ts';
 import { podSecurity, podSecurityLabels } from './admission/pod-security.ts';
 import { resourceQuotas } from './admission/resource-quotas.ts';
 import { runtimeClasses } from './admission/runtime-classes.ts';
+import { serviceEndpoints } from './admission/service-endpoints.ts';
 import { openPast } from './history/past.ts';
 import { KindDirectory } from './kind-directory.ts';
 import { listObjects, type ObjectPage } from './read/list-objects.ts';
@@ -142,6 +143,7 @@ function builtInSteps(options: RegistryOptions): readonly AdmissionStep[] {
     limitRanges,
     nodeAddressBlocks(options, options.world),
     serviceAddresses(options),
+    serviceEndpoints,
     podSecurityLabels,
     podSecurity,
     annotationAdmission(options.mayOverrideAnnotation),

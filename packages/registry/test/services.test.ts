@@ -193,3 +193,13 @@ describe('the node port of a service', () => {
     expect(at(inner, 'spec', 'clusterIP')).toBe(at(made, 'spec', 'clusterIP'));
   });
 });
+
+test('the Endpoints of a Service are deleted with it, and no others', async () => {
+  await create('web');
+  for (const name of ['web', 'web-2'])
+    await engine.registry.create('endpoints', 'default', { metadata: { name } }, admin);
+  await engine.registry.delete(ref('web'), {}, admin);
+  const prefix = '/registry/endpoints/default/';
+  const { kvs } = await engine.store.range({ from: prefix, to: `${prefix}~`, consistency: newest });
+  expect(kvs.map(({ key }) => key.slice(prefix.length))).toEqual(['web-2']);
+});

@@ -1,5 +1,16 @@
+import { parseDuration } from '../cel/value/moment-text.ts';
+
+export type CronSchedule = CronFields | CronInterval;
+
+/** `@every 1h`. */
+interface CronInterval {
+  readonly kind: 'interval';
+  readonly everyMs: number;
+}
+
 /** The times of a schedule in the form of cron: what each field allows. */
-export interface CronSchedule {
+export interface CronFields {
+  readonly kind: 'fields';
   readonly minutes: ReadonlySet<number>;
   readonly hours: ReadonlySet<number>;
   readonly days: ReadonlySet<number>;
@@ -8,6 +19,8 @@ export interface CronSchedule {
   readonly weekdays: ReadonlySet<number>;
   /** Both days and weekdays are limited: then either is enough. */
   readonly eitherDay: boolean;
+  /** It names its hours, so it follows the wall clock when that is changed. Others follow the time that passes. */
+  readonly hasFixedHours: boolean;
 }
 
 interface CronField {
@@ -39,14 +52,19 @@ const shortcuts: Readonly<Record<string, string>> = {
   '@hourly': '0 * * * *',
 };
 
+const everyPrefix = '@every ';
+/** Jobs are named after their minute, so there can be only one in each. */
+const intervalMinMs = 60_000;
+
 /** Undefined, or what is wrong. */
 export function cronScheduleFault(text: string): string | undefined {
   const schedule = parseCronSchedule(text);
   return typeof schedule === 'string' ? schedule : undefined;
 }
 
-/** Five fields, or one of the shortcuts. Answers what is wrong as a text. */
+/** Five fields, one of the shortcuts, or `@every DURATION`. Answers what is wrong as a text. */
 export function parseCronSchedule(text: string): CronSchedule | string {
+  if (text.startsWith(everyPrefix)) return parseInterval(text.slice(everyPrefix.length));
   const parts = (shortcuts[text.trim()] ?? text).trim().split(/\s+/);
   if (parts.length !== fields.length)
     return `expected exactly ${fields.length} fields (minute hour day month weekday), found ${parts.length}`;
@@ -65,7 +83,16 @@ export function parseCronSchedule(text: string): CronSchedule | string {
   ];
   // As in Kubernetes, and unlike in some crons, a star with a step limits its field.
   const isLimited = (part = ''): boolean => !part.split(',').some((range) => /^[*?](?:\/1)?$/.test(range));
-  return { minutes, hours, days, months, weekdays, eitherDay: isLimited(parts[2]) && isLimited(parts[4]) };
+  const eitherDay = isLimited(parts[2]) && isLimited(parts[4]);
+  const hasFixedHours = hours.size < 24 && !/[*?]/.test(parts[1] ?? '');
+  return { kind: 'fields', minutes, hours, days, months, weekdays, eitherDay, hasFixedHours };
+}
+
+function parseInterval(text: string): CronInterval | string {
+  const duration = parseDuration(text);
+  if (duration === undefined)
+    return `expected a duration such as 90s or 1h30m after @every, found ${JSON.stringify(text)}`;
+  return { kind: 'interval', everyMs: Math.max(intervalMinMs, Number(duration.nanos / 1_000_000_000n) * 1_000) };
 }
 
 function parseField(text: string, field: CronField): ReadonlySet<number> | string {

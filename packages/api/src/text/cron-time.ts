@@ -1,41 +1,76 @@
-import type { CronSchedule } from './cron-schedule.ts';
+import type { CronFields, CronSchedule } from './cron-schedule.ts';
+import { civilFromDays, daysFromCivil } from './time.ts';
 
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
 const dayMs = 24 * hourMs;
 /** Beyond this no date fits any more, e.g. for the 30th of February. */
 const searchMaxMs = 5 * 366 * dayMs;
+/** No zone changes its clocks twice within this time, or by as much. */
+const changesApartMs = 2 * dayMs;
 
-/** A moment as clocks on the wall show it. */
-interface LocalTime {
-  readonly year: number;
-  readonly month: number;
-  readonly day: number;
-  readonly hour: number;
-  readonly minute: number;
+/** Minutes are counted in two ways here: as moments, in milliseconds since the epoch, and as wall times, which are moments plus the zone's offset. */
+type OffsetAt = (ms: number) => number;
+
+/**
+ * The first time of a schedule after a moment, both in milliseconds since the epoch; undefined when there is none. An interval counts from `afterMs`.
+ *
+ * As in Debian's cron, a schedule with fixed hours runs once where the clocks are changed: a time that is skipped is due at the change, and one that is
+ * repeated only the first time.
+ */
+export function nextCronTime(schedule: CronSchedule, timeZone: string, afterMs: number): number | undefined {
+  if (schedule.kind === 'interval') return Math.floor(afterMs / 1_000) * 1_000 + schedule.everyMs;
+  const offsetAt = zoneOffsets(timeZone);
+  let fromMs = Math.floor(afterMs / minuteMs) * minuteMs;
+  let offsetMs = offsetAt(fromMs);
+  while (fromMs < afterMs + searchMaxMs) {
+    const wallMs = nextWallTime(schedule, fromMs + offsetMs);
+    if (wallMs === undefined) return undefined;
+    const ms = wallMs - offsetMs;
+    const horizonMs = Math.min(ms, fromMs + changesApartMs);
+    if (offsetAt(horizonMs) === offsetMs) {
+      if (horizonMs === ms && !(schedule.hasFixedHours && isRepeated(ms, offsetAt))) return ms;
+      fromMs = horizonMs === ms ? ms : Math.max(horizonMs, ms - changesApartMs);
+      offsetMs = offsetAt(fromMs);
+      continue;
+    }
+    const changeMs = firstChange(fromMs, horizonMs, offsetMs, offsetAt);
+    offsetMs = offsetAt(changeMs);
+    if (schedule.hasFixedHours && wallMs < changeMs + offsetMs) return changeMs;
+    fromMs = changeMs - minuteMs;
+  }
+  return undefined;
 }
 
-/** The first time of a schedule after a moment, both in milliseconds since the epoch; undefined when there is none. */
-export function nextCronTime(schedule: CronSchedule, timeZone: string, afterMs: number): number | undefined {
-  const local = localClock(timeZone);
-  const endMs = afterMs + searchMaxMs;
-  let ms = Math.floor(afterMs / minuteMs) * minuteMs + minuteMs;
-  while (ms < endMs) {
-    const time = local(ms);
-    const restOfDayMs = dayMs - time.hour * hourMs - time.minute * minuteMs;
-    if (!schedule.months.has(time.month) || !isDay(schedule, time)) ms = startOfNext(ms, restOfDayMs, local);
-    else if (!schedule.hours.has(time.hour)) ms += hourMs - time.minute * minuteMs;
-    else if (!schedule.minutes.has(time.minute)) ms += minuteMs;
+/** The first wall time after `afterMs`, a whole minute, that the fields allow. */
+function nextWallTime(schedule: CronFields, afterMs: number): number | undefined {
+  const startOfNext = (ms: number, unitMs: number): number => (Math.floor(ms / unitMs) + 1) * unitMs;
+  let ms = afterMs + minuteMs;
+  while (ms < afterMs + searchMaxMs) {
+    if (!isDay(schedule, Math.floor(ms / dayMs))) ms = startOfNext(ms, dayMs);
+    else if (!schedule.hours.has(Math.floor(ms / hourMs) % 24)) ms = startOfNext(ms, hourMs);
+    else if (!schedule.minutes.has((ms / minuteMs) % 60)) ms += minuteMs;
     else return ms;
   }
   return undefined;
 }
 
-/** Days are longer and shorter where clocks change: midnight is looked for, not reckoned. */
-function startOfNext(ms: number, restOfDayMs: number, local: (ms: number) => LocalTime): number {
-  const { hour, minute } = local(ms + restOfDayMs);
-  const lateMs = hour * hourMs + minute * minuteMs;
-  return ms + restOfDayMs - (lateMs < dayMs / 2 ? lateMs : lateMs - dayMs);
+/** The first minute in `(fromMs, toMs]` whose offset is not `offsetMs`; `toMs` is such a one. */
+function firstChange(fromMs: number, toMs: number, offsetMs: number, offsetAt: OffsetAt): number {
+  let [beforeMs, afterMs] = [fromMs, toMs];
+  while (afterMs - beforeMs > minuteMs) {
+    const middleMs = Math.floor((beforeMs + afterMs) / 2 / minuteMs) * minuteMs;
+    if (offsetAt(middleMs) === offsetMs) beforeMs = middleMs;
+    else afterMs = middleMs;
+  }
+  return afterMs;
+}
+
+/** Whether the clocks showed the same time once before, and were then set back. */
+function isRepeated(ms: number, offsetAt: OffsetAt): boolean {
+  const earlierOffsetMs = offsetAt(ms - dayMs);
+  const setBackMs = earlierOffsetMs - offsetAt(ms);
+  return setBackMs > 0 && offsetAt(ms - setBackMs) === earlierOffsetMs;
 }
 
 /** The latest time of a schedule in `(afterMs, untilMs]`, and whether there were others before it. */
@@ -47,6 +82,10 @@ export function latestCronTime(
 ): { readonly ms: number; readonly isFirst: boolean } | undefined {
   const first = nextCronTime(schedule, timeZone, afterMs);
   if (first === undefined || first > untilMs) return undefined;
+  if (schedule.kind === 'interval') {
+    const ms = first + Math.floor((untilMs - first) / schedule.everyMs) * schedule.everyMs;
+    return { ms, isFirst: ms === first };
+  }
   // Of a long time only the end is walked through, as far back as it takes to find one.
   let latest = first;
   for (const backMs of [hourMs, dayMs, 32 * dayMs, 367 * dayMs]) {
@@ -62,22 +101,17 @@ export function latestCronTime(
   return { ms: latest, isFirst: latest === first };
 }
 
-function isDay({ days, eitherDay, weekdays }: CronSchedule, { day, month, year }: LocalTime): boolean {
+/** `epochDay` counts from 1970-01-01, a Thursday. */
+function isDay({ days, eitherDay, months, weekdays }: CronFields, epochDay: number): boolean {
+  const { day, month } = civilFromDays(epochDay);
   const byDay = days.has(day);
-  const byWeekday = weekdays.has(weekdayOf(year, month, day));
-  return eitherDay ? byDay || byWeekday : byDay && byWeekday;
-}
-
-/** 0 is Sunday (Sakamoto's rule). */
-function weekdayOf(year: number, month: number, day: number): number {
-  const shift = [0, 3, 2, 5, 0, 3, 5, 1, 4, 6, 2, 4][month - 1] ?? 0;
-  const from = month < 3 ? year - 1 : year;
-  return (from + Math.floor(from / 4) - Math.floor(from / 100) + Math.floor(from / 400) + shift + day) % 7;
+  const byWeekday = weekdays.has((epochDay + 4) % 7);
+  return months.has(month) && (eitherDay ? byDay || byWeekday : byDay && byWeekday);
 }
 
 const clocks = new Map<string, Intl.DateTimeFormat>();
 
-function localClock(timeZone: string): (ms: number) => LocalTime {
+function zoneOffsets(timeZone: string): OffsetAt {
   const known = clocks.get(timeZone);
   const clock =
     known ??
@@ -94,6 +128,6 @@ function localClock(timeZone: string): (ms: number) => LocalTime {
   return (ms) => {
     const parts = Object.fromEntries(clock.formatToParts(ms).map(({ type, value }) => [type, Number(value)]));
     const { day = 1, hour = 0, minute = 0, month = 1, year = 1970 } = parts;
-    return { year, month, day, hour, minute };
+    return daysFromCivil(year, month, day) * dayMs + hour * hourMs + minute * minuteMs - ms;
   };
 }

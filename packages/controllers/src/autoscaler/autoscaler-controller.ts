@@ -84,6 +84,10 @@ function follow(
 ): readonly Write[] {
   const { spec } = autoscaler;
   const { replicas } = target;
+  if (target.selector.length === 0) {
+    const conditions = [gotScale, inactive('InvalidSelector', "the HPA target's scale is missing a selector")];
+    return findingWrites(autoscaler, { conditions, currentReplicas: replicas }, now);
+  }
   const pods = podsOf(target, autoscaler.metadata.namespace, view);
   const rival = rivalOf(autoscaler, pods, view);
   if (rival !== undefined) {
@@ -113,12 +117,26 @@ function follow(
   if (leading === undefined || (fault !== undefined && leading.replicas < replicas)) {
     const counted = `invalid metrics (${unknown.length} invalid out of ${answers.length}), first error is: ${fault?.why}`;
     const conditions = [
+      gotScale,
       inactive(
         fault?.reason ?? 'InvalidMetricSourceType',
         `the HPA was unable to compute the replica count: ${counted}`,
       ),
     ];
-    return findingWrites(autoscaler, { conditions, currentReplicas: replicas, desiredReplicas: replicas, advice }, now);
+    const writes = findingWrites(
+      autoscaler,
+      { conditions, currentReplicas: replicas, desiredReplicas: replicas, advice },
+      now,
+    );
+    const isNew = writes.some(({ kind }) => kind === 'event');
+    const failure: Write = {
+      kind: 'event',
+      about: autoscaler,
+      type: 'Warning',
+      reason: 'FailedComputeMetricsReplicas',
+      message: counted,
+    };
+    return isNew ? [...writes, failure] : writes;
   }
   const at = seconds(now);
   const memory = withAdvice(before, leading.replicas, at);

@@ -9,6 +9,7 @@ import {
   parseTime,
   resources,
   type Stored,
+  scheduleSinceAnnotation,
   secondsToMs,
 } from '@berth/api';
 import type { AnyObject, Controller, EventDraft, NewObject, Now, ObjectKey, Plan, Write } from '../controller.ts';
@@ -17,6 +18,8 @@ import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, controllerReference, isDeleting } from '../ownership.ts';
 import { failedCreateEvents } from '../refused-creation.ts';
 import { statusWrites } from '../status-write.ts';
+import { isInFuture } from '../stored-time.ts';
+import { schedulePeriod } from './schedule-period.ts';
 
 const { cronJobs, jobs } = resources;
 
@@ -33,17 +36,19 @@ export const cronJobController: Controller = {
     const cronJob = view.of(cronJobs).get(key);
     if (cronJob === undefined || isDeleting(cronJob)) return { writes: [] };
     const owned = view.of(jobs).ownedBy(cronJob.metadata.uid);
-    const tidying = expired(cronJob, owned).map((job) => removal(cronJob, job));
-    const due = cronJob.spec.suspend === true ? { kind: 'none' as const } : dueTime(cronJob, now);
+    const { annotation, servedUntilMs } = schedulePeriod(cronJob, now);
+    const tidying = expired(cronJob, owned, now).map((job) => removal(cronJob, job));
+    const due = cronJob.spec.suspend === true ? { kind: 'none' as const } : dueTime(cronJob, servedUntilMs, now);
     const start = due.kind === 'due' ? starting(cronJob, owned, due.ms) : { writes: [], isStarted: false };
-    const status = statusOf(cronJob, owned, start.isStarted && due.kind === 'due' ? due.ms : undefined);
-    const nextMs = cronJob.spec.suspend === true ? undefined : nextTime(cronJob, now.wallMs);
+    const status = statusOf(cronJob, owned, start.isStarted && due.kind === 'due' ? due.ms : undefined, now);
+    const nextMs = cronJob.spec.suspend === true ? undefined : nextTime(cronJob, servedUntilMs, now);
     return {
       writes: [
         ...tidying,
         ...start.writes,
         ...(due.kind === 'late' ? [due.event] : []),
-        ...statusWrites(cronJobs, cronJob, status),
+        ...recording(cronJob, status, annotation),
+        ...endEvents(cronJob, owned),
       ],
       ...(nextMs === undefined ? {} : { requeueAfterMs: nextMs - now.wallMs }),
     };
@@ -61,18 +66,21 @@ type Due =
   | { readonly kind: 'due'; readonly ms: number }
   | { readonly kind: 'late'; readonly event: Write };
 
-function nextTime({ spec }: CronJob, afterMs: number): number | undefined {
+function nextTime({ spec }: CronJob, servedUntilMs: number, now: Now): number | undefined {
   const schedule = parseCronSchedule(spec.schedule);
-  return typeof schedule === 'string' ? undefined : nextCronTime(schedule, spec.timeZone ?? 'UTC', afterMs);
+  if (typeof schedule === 'string') return undefined;
+  const timeZone = spec.timeZone ?? 'UTC';
+  // An interval counts from its last time, not from now.
+  const lastMs = latestCronTime(schedule, timeZone, servedUntilMs, now.wallMs)?.ms ?? servedUntilMs;
+  return nextCronTime(schedule, timeZone, lastMs);
 }
 
 /** The latest time that was not served yet; earlier ones are over. */
-function dueTime(cronJob: Stored<CronJob>, now: Now): Due {
-  const { metadata, spec, status } = cronJob;
+function dueTime(cronJob: Stored<CronJob>, servedUntilMs: number, now: Now): Due {
+  const { spec } = cronJob;
   const schedule = parseCronSchedule(spec.schedule);
   if (typeof schedule === 'string') return { kind: 'none' };
-  const sinceMs = parseTime(status?.lastScheduleTime ?? metadata.creationTimestamp) ?? now.wallMs;
-  const latest = latestCronTime(schedule, spec.timeZone ?? 'UTC', sinceMs, now.wallMs);
+  const latest = latestCronTime(schedule, spec.timeZone ?? 'UTC', servedUntilMs, now.wallMs);
   if (latest === undefined) return { kind: 'none' };
   const deadlineMs = latest.ms + secondsToMs(spec.startingDeadlineSeconds ?? Number.POSITIVE_INFINITY);
   if (now.wallMs <= deadlineMs) return { kind: 'due', ms: latest.ms };
@@ -136,10 +144,10 @@ function removal(cronJob: Stored<CronJob>, job: Stored<Job>): Write {
 }
 
 /** The oldest ones beyond what is to be kept. */
-function expired({ spec }: CronJob, owned: readonly Stored<Job>[]): readonly Stored<Job>[] {
+function expired({ spec }: CronJob, owned: readonly Stored<Job>[], now: Now): readonly Stored<Job>[] {
   const ended = (how: 'Complete' | 'Failed', kept: number): readonly Stored<Job>[] => {
     const jobsOfKind = owned.filter((job) => endCondition(job)?.type === how && !isDeleting(job));
-    return jobsOfKind.toSorted((left, right) => startMs(right) - startMs(left)).slice(kept);
+    return jobsOfKind.toSorted((left, right) => startMs(right, now) - startMs(left, now)).slice(kept);
   };
   return [
     ...ended('Complete', spec.successfulJobsHistoryLimit ?? 3),
@@ -147,15 +155,37 @@ function expired({ spec }: CronJob, owned: readonly Stored<Job>[]): readonly Sto
   ];
 }
 
-function startMs({ metadata, status }: Stored<Job>): number {
-  return parseTime(status?.startTime ?? metadata.creationTimestamp) ?? 0;
+/** A Job from a time when the clock was ahead is older than those that followed. */
+function startMs({ metadata, status }: Stored<Job>, now: Now): number {
+  const ms = parseTime(status?.startTime ?? metadata.creationTimestamp) ?? 0;
+  return isInFuture(ms, now) ? 0 : ms;
+}
+
+function recording(cronJob: Stored<CronJob>, status: CronJobStatus, annotation: string): readonly Write[] {
+  const { metadata } = cronJob;
+  if (metadata.annotations?.[scheduleSinceAnnotation] === annotation) return statusWrites(cronJobs, cronJob, status);
+  const annotations = { ...metadata.annotations, [scheduleSinceAnnotation]: annotation };
+  const object: Stored<CronJob> = { ...cronJob, metadata: { ...metadata, annotations }, status };
+  return [{ kind: 'updateStatus', resource: cronJobs.resource, object, alsoAnnotations: true }];
+}
+
+/** For the Jobs that leave `status.active` now because they have ended. */
+function endEvents(about: Stored<CronJob>, owned: readonly Stored<Job>[]): readonly Write[] {
+  return owned.flatMap((job): readonly Write[] => {
+    const end = endCondition(job);
+    if (end === undefined || about.status?.active?.some(({ uid }) => uid === job.metadata.uid) !== true) return [];
+    const message = `Saw completed job: ${job.metadata.name}, condition: ${end.type}`;
+    return [{ kind: 'event', about, type: 'Normal', reason: 'SawCompletedJob', message }];
+  });
 }
 
 function statusOf(
   { status = {} }: Stored<CronJob>,
   owned: readonly Stored<Job>[],
   startedMs: number | undefined,
+  now: Now,
 ): CronJobStatus {
+  const isPast = (time: string): boolean => !isInFuture(parseTime(time) ?? 0, now);
   const active = owned
     .filter((job) => endCondition(job) === undefined)
     .map(({ apiVersion, kind, metadata: { name, namespace = '', resourceVersion, uid } }) => {
@@ -163,11 +193,11 @@ function statusOf(
       return known ?? { kind, namespace, name, uid, apiVersion, resourceVersion };
     });
   const successes = owned.flatMap(({ status: of }) => of?.completionTime ?? []).concat(status.lastSuccessfulTime ?? []);
-  const lastSuccess = successes.toSorted().at(-1);
+  const lastSuccess = successes.filter(isPast).toSorted().at(-1);
   const lastSchedule = startedMs === undefined ? status.lastScheduleTime : formatTime(startedMs);
   return {
     ...(active.length === 0 ? {} : { active }),
-    ...(lastSchedule === undefined ? {} : { lastScheduleTime: lastSchedule }),
+    ...(lastSchedule === undefined || !isPast(lastSchedule) ? {} : { lastScheduleTime: lastSchedule }),
     ...(lastSuccess === undefined ? {} : { lastSuccessfulTime: lastSuccess }),
   };
 }

@@ -1,4 +1,12 @@
-import { type DaemonSet, type DaemonSetStatus, type Pod, resources, type Stored, scaledValue } from '@berth/api';
+import {
+  type DaemonSet,
+  type DaemonSetStatus,
+  type Pod,
+  resources,
+  type Stored,
+  scaledValue,
+  templateGenerationAnnotation,
+} from '@berth/api';
 import { claimDependents } from '../claim.ts';
 import type { AnyObject, Controller, NewObject, Now, ObjectKey, Plan, View, Write } from '../controller.ts';
 import { compareAge, keyOf, objectKey } from '../object-key.ts';
@@ -9,6 +17,7 @@ import { progressOf } from '../release/set-progress.ts';
 import { readySecondsOf, releaseOf, revisionWatch, revisionWrites, type SetRelease } from '../release/set-release.ts';
 import { revisionLabel, revisionOfPod } from '../revision-history.ts';
 import { positiveCounts, statusWrites } from '../status-write.ts';
+import { notReadyTaint, unreachableTaint } from '../toleration.ts';
 import { copiesInTurn, type DomainOf, upgradeDomains } from '../upgrade-domains.ts';
 import { boundTo, nodeFit, targetNode } from './daemon-nodes.ts';
 
@@ -22,6 +31,8 @@ interface NodePods {
   readonly name: string;
   readonly shouldRun: boolean;
   readonly mayStay: boolean;
+  /** Its taints do not say that the node is failing. */
+  readonly isNodeReady: boolean;
   /** Alive, the oldest first. */
   readonly pods: readonly DaemonPod[];
   /** One that is to go is still there. */
@@ -77,7 +88,10 @@ function planOf(set: Stored<DaemonSet>, view: View, now: Now, refusal?: string):
   const told = [...statusWrites(daemonSets, set, status), ...progress.events];
   if (refusal !== undefined) return { writes: told };
   const steps = [
-    ...superfluous(owned, view, now).map((pod) => deletion(daemonSet, pod)),
+    ...superfluous(owned, view, now).flatMap((pod) => [deletion(daemonSet, pod), ...failureEvents(daemonSet, pod)]),
+    ...(isComplete && due.length > 0 ? outdatedOnTaintedNodes(daemonSet, places) : []).map((pod) =>
+      deletion(daemonSet, pod),
+    ),
     ...places.flatMap((place) => placeWrites(daemonSet, place, release)),
     ...(release.state.kind === 'suspect' ? [] : updates(daemonSet, places, release.label, upgradeDomains(set, view))),
   ];
@@ -101,6 +115,23 @@ function superfluous(owned: readonly Stored<Pod>[], view: View, now: Now): reado
   );
 }
 
+function failureEvents(about: Stored<DaemonSet>, pod: Stored<Pod>): readonly Write[] {
+  if (pod.status?.phase !== 'Failed') return [];
+  const message = `Found failed daemon pod ${objectKey(pod)} on node ${targetNode(pod)}, will try to kill it`;
+  return [{ kind: 'event', about, type: 'Warning', reason: 'FailedDaemonPod', message }];
+}
+
+/**
+ * A rolling update without surge also removes the old pods from nodes where a `NoSchedule` taint allows no new one, as in Kubernetes. They cannot be
+ * brought back, so they go last, and not from a node that is only down.
+ */
+function outdatedOnTaintedNodes(daemonSet: Stored<DaemonSet>, places: readonly NodePods[]): readonly Stored<Pod>[] {
+  if (daemonSet.spec.updateStrategy?.type === 'OnDelete' || surgeOf(daemonSet, 1) > 0) return [];
+  return places
+    .filter(({ isNodeReady, mayStay, shouldRun }) => isNodeReady && mayStay && !shouldRun)
+    .flatMap((place) => place.pods.filter(({ isUpdated }) => !isUpdated).map(({ pod }) => pod));
+}
+
 function placesOf(
   daemonSet: Stored<DaemonSet>,
   owned: readonly Stored<Pod>[],
@@ -117,6 +148,7 @@ function placesOf(
     .map((node) => ({
       name: node.metadata.name,
       ...nodeFit(daemonSet, node),
+      isNodeReady: !node.spec.taints?.some(({ key }) => key === notReadyTaint || key === unreachableTaint),
       isLeft: left.has(node.metadata.name),
       pods: (byNode.get(node.metadata.name) ?? []).map((pod) => ({
         pod,
@@ -188,13 +220,18 @@ function updates(
 function creation(daemonSet: Stored<DaemonSet>, nodeName: string, revision: string): Write {
   const { metadata = {}, spec } = daemonSet.spec.template;
   const { annotations, finalizers, labels } = metadata;
+  const generation = daemonSet.metadata.annotations?.[templateGenerationAnnotation];
   const object: NewObject & { readonly spec: unknown } = {
     apiVersion: 'v1',
     kind: 'Pod',
     metadata: {
       generateName: `${daemonSet.metadata.name}-`,
       namespace: daemonSet.metadata.namespace ?? '',
-      labels: { ...labels, [revisionLabel]: revision },
+      labels: {
+        ...labels,
+        [revisionLabel]: revision,
+        ...(generation === undefined ? {} : { 'pod-template-generation': generation }),
+      },
       ...(annotations === undefined ? {} : { annotations }),
       ...(finalizers === undefined ? {} : { finalizers }),
       ownerReferences: [controllerReference(daemonSet)],
@@ -226,7 +263,10 @@ function statusOf(daemonSet: Stored<DaemonSet>, places: readonly NodePods[], rev
   const countWith = (test: (pod: DaemonPod) => boolean): number =>
     wanted.filter(({ pods: present }) => present.some(test)).length;
   const available = countWith(({ isAvailable }) => isAvailable);
-  const updated = countWith(({ pod }) => revisionOfPod(pod) === revision);
+  // While a new pod starts beside the old one, the node is not updated yet.
+  const updated = wanted.filter(
+    ({ pods: [oldest] }) => oldest !== undefined && revisionOfPod(oldest.pod) === revision,
+  ).length;
   return {
     currentNumberScheduled: countWith(() => true),
     numberMisscheduled: places.filter(({ pods: present, shouldRun }) => !shouldRun && present.length > 0).length,

@@ -39,7 +39,15 @@ import { cleanupWrites } from './revision-history.ts';
 import { rollingSizes, type Sizing } from './rolling-update.ts';
 import { isRollingUpdate } from './rollout-bounds.ts';
 import { holdsUp, inPassing, isWaiting, noteWait } from './rollout-wait.ts';
-import { type Course, courseOf, lastGood, markWrites, sizesOf, undoWrites } from './undone-release.ts';
+import {
+  type Course,
+  courseOf,
+  lastGood,
+  markWrites,
+  renumberingWrites,
+  sizesOf,
+  undoWrites,
+} from './undone-release.ts';
 
 const { deployments } = resources;
 const { replicaSets } = resources;
@@ -106,6 +114,8 @@ function rollout(family: ClaimedFamily, view: View, now: Now, settings: NodeLoss
   const { deployment, current } = family;
   const course = courseOf(family);
   const verdict = verdictOn(family, course, view, now);
+  const renumbering = verdict.kind === 'failed' || course.undone !== undefined ? renumberingWrites(family) : [];
+  if (renumbering.length > 0) return { writes: [...family.claims, ...renumbering] };
   if (verdict.kind === 'failed') return { writes: [...family.claims, ...undoWrites(family, verdict)] };
   const isRolling = isRollingUpdate(deployment);
   const isSuspect = verdict.kind === 'suspect';
@@ -125,7 +135,7 @@ function rollout(family: ClaimedFamily, view: View, now: Now, settings: NodeLoss
   const progress =
     course.undone === undefined
       ? withoutUndone(noteProgress(family, status, now))
-      : noteUndone(status.conditions ?? [], course.undone, now);
+      : noteUndone(course.family, status.conditions ?? [], course.undone, now);
   const waits = noteWait(course.family, progress, { isComplete: isDone, isSuspect }, view, now);
   const finished: DeploymentStatus = {
     ...status,

@@ -2,7 +2,7 @@ import { type DeploymentCondition, type DeploymentStatus, formatTime, parseTime 
 import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
 import type { Now } from '../controller.ts';
 import { copyLimits } from '../release/copy-trouble.ts';
-import { rolledBack, type Undone } from '../release/release-marks.ts';
+import { rollbackMessage, rolledBack, type Undone } from '../release/release-marks.ts';
 import { type Family, wantedReplicas } from './family.ts';
 
 type Conditions = readonly DeploymentCondition[];
@@ -81,14 +81,28 @@ export function isOverdue(family: Family, now: Now): boolean {
 }
 
 /** `kubectl rollout status` fails by the word `ProgressDeadlineExceeded` alone: whoever waits for the release learns that it will not come. */
-export function noteUndone(conditions: Conditions, { signal, why }: Undone, now: Now): Conditions {
-  const message = `${signal}: ${why}`;
+export function noteUndone(
+  { current, deployment }: Family,
+  conditions: Conditions,
+  failure: Undone,
+  now: Now,
+): Conditions {
+  const isDown = wantedReplicas(deployment) > 0 && (current?.status?.readyReplicas ?? 0) === 0;
+  const message = rollbackMessage(deployment, failure, { isDown });
   const time = formatTime(now.wallMs);
-  const undone = { type: rolledBack, status: 'True', reason: signal, message, lastTransitionTime: time } as const;
+  const undone = {
+    type: rolledBack,
+    status: 'True',
+    reason: failure.signal,
+    message,
+    lastTransitionTime: time,
+  } as const;
   const before = findCondition(conditions, rolledBack);
   const noted =
     before?.message === message ? conditions : withCondition(conditions, { ...undone, lastUpdateTime: time });
-  return setProgress(noted, progressCondition('False', 'ProgressDeadlineExceeded', message, now));
+  const exceeded = progressCondition('False', 'ProgressDeadlineExceeded', message, now);
+  const progress = findCondition(noted, progressing);
+  return progress?.reason === exceeded.reason && progress?.message === message ? noted : withCondition(noted, exceeded);
 }
 
 export function withoutUndone(conditions: Conditions): Conditions {

@@ -2,7 +2,7 @@ import { podTemplateHash, type ReplicaSet, resources, type Stored } from '@berth
 import type { EventDraft, NewObject, Write } from '../controller.ts';
 import { controllerReference } from '../ownership.ts';
 import { sameValue } from '../sameness.ts';
-import { currentAnnotations, highestRevision, withSizes } from './deployment-annotations.ts';
+import { currentAnnotations, desiredReplicas, highestRevision, withSizes } from './deployment-annotations.ts';
 import { type Family, readySeconds, specSize, templateHashLabel, wantedReplicas } from './family.ts';
 import type { Sizing } from './rolling-update.ts';
 import { rolloutBounds } from './rollout-bounds.ts';
@@ -74,6 +74,9 @@ function withMinReady(spec: ReplicaSet['spec'], minReadySeconds: number): Replic
 }
 
 function resized(family: Family, replicaSet: Stored<ReplicaSet>, replicas: number): Stored<ReplicaSet> {
+  // As in Kubernetes, the annotations record the last scaling, not the present bounds.
+  const isSame = specSize(replicaSet) === replicas && desiredReplicas(replicaSet) === wantedReplicas(family.deployment);
+  if (isSame) return replicaSet;
   return {
     ...replicaSet,
     metadata: { ...replicaSet.metadata, annotations: sizeAnnotations(family, replicaSet.metadata.annotations) },

@@ -10,7 +10,7 @@ import {
   undoneOf,
 } from '../release/release-marks.ts';
 import type { Failure } from '../release/release-verdict.ts';
-import { revisionOf } from './deployment-annotations.ts';
+import { currentAnnotations, highestRevision, revisionOf, withRevision } from './deployment-annotations.ts';
 import { type Family, specSize, surelyAvailable } from './family.ts';
 import type { Sizing } from './rolling-update.ts';
 
@@ -57,6 +57,20 @@ export function sizesOf(own: Family, { family, undone }: Course, sizing: Sizing)
     current: undoneSize,
     old: new Map([...Object.entries(others), [family.current.metadata.name, sizing.current]]),
   };
+}
+
+/**
+ * `kubectl rollout undo` goes to the second highest revision. After several failed releases in a row that would be a failed one, so the last good
+ * revision is numbered anew, and then the current one above it.
+ */
+export function renumberingWrites(family: Family): readonly Write[] {
+  const { current, deployment, old } = family;
+  const good = lastGood(family);
+  if (current === undefined || good === undefined) return [];
+  const highest = highestRevision(old);
+  if (revisionOf(good) < highest) return [annotated(good, withRevision(good.metadata.annotations, highest + 1n))];
+  if (revisionOf(current) > highest) return [];
+  return [annotated(current, currentAnnotations(current.metadata.annotations, deployment.metadata, highest + 1n))];
 }
 
 /** The release is given up; the next look at the Deployment leads its pods back. */

@@ -13,7 +13,7 @@ import {
   scaledValue,
 } from '@berth/api';
 import { findCondition, withCondition } from '../conditions.ts';
-import type { AnyObject, Controller, Now, ObjectKey, Plan, View } from '../controller.ts';
+import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
 import { isFinished, isReady } from '../pod-state.ts';
@@ -42,9 +42,23 @@ export const disruptionBudgetController: Controller = {
     const disrupted = underWay(budget, chosen, now);
     const status = statusOf(budget, chosen, disrupted, view, now);
     const waitMs = Object.keys(disrupted).length === 0 ? {} : { requeueAfterMs: evictionTimeoutMs };
-    return { writes: statusWrites(podDisruptionBudgets, budget, status), ...waitMs };
+    const writes = statusWrites(podDisruptionBudgets, budget, status);
+    return { writes: writes.length === 0 ? [] : [...writes, ...budgetEvents(budget, chosen)], ...waitMs };
   },
 };
+
+function budgetEvents(about: Stored<PodDisruptionBudget>, chosen: readonly Stored<Pod>[]): readonly Write[] {
+  if (chosen.length === 0)
+    return [{ kind: 'event', about, type: 'Normal', reason: 'NoPods', message: 'No matching pods found' }];
+  const unmanaged = dependsOnScale(about) ? chosen.find((pod) => controllerOf(pod) === undefined) : undefined;
+  if (unmanaged === undefined) return [];
+  const message = `pod ${unmanaged.metadata.name} has no controller, so the expected number of pods is unknown; use an integer minAvailable for such pods`;
+  return [{ kind: 'event', about, type: 'Warning', reason: 'UnmanagedPods', message }];
+}
+
+function dependsOnScale({ spec }: PodDisruptionBudget): boolean {
+  return spec?.maxUnavailable !== undefined || typeof spec?.minAvailable === 'string';
+}
 
 function budgetsOfPod(pod: AnyObject, view: View): readonly ObjectKey[] {
   return view
@@ -111,14 +125,16 @@ function statusOf(
 }
 
 /** A share is one of the pods that there are to be, not of those that happen to be there. */
-function expectedCount({ spec }: PodDisruptionBudget, chosen: readonly Stored<Pod>[], view: View): number {
-  if (spec?.maxUnavailable === undefined && typeof spec?.minAvailable !== 'string') return chosen.length;
+function expectedCount(budget: PodDisruptionBudget, chosen: readonly Stored<Pod>[], view: View): number {
+  if (!dependsOnScale(budget)) return chosen.length;
   const workloads = new Map<string, number>();
   let without = 0;
   for (const pod of chosen) {
     const owner = scaledOwner(pod, view);
-    const wanted = owner === undefined ? undefined : replicasOf(owner, pod.metadata.namespace, view);
-    if (owner === undefined || wanted === undefined) without += 1;
+    // Nobody replaces a pod without a controller: counted, each eviction would lower the expectation and allow the next.
+    if (owner === undefined) continue;
+    const wanted = replicasOf(owner, pod.metadata.namespace, view);
+    if (wanted === undefined) without += 1;
     else workloads.set(owner.uid, wanted);
   }
   return without + [...workloads.values()].reduce((sum, count) => sum + count, 0);

@@ -12,15 +12,13 @@ import type { AnyObject, Controller, ObjectKey, Plan, View } from '../controller
 import { keyOf, objectKey, splitKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import { addressFamily } from './endpoint-slice-controller.ts';
-import { isManagedEndpoints } from './endpoints-controller.ts';
-import { hasSelector } from './service-pods.ts';
 import { managedByLabel, managerOf, mirroringController, serviceNameLabel, serviceOf } from './slice-labels.ts';
 import { groupByPorts, type SliceGroup, sliceResource, sliceWrites } from './slice-writes.ts';
 
 const skipMirrorLabel = 'endpointslice.kubernetes.io/skip-mirror';
 const lastAppliedAnnotation = 'kubectl.kubernetes.io/last-applied-configuration';
 
-/** Gives hand-made Endpoints of services without a selector the form that nodes and newer clients read. */
+/** Gives the Endpoints of services without a selector, also of those that once had one, the form that nodes and newer clients read. */
 export const endpointMirroringController: Controller = {
   name: 'endpoint-mirroring',
   watches: [
@@ -63,9 +61,8 @@ function mirroredSlices(view: View, key: ObjectKey): readonly Stored<EndpointSli
 function isMirrored(endpoints: Stored<Endpoints>, service: Stored<Service> | undefined): boolean {
   return (
     service !== undefined &&
-    !hasSelector(service) &&
+    Object.keys(service.spec.selector ?? {}).length === 0 &&
     !isDeleting(endpoints) &&
-    !isManagedEndpoints(endpoints) &&
     endpoints.metadata.labels?.[skipMirrorLabel] !== 'true'
   );
 }

@@ -23,7 +23,7 @@ const overCapacity = 'endpoints.kubernetes.io/over-capacity';
 const addressesMax = 1_000;
 
 /** Made by the controller below, not by a user's hand. */
-export function isManagedEndpoints({ metadata }: Stored<Endpoints>): boolean {
+function isManagedEndpoints({ metadata }: Stored<Endpoints>): boolean {
   return metadata.labels?.[endpointsManagedBy] === endpointsController;
 }
 
@@ -85,6 +85,8 @@ function subsetsOf(service: Stored<Service>, pods: readonly Stored<Pod>[]): read
   const isServing = servingTest(pods);
   for (const pod of pods) {
     const ports = portsOf(pod, service);
+    // It has none of the named target ports.
+    if (ports.length === 0 && (service.spec.ports ?? []).length > 0) continue;
     const id = JSON.stringify(ports);
     const group = byPorts.get(id) ?? { ports, ready: [], notReady: [] };
     const isServed = service.spec.publishNotReadyAddresses === true || isServing(pod);

@@ -50,7 +50,7 @@ const directories = new WeakMap<readonly OwnerKind[], OwnerDirectory>();
 /** Made once for each state of the kinds. */
 function ownersIn(view: View): OwnerDirectory {
   const kinds = view.ownerKinds?.() ?? view.kinds();
-  const owners = directories.get(kinds) ?? ownerDirectory(kinds);
+  const owners = directories.get(kinds) ?? ownerDirectory(kinds, view.kinds());
   directories.set(kinds, owners);
   return owners;
 }

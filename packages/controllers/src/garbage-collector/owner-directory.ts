@@ -24,7 +24,11 @@ export interface OwnerDirectory {
   kindOf(owner: OwnerReference, dependent: AnyObject): OwnerKind | undefined;
 }
 
-export function ownerDirectory(kinds: readonly OwnerKind[]): OwnerDirectory {
+/** `ownKinds` are served by this cluster itself, each in all its versions. */
+export function ownerDirectory(kinds: readonly OwnerKind[], ownKinds: readonly OwnerKind[]): OwnerDirectory {
+  const versions = Map.groupBy(ownKinds, kindId);
+  const isServed = (owner: OwnerReference): boolean =>
+    versions.get(kindId(owner))?.some(({ apiVersion }) => apiVersion === owner.apiVersion) ?? true;
   const byKind = new Map(kinds.map((kind) => [kindId(kind), kind]));
   /** Nothing is deleted on ignorance: kinds not served here, and owners that a cluster-scoped object cannot have. */
   const resolvable = (owner: OwnerReference, dependent: AnyObject): OwnerKind | undefined => {
@@ -40,7 +44,7 @@ export function ownerDirectory(kinds: readonly OwnerKind[]): OwnerDirectory {
   };
   const classOf = (owner: OwnerReference, dependent: AnyObject, view: View): keyof OwnerClasses => {
     const found = find(owner, dependent, view);
-    if (found === undefined) return resolvable(owner, dependent) === undefined ? 'solid' : 'absent';
+    if (found === undefined) return resolvable(owner, dependent) !== undefined && isServed(owner) ? 'absent' : 'solid';
     return waitsForDependents(found.object) ? 'waiting' : 'solid';
   };
   return {

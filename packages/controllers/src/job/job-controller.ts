@@ -9,7 +9,7 @@ import {
   resources,
   type Stored,
 } from '@berth/api';
-import { claimDependents } from '../claim.ts';
+import { claimDependents, isUsableSelector } from '../claim.ts';
 import { findCondition, withCondition } from '../conditions.ts';
 import type { AnyObject, Controller, Now, Plan, ReconcileKey, View, Write } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
@@ -43,9 +43,14 @@ export const jobController: Controller = {
     const job = view.of(jobs).get(key);
     if (job === undefined) return { writes: abandoned(key, view).map(untracked) };
     if ((job.spec.managedBy ?? ownName) !== ownName) return { writes: [] };
-    if (isOver(job)) return afterwards(job, view, now);
+    const { selector = {} } = job.spec;
+    if (isOver(job)) {
+      // Pods that it should never have adopted would be deleted with it.
+      const releases = isUsableSelector(job, selector) ? [] : claimDependents(view, job, pods, selector).writes;
+      return releases.length > 0 ? { writes: releases } : afterwards(job, view, now);
+    }
     if (isDeleting(job)) return { writes: view.of(pods).ownedBy(job.metadata.uid).filter(isTracked).map(untracked) };
-    const { owned, writes: claims } = claimDependents(view, job, pods, job.spec.selector ?? {});
+    const { owned, writes: claims } = claimDependents(view, job, pods, selector);
     const whole = tallyOf(job, owned);
     const verdict = verdictOn(job, whole, now);
     const tally = verdict.kind === 'goes-on' ? withLastFailuresHeld(job, whole) : whole;
@@ -57,6 +62,7 @@ export const jobController: Controller = {
         ...counting(job, tally),
         ...statusWrites(jobs, job, status),
         ...work.writes,
+        ...suspensionEvents(job, status),
         ...(isAtRest(tally) ? announcement(job, verdict) : []),
       ],
       ...(verdict.kind === 'goes-on' ? requeue(work.waitMs, deadlineOf({ ...job, status }, now)) : {}),
@@ -246,6 +252,13 @@ function statusOf(job: Stored<Job>, tally: JobTally, verdict: Verdict, now: Now)
     ...(verdict.kind === 'complete' && isAtRest(tally) ? { completionTime: time } : {}),
     ...counts,
   };
+}
+
+function suspensionEvents(job: Stored<Job>, status: JobStatus): readonly Write[] {
+  const next = findCondition(status.conditions, 'Suspended');
+  if (next === undefined || next.status === findCondition(job.status?.conditions, 'Suspended')?.status) return [];
+  const reason = next.status === 'True' ? 'Suspended' : 'Resumed';
+  return [{ kind: 'event', about: job, type: 'Normal', reason, message: next.message ?? '' }];
 }
 
 function announcement(job: Stored<Job>, verdict: Verdict): readonly Write[] {

@@ -87,7 +87,7 @@ export function creation(job: Stored<Job>, index: number | undefined, failures: 
 function withIndex(spec: PodSpec, hostname: string): PodSpec {
   const variable = {
     name: 'JOB_COMPLETION_INDEX',
-    valueFrom: { fieldRef: { apiVersion: 'v1', fieldPath: `metadata.annotations['${indexAnnotation}']` } },
+    valueFrom: { fieldRef: { apiVersion: 'v1', fieldPath: `metadata.labels['${indexAnnotation}']` } },
   };
   const told = (container: Container): Container =>
     container.env?.some(({ name }) => name === variable.name) === true

@@ -1,13 +1,16 @@
-import { base64Encode, resources, type Secret, type Stored } from '@berth/api';
+import { base64Encode, parseTime, resources, type Secret, type Stored } from '@berth/api';
 import type { Controller, Plan, View } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import type { ControllerSettings } from '../settings.ts';
+import { remainingDelayMs } from '../stored-time.ts';
 
 const { secrets, serviceAccounts } = resources;
 const tokenType = 'kubernetes.io/service-account-token';
 const nameAnnotation = 'kubernetes.io/service-account.name';
 const uidAnnotation = 'kubernetes.io/service-account.uid';
+/** A manifest may list the Secret before its account. One that stayed longer would get the token of whoever creates that account later. */
+const accountWaitMs = 3_000;
 
 /**
  * Looks after Secrets that hold a token of a service account: they go with their account, and are written anew when it comes after them, or when other
@@ -27,17 +30,20 @@ export function accountSecretsController({ rootCaPem }: Pick<ControllerSettings,
         keys: ({ metadata: { name, namespace } }, view) => secretsOf(view, namespace, name).map(objectKey),
       },
     ],
-    reconcile(view, key): Plan {
+    reconcile(view, key, now): Plan {
       const secret = view.of(secrets).get(key);
       if (secret === undefined || isDeleting(secret) || !isForAccount(secret)) return { writes: [] };
-      const { annotations = {}, namespace, uid } = secret.metadata;
+      const { annotations = {}, creationTimestamp, namespace, resourceVersion, uid } = secret.metadata;
       const account = view.of(serviceAccounts).get(keyOf(namespace, annotations[nameAnnotation] ?? ''));
       const knownUid = annotations[uidAnnotation];
-      if (knownUid !== undefined && account?.metadata.uid !== knownUid)
-        return { writes: [{ kind: 'delete', resource: secrets.resource, key, uid }] };
+      const deletion: Plan = { writes: [{ kind: 'delete', resource: secrets.resource, key, uid, resourceVersion }] };
+      if (knownUid !== undefined && account?.metadata.uid !== knownUid) return deletion;
+      if (account === undefined) {
+        const waitMs = remainingDelayMs(parseTime(creationTimestamp) ?? 0, accountWaitMs, now);
+        return waitMs > 0 ? { writes: [], requeueAfterMs: waitMs } : deletion;
+      }
       const { data = {} } = secret;
-      if (account === undefined || (data['token'] !== undefined && data['ca.crt'] === authorities))
-        return { writes: [] };
+      if (data['token'] !== undefined && data['ca.crt'] === authorities) return { writes: [] };
       const object: Stored<Secret> = { ...secret, data: { ...data, 'ca.crt': authorities } };
       return { writes: [{ kind: 'update', resource: secrets.resource, object }] };
     },

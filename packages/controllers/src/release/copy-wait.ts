@@ -24,7 +24,7 @@ export interface WorkloadCondition {
 
 /** How a wait may end. */
 export const outlooks = {
-  undone: '; the last good revision takes over again',
+  undone: '; the rollback to the last good revision goes on',
   overdue: '; the deadline has passed, it goes on trying',
   endless: '; there is no deadline',
 } as const;

@@ -1,3 +1,4 @@
+import { followsConfig } from '../config-following.ts';
 import type { AnyObject, EventDraft } from '../controller.ts';
 import type { Failure } from './release-verdict.ts';
 
@@ -24,7 +25,19 @@ export function undoneOf(revision: AnyObject | undefined): Undone | undefined {
   const text = revision?.metadata.annotations?.[undoneAnnotation];
   if (text === undefined) return undefined;
   const [signal = '', ...why] = text.split(': ');
-  return { signal, why: why.join(': ') };
+  // Earlier releases wrote that the revision "goes on", whether or not it ran.
+  return { signal, why: why.join(': ').replace(/; revision (\d+) goes on$/, '; the rollback goes to revision $1') };
+}
+
+/** The message of the condition `RolledBack`. `isDown`: the workload wants pods, and none of the earlier revision is ready. */
+export function rollbackMessage(
+  workload: AnyObject,
+  { signal, why }: Undone,
+  { isDown }: { readonly isDown: boolean },
+): string {
+  if (!isDown) return `${signal}: ${why}`;
+  const advice = followsConfig(workload) ? ': a rollback does not restore ConfigMaps and Secrets, so correct them' : '';
+  return `${signal}: ${why}, but none of its pods is ready${advice}`;
 }
 
 /** Its message is the value of `undoneAnnotation` too. */
@@ -33,6 +46,6 @@ export function undoneEvent(
   { signal, why }: Failure,
   revisions: { readonly failed: bigint | number; readonly good: bigint | number },
 ): EventDraft {
-  const message = `${signal}: revision ${revisions.failed} is undone: ${why}; revision ${revisions.good} goes on`;
+  const message = `${signal}: revision ${revisions.failed} is undone: ${why}; the rollback goes to revision ${revisions.good}`;
   return { about, type: 'Warning', reason: rolledBack, message };
 }

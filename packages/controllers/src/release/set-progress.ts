@@ -19,11 +19,15 @@ import {
   waitForReadiness,
   waiting,
 } from './copy-wait.ts';
-import { rolledBack } from './release-marks.ts';
+import { rollbackMessage, rolledBack } from './release-marks.ts';
 import { type RevisedSet, readySecondsOf, type SetRelease } from './set-release.ts';
 
 /** `kubectl describe` shows no conditions of these kinds at all, but it shows the creations and deletions that these waits follow. */
 const inPassing: ReadonlySet<string> = new Set(['CopiesStarting', 'CopiesReplaced']);
+/** Worth no event: the user has asked for the last two. */
+const quietWaits: ReadonlySet<string> = new Set([...inPassing, 'OnDelete', 'Partition']);
+/** Once all pods have the wanted revision, one that is not ready holds up no rollout. */
+const quietAfterRollout: ReadonlySet<string> = new Set([...quietWaits, 'NotReady']);
 /** A copy that is not ready after so long is worth an event. */
 const startMs = 10_000;
 
@@ -53,30 +57,32 @@ export function progressOf(rollout: SetRollout, view: View, now: Now): SetProgre
   const { isComplete, pods, release, set } = rollout;
   const { state } = release;
   const wait = isComplete ? undefined : waitOf(rollout, view, now);
-  const conditions = noteWait(noteUndone(set.status?.conditions ?? [], release, now), wait, release, now);
+  const conditions = noteWait(noteUndone(set.status?.conditions ?? [], rollout, now), wait, release, now);
   const waits = [
     ...pods.map((pod) => availableInMs(pod, readySecondsOf(set, release, pod), now) || restAfterEndMs(pod, now)),
     ...('deadlineInMs' in state ? [state.deadlineInMs, state.lookAgainMs ?? 0] : []),
     wait?.lastsMs ?? 0,
   ].filter((ms) => ms > 0);
+  const isRolledOut = pods.length >= rollout.wanted && pods.every((pod) => revisionOfPod(pod) === release.label);
   return {
     status: conditions.length === 0 ? {} : { conditions },
-    events: waitEvents(set, conditions, inPassing),
+    events: waitEvents(set, conditions, isRolledOut ? quietAfterRollout : quietWaits),
     requeue: waits.length === 0 ? {} : { requeueAfterMs: Math.min(...waits) },
   };
 }
 
 type Conditions = readonly WorkloadCondition[];
 
-function noteUndone(conditions: Conditions, { state }: SetRelease, now: Now): Conditions {
+function noteUndone(conditions: Conditions, { pods, release, set, wanted }: SetRollout, now: Now): Conditions {
+  const { label, state } = release;
   if (state.kind !== 'undone') return withoutCondition(conditions, rolledBack);
-  const { signal: reason, why } = state;
+  const isDown = wanted > 0 && !pods.some((pod) => revisionOfPod(pod) === label && isReady(pod));
   const lastTransitionTime = formatTime(now.wallMs);
   return withCondition(conditions, {
     type: rolledBack,
     status: 'True',
-    reason,
-    message: `${reason}: ${why}`,
+    reason: state.signal,
+    message: rollbackMessage(set, state, { isDown }),
     lastTransitionTime,
   });
 }

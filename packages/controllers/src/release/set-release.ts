@@ -30,7 +30,7 @@ export type ReleaseState =
   | { readonly kind: 'unjudged' }
   /** `suspect`: no old copy that serves may go for now. */
   | { readonly kind: 'open' | 'suspect'; readonly deadlineInMs: number; readonly lookAgainMs: number | undefined }
-  /** To be written down before anything else is done. */
+  /** To be written down before anything else is done: the failure, or the new revision numbers that come before it. */
   | { readonly kind: 'failed'; readonly write: Write }
   | ({ readonly kind: 'undone' } & Undone);
 
@@ -55,6 +55,9 @@ export function releaseOf(set: RevisedSet, pods: readonly Stored<Pod>[], view: V
   if (good === undefined || good === present || (present !== undefined && isProven(present)))
     return { ...asked, state: { kind: 'unjudged' } };
   const undone = undoneOf(present);
+  const renumbering = present === undefined ? undefined : renumberingWrite(history.known, present, good);
+  if (undone !== undefined && renumbering !== undefined)
+    return { ...asked, state: { kind: 'failed', write: renumbering } };
   if (undone !== undefined)
     return { ...asked, label: labelOf(good), template: templateOf(good), state: { kind: 'undone', ...undone } };
   const { fresh = [], old = [] } = Object.groupBy(pods, (pod) => (revisionOfPod(pod) === label ? 'fresh' : 'old'));
@@ -64,12 +67,22 @@ export function releaseOf(set: RevisedSet, pods: readonly Stored<Pod>[], view: V
   if (verdict.kind !== 'failed') return { ...asked, state: { ...verdict, deadlineInMs } };
   // Somebody has deleted the revision: it is made anew first.
   if (present === undefined) return { ...asked, state: { kind: 'suspect', deadlineInMs, lookAgainMs: 1_000 } };
+  if (renumbering !== undefined) return { ...asked, state: { kind: 'failed', write: renumbering } };
   const event = undoneEvent(set, verdict, { failed: present.revision, good: good.revision });
   const write = {
     ...annotated(present, { ...present.metadata.annotations, [undoneAnnotation]: event.message }),
     event,
   };
   return { ...asked, state: { kind: 'failed', write } };
+}
+
+/** `kubectl rollout undo` goes to the second highest revision: that has to be the last good one, and the highest the present one. */
+function renumberingWrite(known: readonly Revision[], present: Revision, good: Revision): Write | undefined {
+  const revision = Math.max(...known.map((each) => Number(each.revision))) + 1;
+  const next = known.findLast((each) => each !== present) === good ? present : good;
+  if (next === present && known.at(-1) === present) return undefined;
+  const object: Revision = { ...next, revision };
+  return { kind: 'update', resource: controllerRevisions.resource, object };
 }
 
 /** How long a copy has to be ready before it counts: one of a release on trial proves itself first. */

@@ -1,5 +1,8 @@
 import {
+  labelSelectorTerms,
+  matchesLabels,
   type ObjectMeta,
+  type OwnerReference,
   type PersistentVolumeClaim,
   type Pod,
   type PodTemplateSpec,
@@ -7,9 +10,10 @@ import {
   type StatefulSet,
   type Stored,
 } from '@berth/api';
-import type { AnyObject, NewObject, View, Write } from '../controller.ts';
+import type { NewObject, View, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
-import { isDeleting, withOwners } from '../ownership.ts';
+import { controllerReference, isDeleting, withOwners } from '../ownership.ts';
+import { sameValue } from '../sameness.ts';
 
 const { persistentVolumeClaims } = resources;
 
@@ -31,19 +35,26 @@ export function missingClaims(
   return (statefulSet.spec.volumeClaimTemplates ?? [])
     .filter((claim) => view.of(persistentVolumeClaims).get(keyOf(namespace, claimName(claim, pod))) === undefined)
     .map((claim) => {
-      const object = newClaim(claim, pod, namespace, template);
+      const object = newClaim(claim, pod, statefulSet, template);
       return { kind: 'create', resource: persistentVolumeClaims.resource, object };
     });
 }
 
-function newClaim(claim: PersistentVolumeClaim, pod: string, namespace: string, template: PodTemplateSpec): NewClaim {
+function newClaim(
+  claim: PersistentVolumeClaim,
+  pod: string,
+  statefulSet: Stored<StatefulSet>,
+  template: PodTemplateSpec,
+): NewClaim {
   const { metadata, spec } = claim;
+  const goesWithSet = statefulSet.spec.persistentVolumeClaimRetentionPolicy?.whenDeleted === 'Delete';
   return {
     apiVersion: 'v1',
     kind: 'PersistentVolumeClaim',
     metadata: {
       name: claimName(claim, pod),
-      namespace,
+      namespace: statefulSet.metadata.namespace ?? '',
+      ...(goesWithSet ? { ownerReferences: [controllerReference(statefulSet)] } : {}),
       labels: { ...template.metadata?.labels, ...metadata.labels },
       ...(metadata.annotations === undefined ? {} : { annotations: metadata.annotations }),
     },
@@ -51,40 +62,66 @@ function newClaim(claim: PersistentVolumeClaim, pod: string, namespace: string, 
   };
 }
 
-/**
- * Who takes a pod's claims along when it goes: the StatefulSet, or the pod itself when there are to be fewer of them; or nobody, as the
- * policy says. The garbage collector does the rest.
- */
-export function claimOwners(
-  statefulSet: Stored<StatefulSet>,
-  pod: Stored<Pod>,
-  { isSurplus }: { readonly isSurplus: boolean },
-  view: View,
-): readonly Write[] {
-  const { persistentVolumeClaimRetentionPolicy: policy, volumeClaimTemplates = [] } = statefulSet.spec;
-  const goesWithPod = isSurplus && policy?.whenScaled === 'Delete';
-  const goesWithSet = policy?.whenDeleted === 'Delete' && !goesWithPod;
-  const owner = goesWithPod ? pod : goesWithSet ? statefulSet : undefined;
-  return volumeClaimTemplates.flatMap((template): readonly Write[] => {
-    const key = keyOf(pod.metadata.namespace, claimName(template, pod.metadata.name));
-    const claim = view.of(persistentVolumeClaims).get(key);
-    if (claim === undefined || isDeleting(claim)) return [];
-    const owners = claim.metadata.ownerReferences ?? [];
-    const isOurs = (uid: string): boolean => uid === pod.metadata.uid || uid === statefulSet.metadata.uid;
-    const ours = owners.filter(({ uid }) => isOurs(uid));
-    if (ours.length === (owner === undefined ? 0 : 1) && ours.every(({ uid }) => uid === owner?.metadata.uid))
-      return [];
-    const others = owners.filter(({ uid }) => !isOurs(uid));
-    const object = withOwners(claim, owner === undefined ? others : [...others, referenceTo(owner)]);
-    return [{ kind: 'update', resource: persistentVolumeClaims.resource, object }];
-  });
+/** The number after `PREFIX-` in a name; undefined for other names. */
+export function ordinalAfter(prefix: string, name: string): number | undefined {
+  const rest = name.startsWith(`${prefix}-`) ? name.slice(prefix.length + 1) : '';
+  return /^(?:0|[1-9][0-9]*)$/.test(rest) ? Number(rest) : undefined;
 }
 
-function referenceTo({ apiVersion, kind, metadata: { name, uid } }: AnyObject): {
-  readonly apiVersion: string;
-  readonly kind: string;
-  readonly name: string;
-  readonly uid: string;
-} {
-  return { apiVersion, kind, name, uid };
+/** What the retention policy needs to know of an ordinal. */
+export interface ClaimUse {
+  readonly pod: Stored<Pod> | undefined;
+  /** The set has been scaled to fewer replicas. */
+  readonly isSurplus: boolean;
+}
+
+/**
+ * Makes the owners of all claims of a set follow its retention policy, also of those without a pod. The garbage collector deletes a claim with its
+ * owner: the StatefulSet, or the pod that is removed by a scale-down.
+ */
+export function retentionWrites(
+  statefulSet: Stored<StatefulSet>,
+  useOf: (ordinal: number) => ClaimUse,
+  view: View,
+): readonly Write[] {
+  const { metadata, spec } = statefulSet;
+  const prefixes = (spec.volumeClaimTemplates ?? []).map((template) => claimName(template, metadata.name));
+  if (prefixes.length === 0) return [];
+  return view
+    .of(persistentVolumeClaims)
+    .list(metadata.namespace)
+    .flatMap((claim) => {
+      const [ordinal] = prefixes.flatMap((prefix) => ordinalAfter(prefix, claim.metadata.name) ?? []);
+      if (ordinal === undefined || isDeleting(claim)) return [];
+      return ownerWrites(statefulSet, claim, `${metadata.name}-${ordinal}`, useOf(ordinal));
+    });
+}
+
+function ownerWrites(
+  statefulSet: Stored<StatefulSet>,
+  claim: Stored<PersistentVolumeClaim>,
+  podName: string,
+  { isSurplus, pod }: ClaimUse,
+): readonly Write[] {
+  const { persistentVolumeClaimRetentionPolicy: policy, selector } = statefulSet.spec;
+  const owners = claim.metadata.ownerReferences ?? [];
+  const isPod = ({ kind, name }: OwnerReference): boolean => kind === 'Pod' && name === podName;
+  const others = owners.filter((owner) => owner.uid !== statefulSet.metadata.uid && !isPod(owner));
+  const goesWithPod = isSurplus && policy?.whenScaled === 'Delete';
+  // The scale-down has removed its pod, and the claim is about to follow.
+  if (goesWithPod && pod === undefined && owners.some(isPod)) return [];
+  // A name alone proves nothing: two sets can produce the same one, and users create claims in advance.
+  const isOfSet =
+    pod !== undefined ||
+    others.length < owners.length ||
+    matchesLabels(labelSelectorTerms(selector), claim.metadata.labels);
+  const mayOwn = isOfSet && !others.some(({ controller }) => controller === true);
+  const owner = (goesWithPod ? pod : undefined) ?? (policy?.whenDeleted === 'Delete' ? statefulSet : undefined);
+  const wanted = owner !== undefined && mayOwn ? [...others, controllerReference(owner)] : others;
+  if (wanted.length === owners.length && wanted.every((one) => owners.some((other) => sameValue(one, other))))
+    return [];
+  const message = `update Claim ${claim.metadata.name} in StatefulSet ${statefulSet.metadata.name} successful`;
+  const event = { about: statefulSet, type: 'Normal', reason: 'SuccessfulUpdate', message } as const;
+  const object = withOwners(claim, wanted);
+  return [{ kind: 'update', resource: persistentVolumeClaims.resource, object, ...(goesWithPod ? {} : { event }) }];
 }

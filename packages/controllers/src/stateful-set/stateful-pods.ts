@@ -3,7 +3,7 @@ import type { NewObject, View, Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { controllerReference } from '../ownership.ts';
 import { revisionLabel } from '../revision-history.ts';
-import { claimName, missingClaims } from './stateful-claims.ts';
+import { claimName, missingClaims, ordinalAfter } from './stateful-claims.ts';
 
 const { pods } = resources;
 
@@ -13,8 +13,7 @@ function podName({ metadata }: Stored<StatefulSet>, ordinal: number): string {
 
 /** The number at the end of the name; undefined for pods of another making. */
 export function ordinalOf({ metadata: { name } }: Stored<StatefulSet>, pod: Stored<Pod>): number | undefined {
-  const rest = pod.metadata.name.startsWith(`${name}-`) ? pod.metadata.name.slice(name.length + 1) : '';
-  return /^(?:0|[1-9][0-9]*)$/.test(rest) ? Number(rest) : undefined;
+  return ordinalAfter(name, pod.metadata.name);
 }
 
 /** The claims of a pod that are not there yet, then the pod: it keeps them over all its lives. */
@@ -40,6 +39,7 @@ export function podCreation(
     kind: 'Pod',
     metadata: {
       name,
+      generateName: `${statefulSet.metadata.name}-`,
       namespace,
       labels: {
         ...labels,

@@ -10,7 +10,7 @@ import { readySecondsOf, releaseOf, revisionWatch, revisionWrites, type SetRelea
 import { revisionOfPod, templateOf } from '../revision-history.ts';
 import { positiveCounts, statusWrites } from '../status-write.ts';
 import { copiesInTurn, type DomainOf, upgradeDomains } from '../upgrade-domains.ts';
-import { claimName, claimOwners, missingClaims } from './stateful-claims.ts';
+import { claimName, missingClaims, retentionWrites } from './stateful-claims.ts';
 import { ordinalOf, podCreation, podDeletion } from './stateful-pods.ts';
 
 const { persistentVolumeClaims, pods, statefulSets } = resources;
@@ -22,6 +22,8 @@ const burst = 500;
 interface Replica {
   readonly ordinal: number;
   readonly pod: Stored<Pod>;
+  /** Ready for long enough, though perhaps terminating. */
+  readonly isServing: boolean;
   readonly isAvailable: boolean;
   readonly isUpdated: boolean;
   /** Of one that has ended: until it may be replaced. */
@@ -76,8 +78,8 @@ function planOf(statefulSet: Stored<StatefulSet>, view: View, now: Now, refusal?
   return {
     writes: [
       ...claims,
-      ...revisionWrites(statefulSet, release, { isComplete: isComplete && wanted > 0 }),
       ...claimWrites(statefulSet, replicas, view),
+      ...revisionWrites(statefulSet, release, { isComplete: isComplete && wanted > 0 }),
       ...nextSteps(statefulSet, replicas, release, view).slice(0, burst),
       ...told,
     ],
@@ -111,12 +113,10 @@ function replicasOf(
     .flatMap((pod): readonly Replica[] => {
       const ordinal = ordinalOf(statefulSet, pod);
       if (ordinal === undefined) return [];
-      const isAvailable =
-        !isDeleting(pod) &&
-        !isFinished(pod) &&
-        availableInMs(pod, readySecondsOf(statefulSet, release, pod), now) === 0;
+      const isServing = !isFinished(pod) && availableInMs(pod, readySecondsOf(statefulSet, release, pod), now) === 0;
+      const isAvailable = isServing && !isDeleting(pod);
       const isUpdated = revisionOfPod(pod) === release.label;
-      return [{ ordinal, pod, isAvailable, isUpdated, restMs: restAfterEndMs(pod, now) }];
+      return [{ ordinal, pod, isServing, isAvailable, isUpdated, restMs: restAfterEndMs(pod, now) }];
     })
     .toSorted((left, right) => left.ordinal - right.ordinal);
 }
@@ -130,14 +130,19 @@ function wantedOrdinals({ spec }: StatefulSet): { readonly first: number; readon
 function claimWrites(statefulSet: Stored<StatefulSet>, replicas: readonly Replica[], view: View): readonly Write[] {
   if ((statefulSet.spec.volumeClaimTemplates ?? []).length === 0) return [];
   const { end, first } = wantedOrdinals(statefulSet);
-  return replicas.flatMap(({ ordinal, pod }) => {
-    const isSurplus = ordinal < first || ordinal >= end;
-    const waits = !isSurplus && !isDeleting(pod) && (pod.status?.phase ?? 'Pending') === 'Pending';
-    return [
-      ...claimOwners(statefulSet, pod, { isSurplus }, view),
-      ...(waits ? missingClaims(statefulSet, pod.metadata.name, statefulSet.spec.template, view) : []),
-    ];
-  });
+  const isSurplus = (ordinal: number): boolean => ordinal < first || ordinal >= end;
+  const byOrdinal = new Map(replicas.map(({ ordinal, pod }) => [ordinal, pod]));
+  const waiting = replicas.filter(
+    ({ ordinal, pod }) => !isSurplus(ordinal) && !isDeleting(pod) && (pod.status?.phase ?? 'Pending') === 'Pending',
+  );
+  return [
+    ...retentionWrites(
+      statefulSet,
+      (ordinal) => ({ pod: byOrdinal.get(ordinal), isSurplus: isSurplus(ordinal) }),
+      view,
+    ),
+    ...waiting.flatMap(({ pod }) => missingClaims(statefulSet, pod.metadata.name, statefulSet.spec.template, view)),
+  ];
 }
 
 /** In order, each step waits until what comes before it is well; `Parallel` waits for nothing but in updates. */
@@ -269,24 +274,27 @@ function updates(
 
 /** A release that was undone stays the `updateRevision`, so that nobody takes it for rolled out. */
 function statusOf(
-  { metadata, status: before }: Stored<StatefulSet>,
+  { metadata, spec, status: before }: Stored<StatefulSet>,
   living: readonly Replica[],
   { history: { updateRevision }, label }: SetRelease,
   { isComplete }: { readonly isComplete: boolean },
 ): StatefulSetStatus {
-  const countOf = (revision: string): number => living.filter(({ pod }) => revisionOfPod(pod) === revision).length;
-  const currentRevision = isComplete ? label : (before?.currentRevision ?? updateRevision);
+  const countOf = (revision: string): number =>
+    living.filter(({ pod }) => revisionOfPod(pod) === revision && !isDeleting(pod)).length;
+  // As in Kubernetes, only a rolling update moves the current revision.
+  const isRolledOut = isComplete && spec.updateStrategy?.type !== 'OnDelete';
+  const currentRevision = isRolledOut ? label : (before?.currentRevision ?? updateRevision);
   return {
     observedGeneration: metadata.generation ?? 0,
     replicas: living.length,
     ...positiveCounts({
-      readyReplicas: living.filter(({ pod }) => isReady(pod) && !isDeleting(pod)).length,
+      readyReplicas: living.filter(({ pod }) => isReady(pod)).length,
       currentReplicas: countOf(currentRevision),
       updatedReplicas: countOf(updateRevision),
     }),
     currentRevision,
     updateRevision,
     collisionCount: before?.collisionCount ?? 0,
-    availableReplicas: living.filter(({ isAvailable }) => isAvailable).length,
+    availableReplicas: living.filter(({ isServing }) => isServing).length,
   };
 }

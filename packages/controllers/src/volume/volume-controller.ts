@@ -96,7 +96,9 @@ function released(volume: Stored<PersistentVolume>, wallMs: number): readonly Wr
     case 'Delete':
       // Whoever made it removes it. Of what people made by hand nothing is known but where it is.
       if (volumeFolder(volume) !== undefined)
-        return [...release, { kind: 'delete', resource, key, uid, resourceVersion }];
+        return wasBoundHere(volume)
+          ? [...release, { kind: 'delete', resource, key, uid, resourceVersion }]
+          : failed(volume, wallMs, neverBound);
       return wasMade(volume) || spec.csi !== undefined
         ? release
         : failed(volume, wallMs, 'nobody knows how to delete a volume of this kind: remove its data, then the volume');
@@ -105,6 +107,14 @@ function released(volume: Stored<PersistentVolume>, wallMs: number): readonly Wr
     default:
       return release;
   }
+}
+
+const neverBound =
+  'its claim does not exist and was never bound to this object, so the data is kept: remove spec.claimRef.uid to bind it again, or delete the volume';
+
+/** A volume that is created again from a backup names the uid of a claim that nobody has deleted. */
+function wasBoundHere({ status }: PersistentVolume): boolean {
+  return status?.phase === 'Bound' || status?.phase === 'Released';
 }
 
 function failed(volume: Stored<PersistentVolume>, wallMs: number, message: string): readonly Write[] {

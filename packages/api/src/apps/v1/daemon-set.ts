@@ -3,6 +3,8 @@ import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, numberColumn, orNone, textColumn } from '../../kind/table-column.ts';
 import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.ts';
+import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
+import { deepEqual } from '../../schema/deep-equal.ts';
 import { filled, required } from '../../schema/field.ts';
 import { int32, int64, intOrString, list, nested, text, time } from '../../schema/field-builder.ts';
 import { mergedBy } from '../../schema/field-facts.ts';
@@ -150,6 +152,14 @@ const daemonSetMessage: Message<DaemonSet> = message({
   },
 });
 
+/** Counts the changes of the template; pods carry the number as the label `pod-template-generation`. */
+export const templateGenerationAnnotation = 'deprecated.daemonset.template.generation';
+
+function templateGeneration({ annotations }: ObjectMeta): number {
+  const generation = Number(annotations?.[templateGenerationAnnotation]);
+  return Number.isSafeInteger(generation) && generation > 0 ? generation : 1;
+}
+
 export const daemonSet: Kind<DaemonSet> = kind({
   group: 'apps',
   version: 'v1',
@@ -165,6 +175,15 @@ export const daemonSet: Kind<DaemonSet> = kind({
   nameFault: checkDnsSubdomain,
   prepareForCreate: (object) => {
     object.status = { ...noDaemons };
+    const { metadata } = object;
+    metadata.annotations = {
+      ...metadata.annotations,
+      [templateGenerationAnnotation]: String(templateGeneration(metadata)),
+    };
+  },
+  prepareForUpdate: ({ metadata, spec }, old) => {
+    const generation = templateGeneration(old.metadata) + Number(!deepEqual(spec.template, old.spec.template));
+    metadata.annotations = { ...metadata.annotations, [templateGenerationAnnotation]: String(generation) };
   },
   specChanged: specDiffers,
   checkCreate: ({ metadata }, faults) => checkRolloutAnnotations(metadata, faults),

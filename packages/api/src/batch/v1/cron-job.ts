@@ -42,7 +42,7 @@ const cronJobSpec: Message<CronJobSpec> = message({
       min: 0,
     }),
     failedJobsHistoryLimit: int32(7, 'How many Jobs that failed are kept.', { keepZero: true, default: 1, min: 0 }),
-    timeZone: text(8, 'The time zone of the schedule; that of the servers when absent.', { keepZero: true }),
+    timeZone: text(8, 'The time zone of the schedule; UTC when absent.', { keepZero: true }),
   },
   check: checkCronJob,
 });
@@ -78,6 +78,9 @@ const cronJobMessage: Message<CronJob> = message({
   },
 });
 
+/** Written by the controller: since when the present schedule and time zone hold. */
+export const scheduleSinceAnnotation = 'berth.dev/schedule-since';
+
 /** The name of a Job is longer by a dash and ten characters. */
 const nameLengthMax = 52;
 
@@ -96,6 +99,11 @@ export const cronJob: Kind<CronJob> = kind({
   nameFault: checkDnsSubdomain,
   prepareForCreate: (object) => {
     object.status = {};
+  },
+  prepareForUpdate: ({ metadata }, old) => {
+    // A replacement of the whole object must not hide from the controller that the schedule has changed.
+    const since = old.metadata.annotations?.[scheduleSinceAnnotation];
+    if (since !== undefined) metadata.annotations = { ...metadata.annotations, [scheduleSinceAnnotation]: since };
   },
   specChanged: specDiffers,
   checkCreate: ({ metadata: { name = '' } }, faults) => {

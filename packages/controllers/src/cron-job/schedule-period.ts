@@ -1,0 +1,28 @@
+import { type CronJob, formatTime, parseTime, type Stored, scheduleSinceAnnotation } from '@berth/api';
+import type { Now } from '../controller.ts';
+import { isInFuture } from '../stored-time.ts';
+
+/** Since when the present schedule holds. Only times that it has named since then can have been missed. */
+export interface SchedulePeriod {
+  /** Scheduled times after this one have not been served. */
+  readonly servedUntilMs: number;
+  /** The value of `scheduleSinceAnnotation`: `TIME ZONE SCHEDULE`. */
+  readonly annotation: string;
+}
+
+export function schedulePeriod({ metadata, spec, status }: Stored<CronJob>, now: Now): SchedulePeriod {
+  const schedule = `${spec.timeZone ?? 'UTC'} ${spec.schedule}`;
+  // A CronJob without the annotation is new, or was stored by an earlier release.
+  const recorded = metadata.annotations?.[scheduleSinceAnnotation] ?? `${metadata.creationTimestamp} ${schedule}`;
+  const [since = ''] = recorded.split(' ', 1);
+  const sinceMs = recorded === `${since} ${schedule}` ? parseTime(since) : undefined;
+  const createdMs = parseTime(metadata.creationTimestamp) ?? 0;
+  const servedUntilMs = Math.max(
+    sinceMs ?? Number.POSITIVE_INFINITY,
+    parseTime(status?.lastScheduleTime ?? '') ?? 0,
+    isInFuture(createdMs, now) ? 0 : createdMs,
+  );
+  if (!isInFuture(servedUntilMs, now)) return { servedUntilMs, annotation: recorded };
+  // The schedule has changed, or the clock was ahead and has been corrected.
+  return { servedUntilMs: now.wallMs, annotation: `${formatTime(now.wallMs)} ${schedule}` };
+}

@@ -1,0 +1,80 @@
+import { expect, test } from 'vitest';
+import { namesOf } from './fixtures.ts';
+import { PlayedNodes, webSelector, webTemplate } from './played-nodes.ts';
+
+const sets = 'statefulsets.apps';
+const claims = 'persistentvolumeclaims';
+const key = 'default/web';
+
+function start(policy: object) {
+  const nodes = new PlayedNodes(['a1']);
+  nodes.create('statefulSets', {
+    replicas: 2,
+    selector: webSelector,
+    template: webTemplate(),
+    volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: {} }],
+    persistentVolumeClaimRetentionPolicy: policy,
+  });
+  const { cluster } = nodes;
+  return {
+    nodes,
+    cluster,
+    edit(change: object, seconds = 5): void {
+      cluster.edit(sets, key, ({ spec }) => ({ spec: { ...spec, ...change } }));
+      nodes.pass(seconds);
+    },
+    claimsAfterDeletion(): readonly string[] {
+      cluster.delete(sets, key);
+      nodes.pass(5);
+      return namesOf(cluster.all(claims));
+    },
+  };
+}
+
+test.each([
+  { from: 'Delete', to: 'Retain', left: ['data-web-0', 'data-web-1'] },
+  { from: 'Retain', to: 'Delete', left: [] },
+])('whenDeleted changed from $from to $to holds for claims without a pod', ({ from, left, to }) => {
+  const { claimsAfterDeletion, edit } = start({ whenDeleted: from });
+  edit({ replicas: 0 });
+  edit({ persistentVolumeClaimRetentionPolicy: { whenDeleted: to } });
+  expect(claimsAfterDeletion()).toEqual(left);
+});
+
+test('whenScaled Delete removes the claims of a scale-down, but not those that an earlier one has left', () => {
+  const { cluster, edit } = start({});
+  edit({ replicas: 1 });
+  edit({ persistentVolumeClaimRetentionPolicy: { whenScaled: 'Delete', whenDeleted: 'Delete' } });
+  edit({ replicas: 0 });
+  expect(namesOf(cluster.all(claims))).toEqual(['data-web-1']);
+});
+
+test('claims that only have a fitting name, or another controller, are not deleted with the set', () => {
+  const { claimsAfterDeletion, cluster, nodes } = start({ whenDeleted: 'Delete' });
+  const ownerReferences = [{ apiVersion: 'example.com/v1', kind: 'Database', name: 'd', uid: 'd', controller: true }];
+  cluster.create(claims, { metadata: { name: 'data-web-7', namespace: 'default' } });
+  cluster.create(claims, {
+    metadata: { name: 'data-web-8', namespace: 'default', labels: { app: 'web' }, ownerReferences },
+  });
+  nodes.pass(1);
+  expect(cluster.at(claims, 'default/data-web-8').metadata.ownerReferences).toEqual(ownerReferences);
+  expect(claimsAfterDeletion()).toEqual(['data-web-7', 'data-web-8']);
+});
+
+test('owners and labels as the previous release wrote them restart no pod', () => {
+  const { cluster, nodes } = start({ whenDeleted: 'Delete' });
+  const before = cluster.all('pods');
+  for (const { metadata } of cluster.all('controllerrevisions.apps'))
+    cluster.edit('controllerrevisions.apps', `default/${metadata.name}`, () => ({
+      metadata: { ...metadata, labels: { app: 'web', 'controller-revision-hash': metadata.name } },
+    }));
+  const owner = { apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'web', uid: cluster.at(sets, key).metadata.uid };
+  cluster.edit(claims, 'default/data-web-0', ({ metadata }) => ({
+    metadata: { ...metadata, ownerReferences: [owner] },
+  }));
+  nodes.pass(5);
+  expect(cluster.all('pods')).toEqual(before);
+  expect(cluster.at(claims, 'default/data-web-0').metadata.ownerReferences).toEqual([
+    { ...owner, controller: true, blockOwnerDeletion: true },
+  ]);
+});

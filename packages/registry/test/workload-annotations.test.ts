@@ -1,0 +1,47 @@
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { admin, at, type Fixture, openEngine } from './engine-fixture.ts';
+
+let engine: Fixture;
+beforeEach(async () => {
+  engine = await openEngine();
+});
+afterEach(() => engine[Symbol.asyncDispose]());
+
+const labels = { app: 'web' };
+const metadata = { name: 'web' };
+
+test('a DaemonSet counts the changes of its template', async () => {
+  const daemonSet = (image: string, minReadySeconds = 0) => ({
+    metadata,
+    spec: {
+      minReadySeconds,
+      selector: { matchLabels: labels },
+      template: { metadata: { labels }, spec: { containers: [{ name: 'c', image }] } },
+    },
+  });
+  const ref = { resource: 'daemonsets.apps', namespace: 'default', name: 'web' };
+  const versions = [
+    await engine.registry.create(ref.resource, 'default', daemonSet('v1'), admin),
+    await engine.registry.update(ref, daemonSet('v1', 5), admin),
+    await engine.registry.update(ref, daemonSet('v2', 5), admin),
+  ];
+  const generations = versions.map((each) =>
+    at(each, 'metadata', 'annotations', 'deprecated.daemonset.template.generation'),
+  );
+  expect(generations).toEqual(['1', '1', '2']);
+});
+
+test('a CronJob that is replaced as a whole keeps the record of its previous schedule', async () => {
+  const template = { spec: { restartPolicy: 'Never', containers: [{ name: 'c', image: 'v1' }] } };
+  const spec = (schedule: string) => ({ schedule, jobTemplate: { spec: { template } } });
+  const annotations = { 'berth.dev/schedule-since': '2026-03-01T10:00:00Z UTC @every 1h' };
+  const ref = { resource: 'cronjobs.batch', namespace: 'default', name: 'web' };
+  await engine.registry.create(
+    ref.resource,
+    'default',
+    { metadata: { ...metadata, annotations }, spec: spec('@every 1h') },
+    admin,
+  );
+  const replaced = await engine.registry.update(ref, { metadata, spec: spec('0 3 * * *') }, admin);
+  expect(at(replaced, 'metadata', 'annotations')).toEqual(annotations);
+});
