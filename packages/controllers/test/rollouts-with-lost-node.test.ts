@@ -161,3 +161,15 @@ test('the pod of a lost node leaves its quota to its replacement', () => {
   nodes.pass(2);
   expect(nodes.cluster.at('resourcequotas', key).status).toMatchObject({ used: { pods: '2' } });
 });
+
+test.each([2, 4, 5])('an update zone by zone finishes when a node with a new pod is lost after %i s', (seconds) => {
+  for (const lost of ['a1', 'b1', 'c1']) {
+    const spec = { replicas: 6, strategy: rolling(1, 0) };
+    const { images, nodes, update } = start({ kind: 'deployments', spec, annotations: byZone });
+    update();
+    nodes.pass(seconds);
+    nodes.disconnect(lost);
+    nodes.pass(30);
+    expect(images(), lost).toBe('v2 v2 v2 v2 v2 v2');
+  }
+});
