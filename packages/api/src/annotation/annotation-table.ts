@@ -128,6 +128,12 @@ const workloadRules: readonly AnnotationRule[] = [
   state('deployment.kubernetes.io/desired-replicas', ['ReplicaSet'], 'The size of the Deployment.'),
   state('deployment.kubernetes.io/max-replicas', ['ReplicaSet'], 'The size of the Deployment, with its surge.'),
   state('batch.kubernetes.io/cronjob-scheduled-timestamp', ['Job'], 'The time for which a CronJob created it.'),
+  state('berth.dev/schedule-since', ['CronJob'], 'Since when the present schedule and time zone hold.'),
+  state(
+    'deprecated.daemonset.template.generation',
+    ['DaemonSet', 'ControllerRevision'],
+    'Counts the changes of the template.',
+  ),
   ...['behavior', 'metrics'].map((field) =>
     option(
       `autoscaling.alpha.kubernetes.io/${field}`,
