@@ -30,11 +30,16 @@ export const resourceQuotaController: Controller = {
     if (quota === undefined || isDeleting(quota)) return { writes: [] };
     const hard = quota.spec?.hard ?? {};
     const amounts = holdings(view, quota);
+    // As in Kubernetes, a count of a kind that is not served has no usage, which shows a misspelled name.
+    const isCounted = (name: string): boolean =>
+      !name.startsWith('count/') || view.kinds().some((kind) => isMeasuredIn(kind, name));
     const used = Object.fromEntries(
-      Object.keys(hard).map((name) => {
-        const amount = amounts.get(name);
-        return [name, amount === undefined ? '0' : formatQuantity(amount)];
-      }),
+      Object.keys(hard)
+        .filter(isCounted)
+        .map((name) => {
+          const amount = amounts.get(name);
+          return [name, amount === undefined ? '0' : formatQuantity(amount)];
+        }),
     );
     return { writes: statusWrites(resourceQuotas, quota, { hard, used }) };
   },

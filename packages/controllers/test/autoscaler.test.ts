@@ -1,4 +1,4 @@
-import { formatTime } from '@berth/api';
+import { formatTime, kinds, resources } from '@berth/api';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { autoscalerController } from '../src/autoscaler/autoscaler-controller.ts';
 import { FakeCluster } from './fake-cluster.ts';
@@ -237,6 +237,39 @@ describe('pods of which little is known', () => {
     scaled(4, { behavior: { scaleDown: { stabilizationWindowSeconds: 0 } } });
     use(60, ['web-1']);
     expect(look()).toBe(4);
+  });
+});
+
+describe('a custom resource as the target', () => {
+  function scaledPool(status: object): unknown {
+    const scale = {
+      specReplicas: ['spec', 'size'],
+      statusReplicas: ['status', 'size'],
+      labelSelector: ['status', 'pods'],
+    };
+    const names = { group: 'example.com', kind: 'Pool', resource: 'pools.example.com' };
+    const served = [...kinds, { ...resources.deployments, ...names, scale }];
+    cluster.kinds = () => served;
+    scaled(2, { scaleTargetRef: { apiVersion: 'example.com/v1', kind: 'Pool', name: 'web' } });
+    cluster.create('pods', pod('stranger'));
+    cluster.create(names.resource, {
+      kind: 'Pool',
+      metadata: { name: 'web', namespace: 'default' },
+      spec: { size: 2 },
+      status,
+    });
+    use(160);
+    look();
+    return cluster.at(names.resource, key).spec;
+  }
+
+  test('is scaled at the paths of its definition', () => {
+    expect(scaledPool({ pods: 'app=web' })).toEqual({ size: 4 });
+  });
+
+  test('is not scaled by all pods of the namespace when it has no selector', () => {
+    expect(scaledPool({})).toEqual({ size: 2 });
+    expect(condition(autoscaler(), 'ScalingActive')).toMatchObject({ status: 'False', reason: 'InvalidSelector' });
   });
 });
 

@@ -7,7 +7,7 @@ import { Loops, runTwice } from './loops.ts';
 test('the status of a quota follows what the namespace holds', () => {
   const cluster = new FakeCluster();
   const loops = new Loops(cluster, [resourceQuotaController]);
-  const hard = { pods: '4', 'count/configmaps': '2', secrets: '3' };
+  const hard = { pods: '4', 'count/configmaps': '2', secrets: '3', 'count/things.example.com': '1' };
   cluster.create('resourcequotas', {
     apiVersion: 'v1',
     kind: 'ResourceQuota',

@@ -84,7 +84,8 @@ function follow(
 ): readonly Write[] {
   const { spec } = autoscaler;
   const { replicas } = target;
-  if (target.selector.length === 0) {
+  const needsPods = spec.metrics?.some(({ external, object }) => (external ?? object)?.target.type !== 'AverageValue');
+  if (target.selector.length === 0 && needsPods === true) {
     const conditions = [gotScale, inactive('InvalidSelector', "the HPA target's scale is missing a selector")];
     return findingWrites(autoscaler, { conditions, currentReplicas: replicas }, now);
   }
@@ -217,7 +218,11 @@ function rivalOf({ metadata }: Autoscaler, pods: readonly Stored<Pod>[], view: V
     .filter((other) => other.metadata.uid !== metadata.uid)
     .find((other) => {
       const target = scaleTarget(other, view);
-      return target.kind === 'found' && pods.some((pod) => matchesLabels(target.selector, pod.metadata.labels));
+      return (
+        target.kind === 'found' &&
+        target.selector.length > 0 &&
+        pods.some((pod) => matchesLabels(target.selector, pod.metadata.labels))
+      );
     })?.metadata.name;
 }
 

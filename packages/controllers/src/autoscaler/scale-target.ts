@@ -5,8 +5,10 @@ import {
   type LabelSelector,
   matchesLabels,
   type Pod,
+  parseLabelQuery,
   replicaSelector,
   resources,
+  SelectorError,
   type Stored,
 } from '@berth/api';
 import type { AnyObject, Resource, View } from '../controller.ts';
@@ -21,7 +23,7 @@ export interface ScaleTarget {
   readonly kind: 'found';
   readonly resource: Resource;
   readonly replicas: number;
-  /** Which pods are its. */
+  /** Which pods are its; empty when it does not say. */
   readonly selector: LabelRequirements;
   /** The object with another number of replicas. */
   resized(replicas: number): AnyObject;
@@ -40,14 +42,39 @@ export function scaleTarget({ metadata, spec }: Stored<HorizontalPodAutoscaler>,
     return missing(`a ${kind} has no scale: only kinds with the sub-resource can be scaled`);
   const found = view.of(served.resource).get(keyOf(metadata.namespace, name));
   if (found === undefined) return missing(`${served.resource} "${name}" not found`);
-  const object = found as Scalable;
+  const { labelSelector, specReplicas = ['spec', 'replicas'] } = served.scale ?? {};
+  const replicas = fieldAt(found, specReplicas);
   return {
     kind: 'found',
     resource: served.resource,
-    replicas: object.spec.replicas ?? 1,
-    selector: replicaSelector(object),
-    resized: (replicas): AnyObject & Scalable => ({ ...object, spec: { ...object.spec, replicas } }),
+    replicas: typeof replicas === 'number' ? replicas : 1,
+    selector:
+      labelSelector === undefined
+        ? replicaSelector({ spec: {}, ...found } as Scalable)
+        : parsedSelector(fieldAt(found, labelSelector)),
+    resized: (count) => withField(found, specReplicas, count) as AnyObject,
   };
+}
+
+type Fields = Readonly<Record<string, unknown>> | undefined;
+
+function fieldAt(object: unknown, path: readonly string[]): unknown {
+  return path.reduce((value, name) => (value as Fields)?.[name], object);
+}
+
+function withField(object: unknown, [name, ...rest]: readonly string[], value: unknown): unknown {
+  return name === undefined
+    ? value
+    : { ...(object as Fields), [name]: withField(fieldAt(object, [name]), rest, value) };
+}
+
+function parsedSelector(text: unknown): LabelRequirements {
+  try {
+    return typeof text === 'string' ? parseLabelQuery(text) : [];
+  } catch (error) {
+    if (error instanceof SelectorError) return [];
+    throw error;
+  }
 }
 
 function missing(why: string): FoundTarget {
@@ -55,6 +82,7 @@ function missing(why: string): FoundTarget {
 }
 
 export function podsOf({ selector }: ScaleTarget, namespace: string | undefined, view: View): readonly Stored<Pod>[] {
+  if (selector.length === 0) return [];
   return view
     .of(resources.pods)
     .list(namespace)

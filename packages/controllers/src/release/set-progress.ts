@@ -1,4 +1,4 @@
-import { formatTime, type Pod, parseTime, type Stored } from '@berth/api';
+import { formatTime, type Pod, parseTime, podClaims, type Stored } from '@berth/api';
 import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
 import type { Now, Plan, View, Write } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';
@@ -125,8 +125,11 @@ function waitOf({ pods, refusal, release, set, spared, wanted }: SetRollout, vie
 
 function waitForStart(unready: readonly Stored<Pod>[], { limits }: SetRelease, view: View, now: Now): TimedWait {
   const wait = waitForReadiness(unready, limits, view, now);
-  if (!inPassing.has(wait.reason)) return wait;
+  // A new pod has no node for a moment while its claims are being bound.
+  const waitsForClaims = wait.reason === 'NoNode' && unready.some((pod) => podClaims(pod).length > 0);
+  if (!inPassing.has(wait.reason) && !waitsForClaims) return wait;
   const madeMs = Math.min(...unready.map(({ metadata }) => parseTime(metadata.creationTimestamp) ?? 0));
   const lastsMs = madeMs + startMs - now.wallMs;
-  return lastsMs > 0 ? { ...wait, lastsMs } : { ...wait, reason: 'NotReady' };
+  if (lastsMs > 0) return { ...wait, reason: 'CopiesStarting', lastsMs };
+  return waitsForClaims ? wait : { ...wait, reason: 'NotReady' };
 }
