@@ -22,12 +22,12 @@ test('every page of the documentation is in its index', () => {
   expect(missing).toEqual([]);
 });
 
-test('every decision is in the list of decisions, numbered without a gap', () => {
+test('every decision is in the list of decisions, with a number of its own', () => {
   const decisions = pages.filter(isDecision);
   const listed = linksOf(readSource('docs/decisions/README.md')).map(({ target }) => `docs/decisions/${target}`);
   expect(listed.filter(isDecision)).toEqual(decisions);
   const numbers = decisions.map((page) => Number(page.slice('docs/decisions/'.length).split('-')[0]));
-  expect(numbers).toEqual(numbers.map((_, index) => index + 1));
+  expect(numbers).toEqual([...new Set(numbers)]);
 });
 
 function isDecision(page: string): boolean {

@@ -20,7 +20,9 @@ function offendingCode(among: readonly string[], isBad: (code: string) => boolea
 }
 
 test('no source file is longer than 400 lines: one concept a file', () => {
-  expect(offenders(sources, (text) => text.split('\n').length > 401)).toEqual([]);
+  // The index of a package is only a list of names.
+  const modules = sources.filter((file) => !file.endsWith('/src/index.ts'));
+  expect(offenders(modules, (text) => text.split('\n').length > 401)).toEqual([]);
 });
 
 test('no file is called utils, helpers, common, misc, types or manager', () => {

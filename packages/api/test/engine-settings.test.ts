@@ -31,5 +31,5 @@ test.each([
   '{"ulimits": {"nofile": 5}}',
   '{"ulimits": {"no file": {"soft": 1, "hard": 1}}}',
 ])('%s is refused', (text) => {
-  expect(() => of(text)).toThrow('annotation engine.berth.dev/web: wanted {"init": true, ');
+  expect(() => of(text)).toThrow('annotation engine.berth.dev/web: must be {"init": true, ');
 });
