@@ -4,9 +4,9 @@ import { describe as describeObjects } from '../src/commands/describe.ts';
 import { diff, diffFiles } from '../src/commands/diff.ts';
 import { get } from '../src/commands/get.ts';
 import { type HistoryOptions, history } from '../src/commands/history.ts';
-import { restore } from '../src/commands/restore.ts';
 import { scale } from '../src/commands/scale.ts';
 import { why } from '../src/commands/why.ts';
+import { restore } from '../src/restore/restore.ts';
 import type { Terminal } from '../src/terminal/terminal.ts';
 import { type ClusterFixture, openCluster, paper } from './cluster-fixture.ts';
 
@@ -156,7 +156,7 @@ test('restore brings back what was changed and what was deleted, and shows the d
   expect(changed.out).toContain('-  colour: blue');
   expect(changed.out).toContain('+  colour: red');
   expect(changed.out.at(-1)).toBe('configmap/settings restored');
-  expect((await back(true)).out).toEqual(['configmap/settings is as it was']);
+  expect((await back(true)).out).toEqual(['configmap/settings is unchanged']);
   await client.json({ method: 'DELETE', path: `${path}/settings` });
   expect((await back(true)).out.at(-1)).toBe('configmap/settings created again');
   expect(await client.json({ path: `${path}/settings` })).toMatchObject(body);
@@ -166,7 +166,7 @@ test('what a control loop makes is not restored behind its back', async () => {
   const [pod] = await pods(2);
   const at = pod?.metadata.resourceVersion ?? '';
   await expect(restore(cluster.client, paper(), [`pod/${pod?.metadata.name}`], { at, yes: true })).rejects.toThrow(
-    /is made by replicaset\/web-\S+, which would change it back: restore that instead/,
+    /is managed by replicaset\/web-\S+, which would change it back: restore that instead/,
   );
 });
 
@@ -202,10 +202,12 @@ test('a namespace that was deleted comes back with what people had put into it',
   while (!(await isGone())) await realWorld.timers.sleep(20);
   const options = { at: metadata.resourceVersion, content: true, yes: true };
   const { code, out } = await printed((terminal) => restore(client, terminal, ['ns/shop'], options));
-  expect(out.filter((line) => line.endsWith('created again'))).toEqual([
-    'namespace/shop is created again',
-    'configmap/prices is created again',
-    'deployment.apps/web is created again',
+  expect(
+    out.filter((line) => /(?:will be created|created again)$/.test(line) && !line.includes('serviceaccount')),
+  ).toEqual([
+    'namespace/shop will be created',
+    'configmap/prices will be created',
+    'deployment.apps/web will be created',
     'namespace/shop created again',
     'configmap/prices created again',
     'deployment.apps/web created again',

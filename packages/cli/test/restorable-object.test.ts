@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { reborn, withoutAllocations } from '../src/commands/restorable-object.ts';
+import { forCreation, withoutAllocations } from '../src/restore/restorable-object.ts';
 
 const metadata = { name: 'web', labels: { app: 'web' }, annotations: { note: 'mine' } };
 
@@ -20,18 +20,18 @@ test('an object is made again with what was wanted of it, and nothing of its for
     spec: { hostname: 'box', nodeName: 'n1' },
     status: {},
   };
-  expect(reborn(past)).toEqual({ kind: 'Pod', metadata, spec: { hostname: 'box' } });
+  expect(forCreation(past)).toEqual({ kind: 'Pod', metadata, spec: { hostname: 'box' } });
 });
 
 test('a Job gets the labels by which it finds its pods anew, unless they were chosen by hand', () => {
   const made = ['controller-uid', 'job-name'].flatMap((name) => [name, `batch.kubernetes.io/${name}`]);
   const labels = { app: 'web', ...Object.fromEntries(made.map((name) => [name, 'old'])) };
   const spec = { selector: { matchLabels: labels }, template: { metadata: { labels }, spec: {} } };
-  expect(reborn({ kind: 'Job', metadata, spec })['spec']).toEqual({
+  expect(forCreation({ kind: 'Job', metadata, spec })['spec']).toEqual({
     template: { metadata: { labels: { app: 'web' } }, spec: {} },
   });
   const manual = { ...spec, manualSelector: true };
-  expect(reborn({ kind: 'Job', metadata, spec: manual })['spec']).toEqual(manual);
+  expect(forCreation({ kind: 'Job', metadata, spec: manual })['spec']).toEqual(manual);
 });
 
 test.each<[object, object]>([

@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
 import { momentFlag } from '../client/named-moment.ts';
+import type { RestoreOptions } from '../restore/restore.ts';
 import type { DiffOptions } from './diff.ts';
 import { oneOf, wholeNumber } from './flag-values.ts';
 import type { HistoryOptions } from './history.ts';
 import type { ManifestRun } from './manifest-run.ts';
 import type { ObjectCommands } from './object-commands.ts';
-import type { RestoreOptions } from './restore.ts';
 import type { WhyOptions } from './why.ts';
 
 const changesDefault = 20;
@@ -58,8 +58,9 @@ export function historyCommands(berth: Command, { terminal, withClient, world }:
     .option('-n, --namespace <name>', 'where to look')
     .requiredOption('--at <time>', 'when they were right, e.g. 02:13, -10m, or a revision', momentFlag)
     .option('--content', 'of a namespace also what was in it')
+    .option('--rerun-jobs', 'run Jobs again that had finished; by default they come back finished')
     .option('--yes', 'do not ask')
     .action(async (words: readonly string[], flags: RestoreOptions) =>
-      withClient(async (client) => (await import('./restore.ts')).restore(client, terminal, words, flags)),
+      withClient(async (client) => (await import('../restore/restore.ts')).restore(client, terminal, words, flags)),
     );
 }

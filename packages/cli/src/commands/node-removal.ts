@@ -1,12 +1,16 @@
 import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+import { agreed } from '../terminal/agreement.ts';
 import type { Terminal } from '../terminal/terminal.ts';
+import { volumesOnlyOn } from './node-data.ts';
 import type { JoinToken } from './token.ts';
 
 export interface NodeRemovalFlags {
   readonly drain: boolean;
   /** Seconds that draining may take. */
   readonly timeout: number;
+  /** Do not ask before giving up volumes. */
+  readonly yes?: boolean;
 }
 
 interface Pod {
@@ -25,9 +29,16 @@ export async function removeNode(
   terminal: Terminal,
   world: Pick<World, 'clock' | 'timers'>,
   name: string,
-  { drain, timeout }: NodeRemovalFlags,
+  { drain, timeout, yes }: NodeRemovalFlags,
 ): Promise<number> {
   const node = encodeURIComponent(name);
+  const volumes = await volumesOnlyOn(client, name);
+  if (volumes.length > 0) {
+    terminal.line(`${name} holds the only copy of these volumes:`);
+    for (const volume of volumes) terminal.line(`  ${volume}`);
+    const warning = 'After the removal their data is unreachable, and pods that use them stay Pending.';
+    if (!(await agreed(terminal, warning, yes === true))) return 1;
+  }
   if (drain) await drainNode(client, terminal, world, name, timeout);
   await client.json({ method: 'POST', path: `/berth/v1/nodes/${node}/remove` });
   terminal.line(`${name} is shut out: its agent is refused by every server, stops its pods, and waits to join anew`);

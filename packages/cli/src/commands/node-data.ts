@@ -1,0 +1,42 @@
+import { hostnameLabel, type Node, type PersistentVolume } from '@berth/api';
+import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+
+/** The persistent volumes that only this node can reach, each as a line that names its claim and size. */
+export async function volumesOnlyOn(client: ApiClient, nodeName: string): Promise<readonly string[]> {
+  const { items } = await client.json<{ readonly items: readonly PersistentVolume[] }>({
+    path: '/api/v1/persistentvolumes',
+  });
+  if (items.length === 0) return [];
+  const host = await hostnameOf(client, nodeName);
+  return items
+    .filter((volume) => volume.metadata.deletionTimestamp === undefined && isPinnedTo(volume, nodeName, host))
+    .map(({ metadata, spec }) => {
+      const { name, namespace } = spec?.claimRef ?? {};
+      const claim = name === undefined ? 'no claim' : `claim ${namespace}/${name}`;
+      return `${claim} (volume ${metadata.name}, ${spec?.capacity?.['storage'] ?? 'unknown size'})`;
+    });
+}
+
+async function hostnameOf(client: ApiClient, nodeName: string): Promise<string> {
+  try {
+    const { metadata } = await client.json<Node>({ path: `/api/v1/nodes/${encodeURIComponent(nodeName)}` });
+    return metadata.labels?.[hostnameLabel] ?? nodeName;
+  } catch (error) {
+    if (error instanceof ApiFailure && error.code === 404) return nodeName;
+    throw error;
+  }
+}
+
+/** Storage drivers for local disks use topology keys of their own, with the node's name as the value. */
+function isPinnedTo({ spec }: PersistentVolume, nodeName: string, host: string): boolean {
+  const terms = spec?.nodeAffinity?.required?.nodeSelectorTerms ?? [];
+  return (
+    terms.length > 0 &&
+    terms.every(({ matchExpressions = [], matchFields = [] }) =>
+      [...matchExpressions, ...matchFields].some(
+        ({ operator, values = [] }) =>
+          operator === 'In' && values.length > 0 && values.every((value) => value === nodeName || value === host),
+      ),
+    )
+  );
+}

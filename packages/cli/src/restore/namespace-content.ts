@@ -1,0 +1,112 @@
+import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+import { discover, pathOf, type ResourceInfo, type Target } from '../client/resources.ts';
+import type { ComparedObject } from '../commands/object-difference.ts';
+import { controllerOf, kindOf, specOf } from './restorable-object.ts';
+
+export interface PastObject {
+  readonly target: Target;
+  readonly past: ComparedObject;
+}
+
+export interface NamespaceContent {
+  /** In the order of creation: what pods need comes before the workloads. */
+  readonly objects: readonly PastObject[];
+  /** Objects that are deliberately not restored, with the reason. */
+  readonly skipped: readonly (PastObject & { readonly reason: string })[];
+  /** Kinds whose objects could not be read, each as a sentence. */
+  readonly unreadable: readonly string[];
+}
+
+/** A controller cannot recreate the content of these, such as a generated password or a claim's data. */
+const dataKinds: ReadonlySet<string> = new Set(['ConfigMap', 'PersistentVolumeClaim', 'Secret']);
+
+/** Kinds that are not listed come between the second and the third group. */
+const creationOrder: readonly (readonly string[])[] = [
+  ['ServiceAccount', 'Role', 'LimitRange'],
+  ['ConfigMap', 'Secret', 'PersistentVolumeClaim', 'Service', 'NetworkPolicy'],
+  ['Job', 'Pod', 'ReplicationController', 'ReplicaSet', 'Deployment', 'StatefulSet', 'DaemonSet', 'CronJob'],
+  // A quota may have been lowered below what the namespace already used.
+  ['ResourceQuota'],
+];
+
+/** What a namespace contained at a moment. */
+export async function contentAt(client: ApiClient, at: string, namespace: string): Promise<NamespaceContent> {
+  const past = client.asOf(at);
+  const resources = (await discover(client)).filter(isStoredInNamespaces);
+  const found = new Map<unknown, PastObject>();
+  const unreadable = [...(await removedDefinitions(client, past))];
+  for (const resource of resources) {
+    try {
+      // The same object may be served by several groups and versions.
+      for (const object of await objectsOf(past, resource, namespace))
+        if (!found.has(object.metadata['uid']))
+          found.set(object.metadata['uid'], {
+            target: { resource, namespace, name: object.metadata.name },
+            past: object,
+          });
+    } catch (error) {
+      if (!(error instanceof ApiFailure) || error.code === 410) throw error;
+      // Reviews, bindings and similar kinds cannot be listed.
+      if (error.code !== 404 && error.code !== 405) unreadable.push(`${resource.plural}: ${error.message}`);
+    }
+  }
+  const all = [...found.values()].toSorted((a, b) => rank(a.past) - rank(b.past));
+  const judged = all.map((object) => ({ ...object, reason: skipReason(object.past, all) }));
+  return {
+    objects: judged.filter(({ reason }) => reason === undefined),
+    skipped: judged.flatMap(({ reason, ...object }) => (reason === undefined ? [] : [{ ...object, reason }])),
+    unreadable,
+  };
+}
+
+function isStoredInNamespaces({ group, kind, namespaced }: ResourceInfo): boolean {
+  const isEvent = kind === 'Event' && (group === '' || group === 'events.k8s.io');
+  return namespaced && !isEvent && !/(?:^|\.)metrics\.k8s\.io$/.test(group);
+}
+
+function rank(object: ComparedObject): number {
+  const position = creationOrder.findIndex((kinds) => kinds.includes(kindOf(object)));
+  return position === -1 ? 1.5 : position;
+}
+
+function skipReason(object: ComparedObject, all: readonly PastObject[]): string | undefined {
+  const kind = kindOf(object);
+  const { name } = object.metadata;
+  const byControlPlane = 'the control plane creates it again';
+  if (object.metadata['deletionTimestamp'] !== undefined) return 'it was being deleted at that time';
+  if (kind === 'ConfigMap' && name === 'kube-root-ca.crt') return byControlPlane;
+  if (controllerOf(object) !== undefined && !dataKinds.has(kind)) return 'its controller creates it again if needed';
+  if (kind === 'Lease') return 'its holder acquires it again';
+  if (kind === 'HealthReport') return 'its health check reports again';
+  const { phase } = (object['status'] ?? {}) as { readonly phase?: string };
+  if (kind === 'Pod' && (phase === 'Succeeded' || phase === 'Failed')) return 'it had finished and would run again';
+  const selects = ({ past }: PastObject): boolean =>
+    kindOf(past) === 'Service' && past.metadata.name === name && specOf(past)['selector'] !== undefined;
+  return kind === 'Endpoints' && all.some(selects) ? byControlPlane : undefined;
+}
+
+async function objectsOf(past: ApiClient, resource: ResourceInfo, namespace: string): Promise<ComparedObject[]> {
+  const { items } = await past.json<{ readonly items: readonly ComparedObject[] }>({
+    path: pathOf(resource, namespace),
+  });
+  return items.map((item) => ({ ...item, apiVersion: resource.groupVersion, kind: resource.kind }));
+}
+
+/** Objects of a CustomResourceDefinition that was deleted since cannot be listed. */
+async function removedDefinitions(client: ApiClient, past: ApiClient): Promise<readonly string[]> {
+  const namesAt = async (source: ApiClient): Promise<readonly string[]> => {
+    const path = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
+    const { items } = await source.json<{ readonly items: readonly ComparedObject[] }>({ path });
+    return items.filter((item) => specOf(item)['scope'] === 'Namespaced').map(({ metadata }) => metadata.name);
+  };
+  try {
+    const [before, now] = await Promise.all([namesAt(past), namesAt(client)]);
+    return before
+      .filter((name) => !now.includes(name))
+      .map((name) => `${name}: its CustomResourceDefinition was deleted; restore that first, then repeat this command`);
+  } catch (error) {
+    // A user of one namespace may not list definitions.
+    if (error instanceof ApiFailure && error.code === 403) return [];
+    throw error;
+  }
+}

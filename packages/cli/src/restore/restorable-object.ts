@@ -1,0 +1,187 @@
+import type { ComparedObject } from '../commands/object-difference.ts';
+
+type Fields = Readonly<Record<string, unknown>>;
+
+export interface OwnerReference {
+  readonly apiVersion: string;
+  readonly kind: string;
+  readonly name: string;
+  readonly uid: string;
+  readonly controller?: boolean;
+}
+
+/** Metadata that the server sets for each incarnation of an object. */
+const serverMetadata = new Set([
+  'uid',
+  'resourceVersion',
+  'creationTimestamp',
+  'deletionTimestamp',
+  'deletionGracePeriodSeconds',
+  'generation',
+  'managedFields',
+  'selfLink',
+]);
+
+/** Annotations in which controllers keep their state for one incarnation of an object. */
+const stateAnnotations = [
+  /^(?:pv|volume(?:\.beta)?)\.kubernetes\.io\/(?!storage-class$)/,
+  /^deployment\.kubernetes\.io\//,
+  /^kubernetes\.io\/service-account\.uid$/,
+  /^berth\.dev\/(?:autoscaler-memory|scaling-decisions|config-seen|config-sources|devices|replaces)$/,
+];
+
+/** Finalizers that a deletion or a controller adds. */
+const stateFinalizers = /^(?:orphan|foregroundDeletion|kubernetes\.io\/pvc-protection|batch\.kubernetes\.io\/.*)$/;
+
+/** The labels by which a Job finds its pods. The server generates them. */
+const jobLabels = /^(?:batch\.kubernetes\.io\/)?(?:controller-uid|job-name)$/;
+
+export function ownersOf({ metadata }: ComparedObject): readonly OwnerReference[] {
+  return (metadata['ownerReferences'] ?? []) as readonly OwnerReference[];
+}
+
+export function controllerOf(object: ComparedObject): OwnerReference | undefined {
+  return ownersOf(object).find(({ controller }) => controller === true);
+}
+
+export function specOf(object: ComparedObject): Fields {
+  return (object['spec'] ?? {}) as Fields;
+}
+
+/** `Job` for the built-in kind, `Job.example.com` for a custom resource of the same name. */
+export function kindOf(object: ComparedObject): string {
+  const [group = '', version] = String(object['apiVersion'] ?? 'v1').split('/');
+  const isBuiltIn = version === undefined || !group.includes('.') || /\.k8s\.io$|^berth\.dev$/.test(group);
+  return isBuiltIn ? String(object['kind']) : `${object['kind']}.${group}`;
+}
+
+/** The desired state of an object, without its status and the metadata that the server sets. */
+export function desiredState({ metadata, status: _status, ...rest }: ComparedObject): ComparedObject {
+  return { ...rest, metadata: { ...without(metadata, (field) => serverMetadata.has(field)), name: metadata.name } };
+}
+
+/** The object to create in place of a deleted one. It has no owners: the garbage collector would delete it because of their old uids. */
+export function forCreation(past: ComparedObject): ComparedObject {
+  const { metadata, ...desired } = desiredState(past);
+  const object = {
+    ...desired,
+    metadata: withFields(metadata, {
+      ownerReferences: undefined,
+      annotations: without(metadata['annotations'], isStateAnnotation),
+      finalizers: ((metadata['finalizers'] ?? []) as readonly string[]).filter((name) => !stateFinalizers.test(name)),
+    }),
+  };
+  switch (kindOf(past)) {
+    case 'Pod':
+      return withSpec(object, { nodeName: undefined, ephemeralContainers: undefined });
+    case 'Job':
+      return withoutJobLabels(object);
+    case 'Secret':
+      // The token belonged to the deleted service account. The server issues a new one.
+      return isTokenSecret(past) ? { ...object, data: undefined } : object;
+    default:
+      return object;
+  }
+}
+
+/** The past desired state of an object that exists, with everything that binds the present incarnation taken from `present`. */
+export function forUpdate(past: ComparedObject, present: ComparedObject): ComparedObject {
+  const { metadata, ...desired } = desiredState(past);
+  const object = {
+    ...desired,
+    metadata: withFields(metadata, {
+      ownerReferences: present.metadata['ownerReferences'],
+      finalizers: present.metadata['finalizers'],
+      annotations: {
+        ...without(metadata['annotations'], isStateAnnotation),
+        ...without(present.metadata['annotations'], (name) => !isStateAnnotation(name)),
+      },
+    }),
+  };
+  const keep = (...fields: readonly string[]): ComparedObject =>
+    withSpec(object, Object.fromEntries(fields.map((field) => [field, specOf(present)[field]])));
+  switch (kindOf(past)) {
+    case 'PersistentVolumeClaim':
+      // A volume cannot shrink.
+      return keep('volumeName', 'resources');
+    case 'Service':
+      return hasClusterIp(past) && hasClusterIp(present) ? keep('clusterIP', 'clusterIPs') : object;
+    case 'Pod':
+      return isSameIncarnation(past, present)
+        ? keep('nodeName', 'ephemeralContainers')
+        : keep(...specFields(past, present));
+    case 'Job':
+      return {
+        ...keep('selector', 'template'),
+        metadata: withFields(object.metadata, presentJobLabels(object, present)),
+      };
+    case 'Secret':
+      return isTokenSecret(past) ? { ...object, data: present['data'] } : object;
+    default:
+      return object;
+  }
+}
+
+/** A Service without the address and ports that the server allocated, which another Service may have by now. */
+export function withoutAllocations(object: ComparedObject): ComparedObject {
+  const { ports } = specOf(object);
+  return withSpec(object, {
+    ...(specOf(object)['clusterIP'] === 'None' ? {} : { clusterIP: undefined, clusterIPs: undefined }),
+    healthCheckNodePort: undefined,
+    ports: Array.isArray(ports) ? ports.map(({ nodePort: _nodePort, ...port }) => port) : undefined,
+  });
+}
+
+/** Sets fields of the spec; undefined removes one. */
+export function withSpec(object: ComparedObject, fields: Fields): ComparedObject {
+  const spec = Object.entries({ ...specOf(object), ...fields }).filter(([, value]) => value !== undefined);
+  return { ...object, spec: Object.fromEntries(spec) };
+}
+
+export function isSameIncarnation(a: ComparedObject, b: ComparedObject): boolean {
+  return a.metadata['uid'] === b.metadata['uid'];
+}
+
+function specFields(...objects: readonly ComparedObject[]): readonly string[] {
+  return objects.flatMap((object) => Object.keys(specOf(object)));
+}
+
+function hasClusterIp(service: ComparedObject): boolean {
+  return !['None', '', undefined].includes(specOf(service)['clusterIP'] as string | undefined);
+}
+
+function isTokenSecret(secret: ComparedObject): boolean {
+  return secret['type'] === 'kubernetes.io/service-account-token';
+}
+
+function isStateAnnotation(name: string): boolean {
+  return stateAnnotations.some((pattern) => pattern.test(name));
+}
+
+function presentJobLabels(job: ComparedObject, present: ComparedObject): Fields {
+  const own = without(job.metadata['labels'], (name) => jobLabels.test(name));
+  return { labels: { ...own, ...without(present.metadata['labels'], (name) => !jobLabels.test(name)) } };
+}
+
+function withoutJobLabels(job: ComparedObject): ComparedObject {
+  const { manualSelector, template = {} } = specOf(job);
+  if (manualSelector === true) return job;
+  const own = (labels: unknown): Fields => without(labels, (name) => jobLabels.test(name));
+  const { metadata = {}, ...rest } = template as { readonly metadata?: Fields };
+  return withSpec(
+    { ...job, metadata: withFields(job.metadata, { labels: own(job.metadata['labels']) }) },
+    { selector: undefined, template: { ...rest, metadata: { ...metadata, labels: own(metadata['labels']) } } },
+  );
+}
+
+function without(map: unknown, isDropped: (key: string) => boolean): Fields {
+  return Object.fromEntries(Object.entries((map ?? {}) as Fields).filter(([key]) => !isDropped(key)));
+}
+
+/** Sets fields of the metadata; an undefined or empty value removes one. */
+function withFields(metadata: ComparedObject['metadata'], fields: Fields): ComparedObject['metadata'] {
+  const merged: Fields = { ...metadata, ...fields };
+  const isEmpty = (value: unknown): boolean =>
+    value === undefined || (typeof value === 'object' && Object.keys(value ?? {}).length === 0);
+  return { ...without(merged, (field) => isEmpty(merged[field])), name: metadata.name };
+}

@@ -1,0 +1,166 @@
+import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+import { localTime } from '../client/named-moment.ts';
+import { discover, selectionsOf, type Target } from '../client/resources.ts';
+import { failureLine } from '../commands/failure-line.ts';
+import { type ComparedObject, objectDiff, printDiff } from '../commands/object-difference.ts';
+import { agreed } from '../terminal/agreement.ts';
+import type { Terminal } from '../terminal/terminal.ts';
+import { claimRestoration } from './claim-restoration.ts';
+import { jobRestoration } from './job-restoration.ts';
+import { contentAt, type NamespaceContent, type PastObject } from './namespace-content.ts';
+import { controllerOf, desiredState, forCreation, forUpdate, kindOf, ownersOf } from './restorable-object.ts';
+import { findObject, mergePatch, objectPath, type Restoration, titleOf, writeObject } from './restoration.ts';
+
+export interface RestoreOptions {
+  readonly namespace?: string;
+  /** As the server understands it: see `namedMoment`. */
+  readonly at: string;
+  readonly yes?: boolean;
+  /** Also restore the objects in the named namespaces. */
+  readonly content?: boolean;
+  /** Let Jobs that had finished run again. */
+  readonly rerunJobs?: boolean;
+}
+
+/** More skipped objects with the same kind and reason are counted, not named. */
+const skippedNamesMax = 3;
+
+/**
+ * `berth restore KIND/NAME --at TIME`: gives objects the desired state that they had at a moment, and recreates deleted ones. It shows the
+ * difference and asks first, and lists what it could not restore.
+ */
+export async function restore(
+  client: ApiClient,
+  terminal: Terminal,
+  words: readonly string[],
+  options: RestoreOptions,
+): Promise<number> {
+  const named = await namedObjects(client, words, options);
+  const contents: NamespaceContent[] = [];
+  if (options.content === true)
+    for (const { target } of named) contents.push(await contentAt(client, options.at, target.name));
+  const failures = contents.flatMap(({ unreadable }) => unreadable);
+  const restorations: Restoration[] = [];
+  const uids = new Map<unknown, unknown>();
+  for (const object of [...named, ...contents.flatMap(({ objects }) => objects)]) {
+    const present = await findObject(client, objectPath(object.target));
+    const obstacle = obstacleOf(object, present, named.includes(object));
+    if (obstacle !== undefined && named.includes(object)) throw new Error(`${titleOf(object.target)} ${obstacle}`);
+    if (obstacle !== undefined) failures.push(`${titleOf(object.target)} ${obstacle}`);
+    else {
+      if (present !== undefined) uids.set(object.past.metadata['uid'], present.metadata['uid']);
+      const restoration = await planned(client, object, present, options);
+      if (preview(terminal, restoration, options)) restorations.push(restoration);
+    }
+  }
+  printSkipped(terminal, contents);
+  for (const failure of failures) terminal.line(`Cannot restore ${failure}`);
+  if (restorations.length === 0) return failures.length === 0 ? 0 : 1;
+  const count = restorations.length === 1 ? 'This object' : `These ${restorations.length} objects`;
+  if (!(await agreed(terminal, `${count} will be restored as shown.`, options.yes === true))) return 1;
+  failures.push(...(await writeAll(client, terminal, restorations, uids)));
+  if (failures.length > 0) terminal.error('Not restored:');
+  for (const failure of failures) terminal.error(`  ${failure}`);
+  return failures.length === 0 ? 0 : 1;
+}
+
+async function namedObjects(
+  client: ApiClient,
+  words: readonly string[],
+  { at, content, namespace }: RestoreOptions,
+): Promise<readonly PastObject[]> {
+  const targets = selectionsOf(await discover(client), words).flatMap(({ names, resource }): readonly Target[] => {
+    if (names.length === 0) throw new Error(`name the object to restore: ${resource.singular}/NAME`);
+    const place = resource.namespaced ? (namespace ?? client.namespace) : undefined;
+    return names.map((name) => ({ resource, namespace: place, name }));
+  });
+  const other = content === true ? targets.find(({ resource }) => resource.kind !== 'Namespace') : undefined;
+  if (other !== undefined) throw new Error(`--content is for namespaces, got ${other.resource.singular}/${other.name}`);
+  const past = client.asOf(at);
+  return await Promise.all(
+    targets.map(async (target) => ({ target, past: await past.json<ComparedObject>({ path: objectPath(target) }) })),
+  );
+}
+
+function obstacleOf({ past }: PastObject, present: ComparedObject | undefined, isNamed: boolean): string | undefined {
+  if (present?.metadata['deletionTimestamp'] !== undefined) return 'is being deleted: try again when it is gone';
+  const owner = isNamed && kindOf(past) !== 'PersistentVolumeClaim' ? controllerOf(present ?? past) : undefined;
+  if (owner === undefined) return undefined;
+  return `is managed by ${owner.kind.toLowerCase()}/${owner.name}, which would change it back: restore that instead`;
+}
+
+async function planned(
+  client: ApiClient,
+  { past, target }: PastObject,
+  present: ComparedObject | undefined,
+  { rerunJobs }: RestoreOptions,
+): Promise<Restoration> {
+  const plain = {
+    target,
+    past,
+    present,
+    desired: present === undefined ? forCreation(past) : forUpdate(past, present),
+  };
+  if (kindOf(past) === 'PersistentVolumeClaim') return await claimRestoration(client, plain);
+  return kindOf(past) === 'Job' && rerunJobs !== true ? await jobRestoration(client, plain) : plain;
+}
+
+/** Prints what would change. False when nothing would. */
+function preview(terminal: Terminal, restoration: Restoration, { at, content }: RestoreOptions): boolean {
+  const { desired, note, present, target } = restoration;
+  const title = titleOf(target);
+  const label = /^\d+$/.test(at) ? `revision ${at}` : localTime(at);
+  const now = { label: present === undefined ? 'gone' : 'now', object: present && desiredState(present) };
+  const lines = objectDiff(title, now, { label, object: desired });
+  if (content === true && present === undefined) terminal.line(`${title} will be created`);
+  else if (lines.length === 0) terminal.line(`${title} is unchanged`);
+  else printDiff(terminal, lines);
+  if (note !== undefined) terminal.line(`  ${terminal.style('yellow', 'Note:')} ${note}`);
+  return lines.length > 0 || restoration.complete !== undefined;
+}
+
+function printSkipped(terminal: Terminal, contents: readonly NamespaceContent[]): void {
+  const skipped = contents.flatMap((content) => content.skipped);
+  for (const alike of Map.groupBy(skipped, ({ reason, target }) => `${target.resource.kind} ${reason}`).values()) {
+    const names = alike.slice(0, skippedNamesMax).map(({ target }) => titleOf(target));
+    const more = alike.length > names.length ? ` and ${alike.length - names.length} more` : '';
+    terminal.line(`Skipped ${names.join(', ')}${more}: ${alike[0]?.reason}`);
+  }
+}
+
+/** `uids` maps past uids to present ones, and is extended by what is created. Returns what could not be restored. */
+async function writeAll(
+  client: ApiClient,
+  terminal: Terminal,
+  restorations: readonly Restoration[],
+  uids: Map<unknown, unknown>,
+): Promise<readonly string[]> {
+  const failures: string[] = [];
+  const attempt = async ({ target }: Restoration, work: () => Promise<string | undefined>): Promise<void> => {
+    const failure = await work().catch((error: unknown) => {
+      if (error instanceof ApiFailure) return failureLine(error);
+      throw error;
+    });
+    if (failure !== undefined) failures.push(`${titleOf(target)}: ${failure}`);
+  };
+  for (const restoration of restorations)
+    await attempt(restoration, async () => {
+      const { outcome, written } = await writeObject(client, restoration);
+      uids.set(restoration.past.metadata['uid'], written.metadata['uid']);
+      terminal.line(`${titleOf(restoration.target)} ${outcome}`);
+      return await restoration.complete?.(written);
+    });
+  // Owners may be created after their dependents, so the references are set last.
+  for (const restoration of restorations) {
+    const { past, present, target } = restoration;
+    const ownerReferences = ownersOf(past).flatMap((owner) =>
+      uids.has(owner.uid) ? [{ ...owner, uid: uids.get(owner.uid) }] : [],
+    );
+    if (present !== undefined || ownerReferences.length === 0 || !uids.has(past.metadata['uid'])) continue;
+    await attempt(restoration, async () => {
+      await mergePatch(client, objectPath(target), { metadata: { ownerReferences } });
+      return undefined;
+    });
+  }
+  return failures;
+}

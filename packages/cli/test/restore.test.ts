@@ -1,0 +1,135 @@
+import type { Job, PersistentVolumeClaim, Secret, Service, Stored } from '@berth/api';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type RestoreOptions, restore } from '../src/restore/restore.ts';
+import { type ClusterFixture, openCluster, paper } from './cluster-fixture.ts';
+
+let cluster: ClusterFixture;
+beforeAll(async () => {
+  cluster = await openCluster();
+});
+afterAll(() => cluster[Symbol.asyncDispose]());
+
+const read = <T>(path: string) => cluster.client.json<T>({ path });
+const create = <T = Stored<Secret>>(path: string, body: object) =>
+  cluster.client.json<T>({ method: 'POST', path, body });
+const patch = (path: string, body: object) =>
+  cluster.client.json({ method: 'PATCH', path, contentType: 'application/merge-patch+json', body });
+const revision = async () => String((await read<{ readonly revision: number }>('/berth/v1/servers')).revision);
+
+async function remove(path: string): Promise<void> {
+  await cluster.client.json({ method: 'DELETE', path, body: { propagationPolicy: 'Background' } });
+  await expect.poll(() => read(path).catch(({ code }) => code)).toBe(404);
+}
+
+async function newNamespace(name: string): Promise<string> {
+  const path = `/api/v1/namespaces/${name}`;
+  await create('/api/v1/namespaces', { metadata: { name } });
+  await expect.poll(() => read(`${path}/serviceaccounts/default`)).toBeDefined();
+  return path;
+}
+
+async function restored(words: readonly string[], options: RestoreOptions) {
+  const terminal = paper();
+  const code = await restore(cluster.client, terminal, words, { yes: true, ...options });
+  const { err, out } = terminal.take();
+  return { code, text: [...out, ...err].join('\n') };
+}
+
+test('a claim gets its retained volume back, and one whose volume is gone is announced as empty', async () => {
+  const namespace = await newNamespace('claims');
+  const claim = (name: string) => read<PersistentVolumeClaim>(`${namespace}/persistentvolumeclaims/${name}`);
+  for (const name of ['kept', 'lost']) {
+    const common = { accessModes: ['ReadWriteOnce'], storageClassName: name };
+    await create('/api/v1/persistentvolumes', {
+      metadata: { name },
+      spec: { ...common, capacity: { storage: '1Mi' }, hostPath: { path: `/srv/${name}` } },
+    });
+    const spec = { ...common, resources: { requests: { storage: '1Mi' } } };
+    await create(`${namespace}/persistentvolumeclaims`, { metadata: { name }, spec });
+    await expect.poll(() => claim(name)).toMatchObject({ status: { phase: 'Bound' } });
+  }
+  const at = await revision();
+  await remove(namespace);
+  await remove('/api/v1/persistentvolumes/lost');
+  const { code, text } = await restored(['ns/claims'], { at, content: true });
+  expect(text).toMatch(/the claim gets a new, empty volume: its data is gone[\s\S]*will be restored as shown/);
+  expect(code).toBe(0);
+  await expect.poll(() => claim('kept')).toMatchObject({ spec: { volumeName: 'kept' }, status: { phase: 'Bound' } });
+  const lost = await claim('lost');
+  expect([lost.spec?.volumeName, lost.status?.phase]).toEqual([undefined, 'Pending']);
+});
+
+test.each([
+  ['before', {}, 0],
+  ['after', {}, 0],
+  ['before', { rerunJobs: true }, 1],
+])('a Job that finished %s the chosen moment, restored with %j, starts %i pods', async (when, flags, podCount) => {
+  const name = `jobs-${when}-${podCount}`;
+  const namespace = await newNamespace(name);
+  const jobs = `/apis/batch/v1/namespaces/${name}/jobs`;
+  const pods = async () => (await read<{ readonly items: readonly Stored<Job>[] }>(`${namespace}/pods`)).items;
+  const template = { spec: { restartPolicy: 'Never', containers: [{ name: 'c', image: 'c:1' }] } };
+  await create(jobs, { metadata: { name: 'reset' }, spec: { template } });
+  await expect.poll(pods).toHaveLength(1);
+  const running = await revision();
+  await patch(`${namespace}/pods/${(await pods())[0]?.metadata.name}/status`, { status: { phase: 'Succeeded' } });
+  const isComplete = async () =>
+    (await read<Job>(`${jobs}/reset`)).status?.conditions?.some(({ type }) => type === 'Complete');
+  await expect.poll(isComplete).toBe(true);
+  const at = when === 'before' ? await revision() : running;
+  await remove(namespace);
+  expect(await restored([`ns/${name}`], { at, content: true, ...flags })).toMatchObject({ code: 0 });
+  if (podCount === 0) expect(await isComplete()).toBe(true);
+  // The Job controller has handled the restored Job by the time it has started this later one.
+  await create(jobs, { metadata: { name: 'later' }, spec: { template } });
+  const started = async (job: string) => (await pods()).filter(({ metadata }) => metadata.name.startsWith(job)).length;
+  await expect.poll(() => started('later')).toBe(1);
+  await expect.poll(() => started('reset')).toBe(podCount);
+});
+
+test('objects that no controller would create again come back, and the others are listed', async () => {
+  const namespace = await newNamespace('content');
+  await patch(`${namespace}/serviceaccounts/default`, { imagePullSecrets: [{ name: 'registry' }] });
+  const owner = await create(`${namespace}/services`, { metadata: { name: 'db' }, spec: { ports: [{ port: 5432 }] } });
+  const subsets = [{ addresses: [{ ip: '192.0.2.7' }], ports: [{ port: 5432 }] }];
+  await create(`${namespace}/endpoints`, { metadata: { name: 'db' }, subsets });
+  const ownerReferences = [
+    { apiVersion: 'v1', kind: 'Service', name: 'db', uid: owner.metadata.uid, controller: true },
+  ];
+  await create(`${namespace}/secrets`, { metadata: { name: 'generated', ownerReferences }, data: { key: 'a2V5' } });
+  await create('/apis/coordination.k8s.io/v1/namespaces/content/leases', { metadata: { name: 'lock' } });
+  const at = await revision();
+  await remove(namespace);
+  const { code, text } = await restored(['ns/content'], { at, content: true });
+  expect(text).toContain('Skipped lease.coordination.k8s.io/lock: its holder acquires it again');
+  expect(code).toBe(0);
+  expect(await read(`${namespace}/serviceaccounts/default`)).toMatchObject({
+    imagePullSecrets: [{ name: 'registry' }],
+  });
+  expect(await read(`${namespace}/endpoints/db`)).toMatchObject({ subsets });
+  const { uid } = (await read<Stored<Service>>(`${namespace}/services/db`)).metadata;
+  expect(await read(`${namespace}/secrets/generated`)).toMatchObject({
+    metadata: { ownerReferences: [{ uid }] },
+    data: { key: 'a2V5' },
+  });
+});
+
+test('a Service that exists again under its name keeps its new address', async () => {
+  const services = `${await newNamespace('again')}/services`;
+  await create(services, { metadata: { name: 'web' }, spec: { clusterIP: '10.96.7.1', ports: [{ port: 80 }] } });
+  const at = await revision();
+  await remove(`${services}/web`);
+  await create(services, { metadata: { name: 'web' }, spec: { clusterIP: '10.96.7.2', ports: [{ port: 81 }] } });
+  expect(await restored(['service/web'], { at, namespace: 'again' })).toMatchObject({ code: 0 });
+  expect(await read(`${services}/web`)).toMatchObject({ spec: { clusterIP: '10.96.7.2', ports: [{ port: 80 }] } });
+});
+
+test('what could not be restored is listed, and the exit code is 1', async () => {
+  const namespace = await newNamespace('frozen');
+  await create(`${namespace}/configmaps`, { metadata: { name: 'settings' }, data: { size: '1' } });
+  const at = await revision();
+  await patch(`${namespace}/configmaps/settings`, { data: { size: '2' }, immutable: true });
+  const { code, text } = await restored(['ns/frozen'], { at, content: true });
+  expect(text).toMatch(/Not restored:\n {2}configmap\/settings: .*immutable/);
+  expect(code).toBe(1);
+});
