@@ -50,6 +50,20 @@ tests:
           - exp_labels: { severity: warning }
             exp_annotations: { summary: 50% of the requests to the API fail }
 
+  - name: problems of the health model
+    interval: 1m
+    input_series:
+      - { series: 'berth_health_problems{instance="a",code="WritesFailing",severity="Critical"}', values: "1x30" }
+      - { series: 'berth_health_problems{instance="a",code="ZoneDown",severity="Critical"}', values: "0x30" }
+      - { series: 'berth_health_problems{instance="a",code="ClockSkew",severity="Warning"}', values: "1x30" }
+      - { series: 'berth_health_problems{instance="a",code="ServerDiskLow",severity="Warning"}', values: "1x30" }
+    promql_expr_test:
+      - expr: count by (alertname, code) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - { labels: '{alertname="BerthCriticalProblem",code="WritesFailing"}', value: 1 }
+          - { labels: '{alertname="BerthProblem",code="ClockSkew"}', value: 1 }
+
   - name: what agents say of their nodes
     interval: 1m
     input_series:

@@ -1,6 +1,21 @@
 groups:
   - name: berth
     rules:
+      # The first two rules read the health model. The others work on rates, or also when no server can be scraped.
+      - alert: BerthCriticalProblem
+        expr: max by (code) (berth_health_problems{severity="Critical",code!="NoLeader"}) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: The cluster has {{ $value }} critical problems of type {{ $labels.code }}
+          description: '"berth status" names the objects, the cause and what to do.'
+      - alert: BerthProblem
+        expr: max by (code) (berth_health_problems{severity="Warning",code!~"ServerUnreachable|ServerQuarantined|StoreDamaged|ServerDiskLow|PodUnschedulable"}) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The cluster has {{ $value }} problems of type {{ $labels.code }}
+          description: '"berth status" names the objects, the cause and what to do.'
       - alert: BerthNoQuorum
         expr: max(berth_store_has_leader) == 0
         for: 30s

@@ -80,7 +80,7 @@ test('a rollout shows old and new copies, what it waits for, and can be undone',
 test('a pod that no node takes is explained, rule by rule, with what would help', async () => {
   const { complaints, page } = await visit(browser, fleet);
   await open(page, 'Why');
-  await page.getByRole('link', { name: /^Unschedulable huge-/ }).click();
+  await page.getByRole('link', { name: /^PodUnschedulable deployment \S+\/huge / }).click();
   const reasons = page.getByRole('article', { name: /^Pod huge-/ });
   await reasons.getByRole('heading', { name: '0 of 4 nodes would take it' }).waitFor();
   await reasons
@@ -174,7 +174,7 @@ describe.each(['light', 'dark'] as const)('on a phone, %s', (colorScheme) => {
     ['Fleet', /nodes ready/],
     ['Applications', /applications/],
     ['Rollouts', /rollout/],
-    ['Why', /you$/],
+    ['Why', /problems?$/],
     ['Timeline', /What happened/],
   ])('%s can be used by those who cannot see it well', async (view, heading) => {
     const { page } = await visit(browser, fleet, { colorScheme, width: 360 });

@@ -94,6 +94,7 @@ export type * from './batch/v1/job.ts';
 export type * from './batch/v1/job-spec.ts';
 export type * from './batch/v1/pod-failure-policy.ts';
 export type * from './batch/v1/success-policy.ts';
+export { type HealthReport, healthReportExpiryMs } from './berth/v1/health-report.ts';
 export { type CelType, dynType, typeText } from './cel/check/cel-type.ts';
 export { compileExpression, expressionCostMax, type Outcome, type Program, untyped } from './cel/expression-program.ts';
 export { checkRuleDefinitions } from './cel/schema/rule-definition.ts';
@@ -260,6 +261,27 @@ export {
   verbNotAllowed,
 } from './errors/request-error.ts';
 export { type StatusReason, type StatusReasonFacts, statusReasons } from './errors/status-reason.ts';
+export {
+  type ClusterHealth,
+  type ControlPlaneHealth,
+  clusterHealth,
+  type HealthAnswer,
+  healthKinds,
+  type ServerHealth,
+} from './health/cluster-health.ts';
+export {
+  clusterSubject,
+  type HealthProblem,
+  type HealthState,
+  healthProblem,
+  type ListObjects,
+  type ProblemCode,
+  problemCodes,
+  subjectText,
+  worstState,
+} from './health/health-problem.ts';
+export { nodeProblems } from './health/node-health.ts';
+export { standalonePodProblems } from './health/pod-health.ts';
 export { type FieldDifference, type ObjectDifference, objectDifference } from './history/object-difference.ts';
 export { beginsRemoval, type ToldChange } from './history/told-change.ts';
 export { JsonPathError, parseJsonPath, parseTemplate } from './json-path/json-path.ts';

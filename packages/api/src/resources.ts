@@ -20,6 +20,7 @@ export { horizontalPodAutoscaler as horizontalPodAutoscalersV1 } from './autosca
 export { horizontalPodAutoscaler as horizontalPodAutoscalers } from './autoscaling/v2/horizontal-pod-autoscaler.ts';
 export { cronJob as cronJobs } from './batch/v1/cron-job.ts';
 export { job as jobs } from './batch/v1/job.ts';
+export { healthReport as healthReports } from './berth/v1/health-report.ts';
 export { certificateSigningRequest as certificateSigningRequests } from './certificates/v1/certificate-signing-request.ts';
 export { clusterTrustBundle as clusterTrustBundles } from './certificates/v1/cluster-trust-bundle.ts';
 export { podCertificateRequest as podCertificateRequests } from './certificates/v1/pod-certificate-request.ts';

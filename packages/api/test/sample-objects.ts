@@ -95,6 +95,7 @@ const sampleBodies: Readonly<Record<string, object>> = {
   },
   Role: { rules: [{ apiGroups: [''], resources: ['pods'], verbs: ['get'] }] },
   RoleBinding: { roleRef, subjects: [{ kind: 'ServiceAccount', name: 'default', namespace: metadata.namespace }] },
+  HealthReport: { spec: { subject: { kind: 'Deployment', name: 'web' }, state: 'Warning' } },
   RuntimeClass: { handler: 'runc' },
   Service: { spec: { ports: [{ port: 80 }] } },
   ServiceCIDR: { spec: { cidrs: ['10.97.0.0/16'] } },

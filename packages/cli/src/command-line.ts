@@ -8,6 +8,7 @@ import { caCommand } from './commands/ca-command.ts';
 import type { CleanupFlags } from './commands/cleanup.ts';
 import { failureLine } from './commands/failure-line.ts';
 import { wholeNumber } from './commands/flag-values.ts';
+import { healthCommand } from './commands/health-command.ts';
 import { memberCommand } from './commands/member-command.ts';
 import { nodeCommand } from './commands/node-command.ts';
 import { type ObjectCommands, objectCommands } from './commands/object-commands.ts';
@@ -93,6 +94,7 @@ export async function berthCommand(terminal: Terminal): Promise<Command> {
   const { addDevCommands } = await import('./commands/dev.ts');
   addDevCommands(berth.command('dev'), terminal, devFolderPath);
   objectCommands(berth, commands);
+  healthCommand(berth.command('health'), commands);
   stackCommand(berth.command('stack'), commands);
   berth
     .command('kubeconfig')

@@ -102,15 +102,15 @@ test.each([
   expect(() => kubeconfigText(() => cluster.kubeconfig, options)).toThrow(message);
 });
 
-test('status tells of servers, nodes and pods, and that all is well', async () => {
+test('status tells of servers, nodes and pods, and that the cluster is healthy', async () => {
   const terminal = paper();
   expect(await status(cluster.client, terminal)).toBe(0);
   const { out } = terminal.take();
-  expect(out[0]).toMatch(/^Cluster \S+, revision \d+, as server-1 sees it$/);
+  expect(out[0]).toMatch(/^Cluster \S+, revision \d+, reported by server-1$/);
   expect(out.find((line) => line.startsWith('server-1'))).toMatch(/ready +leader/);
   expect(out).toContain('Nodes: 0 of 0 ready');
   expect(out).toContain('Pods: none');
-  expect(out.at(-1)).toBe('All is well.');
+  expect(out.at(-1)).toBe('The cluster is healthy.');
 });
 
 test('status ends with 1 and a sentence for a pod that finds no node and a node that is silent', async () => {
@@ -130,8 +130,12 @@ test('status ends with 1 and a sentence for a pod that finds no node and a node 
   const { out } = terminal.take();
   expect(out).toContain('Nodes: 0 of 1 ready');
   expect(out).toContain('Pods: 1 Pending');
-  expect(out).toContainEqual(expect.stringMatching(/^! node silent is not ready: /));
-  expect(out).toContainEqual(expect.stringMatching(/^! pod default\/homeless has no node: 0\/\d nodes are available/));
+  expect(out).toContainEqual(expect.stringMatching(/^! Warning node silent: the node is not ready: /));
+  expect(out).toContainEqual(
+    expect.stringMatching(
+      /^! Warning pod default\/homeless: pod homeless cannot be scheduled: 0\/\d nodes are available/,
+    ),
+  );
 });
 
 /** The scheduler says so soon after the pod is there. */
@@ -192,4 +196,24 @@ test.each([
 
 test('the kubeconfig that a flag names must be there', () => {
   expect(() => findKubeconfig('/nowhere/k', '/nowhere/dev')).toThrow('--kubeconfig: there is no file /nowhere/k');
+});
+
+test('a node that holds the only copy of a volume is removed only after the claim was named and agreed to', async () => {
+  const { client } = cluster;
+  await client.json({ method: 'POST', path: '/api/v1/nodes', body: { metadata: { name: 'holder' } } });
+  const onNode = { key: 'kubernetes.io/hostname', operator: 'In', values: ['holder'] };
+  const spec = {
+    capacity: { storage: '5Gi' },
+    accessModes: ['ReadWriteOnce'],
+    local: { path: '/srv/db' },
+    claimRef: { namespace: 'default', name: 'data-db-0' },
+    nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions: [onNode] }] } },
+  };
+  await client.json({ method: 'POST', path: '/api/v1/persistentvolumes', body: { metadata: { name: 'db' }, spec } });
+  const terminal = paper();
+  const flags = { drain: true, timeout: 60 };
+  await expect(removeNode(client, terminal, realWorld, 'holder', flags)).rejects.toThrow('--yes');
+  expect(terminal.take().out).toContain('  claim default/data-db-0 (volume db, 5Gi)');
+  expect(await client.json({ path: '/api/v1/nodes/holder' })).not.toMatchObject({ spec: { unschedulable: true } });
+  expect(await removeNode(client, terminal, realWorld, 'holder', { ...flags, yes: true })).toBe(0);
 });

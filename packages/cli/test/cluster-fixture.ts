@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Writable } from 'node:stream';
-import { parseServerOptions, type Server, startServer } from '@berth/control-plane';
+import { parseServerOptions, type Server, type ServerEnvironment, startServer } from '@berth/control-plane';
 import { type MemoryStore, memoryStore } from '@berth/store';
 import { realWorld } from '@berth/world';
 import { freePorts } from '../../store/test/free-port.ts';
@@ -63,7 +63,16 @@ export interface ClusterFixture extends AsyncDisposable {
   file(name: string, content: string): Promise<string>;
 }
 
-export async function openCluster(): Promise<ClusterFixture> {
+interface ClusterSetup extends Pick<ServerEnvironment, 'resources' | 'world'> {
+  readonly moreFlags?: readonly string[];
+  readonly storeFaults?: () => { readonly quarantinedUpTo: number | undefined; readonly damagedFiles: number };
+}
+
+export async function openCluster({
+  moreFlags = [],
+  storeFaults,
+  ...environment
+}: ClusterSetup = {}): Promise<ClusterFixture> {
   const folder = await mkdtemp(join(tmpdir(), 'berth-cli-'));
   const dataDir = join(folder, 'data');
   const [api, gateway, peer] = await freePorts(3);
@@ -78,10 +87,17 @@ export async function openCluster(): Promise<ClusterFixture> {
   };
   const argv = Object.entries(flags).flatMap(([name, value]) => [`--${name}`, value]);
   let store: MemoryStore | undefined;
-  const server = await startServer(parseServerOptions(argv, { readFile: () => '' }), {
+  const server = await startServer(parseServerOptions([...argv, ...moreFlags], { readFile: () => '' }), {
+    ...environment,
     openStore: async ({ addresses }) => {
       store = memoryStore(realWorld, { member: { memberId: '1', ...addresses } });
-      return { store, memberId: '1', addMember: async () => undefined, abdicate: async () => undefined };
+      return {
+        store,
+        memberId: '1',
+        ...(storeFaults === undefined ? {} : { faults: storeFaults }),
+        addMember: async () => undefined,
+        abdicate: async () => undefined,
+      };
     },
   });
   await server.ready();

@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { parseServerOptions, type Server, startServer } from '@berth/control-plane';
+import { parseServerOptions, type Server, type ServerEnvironment, startServer } from '@berth/control-plane';
 import { electionTimeout } from '../../control-plane/test/server/test-cluster.ts';
 import { freePorts } from '../../store/test/free-port.ts';
 import { ApiClient } from '../src/client/api-client.ts';
@@ -26,7 +26,7 @@ export class EmbeddedServers implements AsyncDisposable {
   }
 
   /** Starts it, for the first time or again; `flags` as on the command line. Does not wait for a leader. */
-  async start(name: string, flags: readonly string[] = []): Promise<Server> {
+  async start(name: string, flags: readonly string[] = [], environment: ServerEnvironment = {}): Promise<Server> {
     const [api, gateway, peer] = this.#ports.get(name) ?? (await freePorts(3));
     this.#ports.set(name, [api ?? 0, gateway ?? 0, peer ?? 0]);
     const own = {
@@ -39,7 +39,7 @@ export class EmbeddedServers implements AsyncDisposable {
       '--election-timeout': electionTimeout,
     };
     const argv = [...Object.entries(own).flat(), ...flags];
-    const server = await startServer(parseServerOptions(argv, { readFile: () => '' }));
+    const server = await startServer(parseServerOptions(argv, { readFile: () => '' }), environment);
     this.#running.set(name, server);
     return server;
   }

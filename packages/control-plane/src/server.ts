@@ -40,7 +40,7 @@ export async function startServer(options: ServerOptions, environment: ServerEnv
   const { api, extensions } = await openApi(ground, state, nodes, starting);
   await api.listen(options.listen.host, options.listen.port);
   starting.use(announceServer({ ...ground, store: state.store, record: ownRecord(ground) }));
-  starting.use(startSnapshotSchedule(ground, state.group));
+  starting.use(startSnapshotSchedule(ground, state.group, nodes.monitor));
   starting.use(startLeaderLoops(ground, state, nodes, extensions));
   starting.defer(() => state.abdicate());
   const url = `https://${state.self.apiAddress}`;

@@ -15,6 +15,7 @@ import { kubernetesServiceController } from './endpoints/kubernetes-service-cont
 import { serviceAddressController } from './endpoints/service-address-controller.ts';
 import { eventExpiryController } from './event-expiry.ts';
 import { garbageCollector } from './garbage-collector/garbage-collector.ts';
+import { healthReportExpiryController } from './health-report-expiry.ts';
 import { jobController } from './job/job-controller.ts';
 import { loadBalancerController } from './load-balancer/load-balancer-controller.ts';
 import { accountSecretsController } from './namespace/account-secrets.ts';
@@ -80,6 +81,7 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     namespaceController,
     garbageCollector,
     eventExpiryController(settings),
+    healthReportExpiryController,
     certificateRequestExpiryController,
     podCertificateExpiryController,
   ];

@@ -1,24 +1,18 @@
 import { expect, test } from 'vitest';
 import { verdictTable } from '../src/page/model/placement.ts';
 import { troubleOf } from '../src/page/model/pod-trouble.ts';
-import { troublesOf } from '../src/page/model/troubles.ts';
+import { pastProblems, problemTarget } from '../src/page/model/problems.ts';
 import { pod, unplaced } from './objects.ts';
 
-test('pods of one maker with the same trouble are told once, in the words of whoever knows', () => {
+test('at a past moment, pods of one controller with the same problem are one entry that leads to the first pod', () => {
   const owner = pod('maker');
   const message = '0/2 nodes are available: 2 Insufficient memory.';
-  const pods = [unplaced('b', message, { owner }), unplaced('a', message, { owner }), pod('well')];
-  expect(troublesOf([], pods)).toEqual([
-    {
-      health: 'bad',
-      word: 'Unschedulable',
-      sentence: message,
-      subject: 'b',
-      place: 'shop',
-      count: 2,
-      chosen: ['shop', 'b'],
-    },
+  const pods = [unplaced('b', message, { owner }), unplaced('a', message, { owner }), pod('healthy')];
+  const problems = pastProblems([], pods, 0);
+  expect(problems).toMatchObject([
+    { code: 'PodUnschedulable', message: `pod b cannot be scheduled: ${message} (and 1 more with this problem)` },
   ]);
+  expect(problems.map(problemTarget)).toEqual([{ view: 'why', chosen: ['shop', 'b'] }]);
 });
 
 test('a container that ends again and again is told by its end', () => {

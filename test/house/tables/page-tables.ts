@@ -1,6 +1,7 @@
 import { apiTables } from './api-tables.ts';
 import { commandTables } from './command-tables.ts';
 import { errorTables } from './error-tables.ts';
+import { healthTables } from './health-tables.ts';
 import { limitTables } from './limit-tables.ts';
 import { metricTables } from './metric-tables.ts';
 import type { TableSource } from './page-rows.ts';
@@ -11,6 +12,7 @@ export const pageTables: readonly TableSource[] = [
   ...apiTables,
   ...commandTables,
   ...errorTables,
+  ...healthTables,
   ...limitTables,
   ...metricTables,
   ...stackTables,

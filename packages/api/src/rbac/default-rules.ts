@@ -33,6 +33,7 @@ export const viewRules: readonly PolicyRule[] = [
   on('apps', withParts(scaled, ['scale', 'status']), read),
   on('autoscaling', withParts(['horizontalpodautoscalers'], ['status']), read),
   on('batch', withParts(['cronjobs', 'jobs'], ['status']), read),
+  on('berth.dev', ['healthreports'], read),
   on('discovery.k8s.io', ['endpointslices'], read),
   on('events.k8s.io', ['events'], read),
   on('networking.k8s.io', [...withParts(['ingresses'], ['status']), 'networkpolicies'], read),
@@ -51,6 +52,7 @@ export const editRules: readonly PolicyRule[] = [
   on('apps', ['daemonsets', ...withParts(scaled, ['scale'])], write),
   on('autoscaling', ['horizontalpodautoscalers'], write),
   on('batch', ['cronjobs', 'jobs'], write),
+  on('berth.dev', ['healthreports'], write),
   on('coordination.k8s.io', ['leases'], [...read, ...write]),
   on('events.k8s.io', ['events'], write),
   on('networking.k8s.io', ['ingresses', 'networkpolicies'], write),
@@ -81,6 +83,8 @@ export const plainRules: Readonly<Record<string, readonly PolicyRule[]>> = {
   // The timeline shows each user only the objects that they may list.
   'berth:timeline-viewer': [onPaths('/berth/v1/history')],
   'cluster-admin': everything,
+  // The answer contains only what its user may list.
+  'berth:health-viewer': [onPaths('/berth/v1/health')],
   'system:auth-delegator': [
     on('authentication.k8s.io', ['tokenreviews'], ['create']),
     on('authorization.k8s.io', ['subjectaccessreviews'], ['create']),

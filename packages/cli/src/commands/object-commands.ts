@@ -11,6 +11,7 @@ import type { GetOptions } from './get-options.ts';
 import { historyCommands } from './history-commands.ts';
 import type { LogsOptions } from './logs.ts';
 import { placementCommands } from './placement-commands.ts';
+import type { StatusOptions } from './status.ts';
 import { streamCommands } from './stream-commands.ts';
 
 /** What the commands that talk to a cluster share. */
@@ -77,8 +78,12 @@ function addReading(berth: Command, { terminal, withClient, world }: ObjectComma
     );
   berth
     .command('status')
-    .description('is the cluster well: servers, nodes, pods; exit code 1 when not')
-    .action(async () => withClient(async (client) => (await import('./status.ts')).status(client, terminal)));
+    .description('show the health of servers, zones, nodes and workloads; exit code 1 if there is a problem')
+    .option('-n, --namespace <name>', 'check the workloads of this namespace only')
+    .option('-o, --output <form>', 'wide: list every problem; json', oneOf(['wide', 'json']))
+    .action(async (flags: StatusOptions) =>
+      withClient(async (client) => (await import('./status.ts')).status(client, terminal, flags)),
+    );
   berth
     .command('dashboard')
     .description('print a link that lets a browser see the cluster as you; good once')

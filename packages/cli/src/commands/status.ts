@@ -1,109 +1,134 @@
-import type { Node, Pod } from '@berth/api';
+import {
+  type ApiObject,
+  clusterHealth,
+  clusterSubject,
+  formatAge,
+  type HealthAnswer,
+  type HealthProblem,
+  type HealthState,
+  healthKinds,
+  healthProblem,
+  type Kind,
+  parseTime,
+  type Stored,
+  subjectText,
+} from '@berth/api';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import {
-  type ClusterReport,
-  podCounts,
-  problemsOf,
-  rolloutsUnderWay,
-  type ServerEntry,
-  type Workload,
-} from './cluster-problems.ts';
 
-interface ServerList {
-  readonly clusterId: string;
-  readonly servedBy: string;
-  readonly leader: string;
-  readonly reason?: string;
-  readonly revision: number;
-  readonly items: readonly ServerEntry[];
+export interface StatusOptions {
+  readonly namespace?: string;
+  readonly output?: 'json' | 'wide';
 }
 
-/** Servers that do not answer in this time are counted as down. */
-const answerTimeoutMs = 2_000;
+/** Without `-o wide`, more problems with the same code, and more rollouts, are only counted. */
+const listedMax = 5;
 
-/** `berth status`: servers, nodes, pods by phase, what rollouts wait for, and a sentence for every problem. Exit code 1 when there is one. */
-export async function status(client: ApiClient, terminal: Terminal): Promise<number> {
-  const servers = await client.json<ServerList>({ path: '/berth/v1/servers' });
-  const report = await readReport(client, servers);
-  const { items, leader, servedBy } = servers;
-  terminal.line(`Cluster ${servers.clusterId}, revision ${servers.revision}, as ${servedBy} sees it`);
-  terminal.line();
-  const rows = items.map((server) => [
-    server.name,
-    report.unreadyServers.has(server.name) ? terminal.style('red', 'down') : terminal.style('green', 'ready'),
-    server.name === leader ? 'leader' : (server.role ?? ''),
-    server.zone ?? '',
-    server.apiAddress,
-    server.version ?? '',
-  ]);
-  for (const line of formatTable([['SERVER', 'STATE', 'ROLE', 'ZONE', 'ADDRESS', 'VERSION'], ...rows]))
-    terminal.line(line);
-  terminal.line();
-  const ready = report.nodes.filter(({ status: said }) =>
-    said?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True'),
-  );
-  terminal.line(`Nodes: ${ready.length} of ${report.nodes.length} ready`);
-  terminal.line(`Pods: ${podCounts(report.pods)}`);
-  const rollouts = rolloutsUnderWay(report);
-  if (rollouts.length > 0) terminal.line('Rollouts:');
-  for (const rollout of rollouts) terminal.line(`  ${rollout}`);
-  const problems = problemsOf(report);
-  terminal.line();
-  if (problems.length === 0) {
-    terminal.line(terminal.style('green', 'All is well.'));
-    return 0;
+/** `berth status`: prints the server's health model. The exit code is 1 when there is a problem. */
+export async function status(client: ApiClient, terminal: Terminal, options: StatusOptions = {}): Promise<number> {
+  const health = await readHealth(client, options.namespace);
+  if (options.output === 'json') terminal.line(JSON.stringify(health, undefined, 2));
+  else {
+    const limit = options.output === 'wide' ? Number.POSITIVE_INFINITY : listedMax;
+    printSummary(terminal, health, limit);
+    printProblems(terminal, health, limit);
   }
-  for (const problem of problems) terminal.line(`${terminal.style('red', '!')} ${problem}`);
-  return 1;
+  return health.state === 'Healthy' ? 0 : 1;
 }
 
-/** Without a quorum nodes and pods are read from this server's own state, which may be old. */
-async function readReport(client: ApiClient, servers: ServerList): Promise<ClusterReport> {
-  const query = servers.leader === '' ? { resourceVersion: '0' } : {};
-  const [nodes, pods, workloads, unready] = await Promise.all([
-    client.json<{ readonly items: readonly Node[] }>({ path: '/api/v1/nodes', query }),
-    client.json<{ readonly items: readonly Pod[] }>({ path: '/api/v1/pods', query }),
-    Promise.all(['Deployment', 'StatefulSet', 'DaemonSet'].map((kind) => readWorkloads(client, kind, query))),
-    Promise.all(servers.items.map((server) => isReady(client, server).then((ok) => (ok ? [] : [server.name])))),
-  ]);
-  return {
-    servers: servers.items,
-    leader: servers.leader,
-    leaderlessBecause: servers.reason ?? '',
-    unreadyServers: new Set(unready.flat()),
-    nodes: nodes.items,
-    pods: pods.items,
-    workloads: workloads.flat(),
-  };
-}
-
-/** Who may not list a kind is told the rest. */
-async function readWorkloads(
-  client: ApiClient,
-  kind: string,
-  query: Readonly<Record<string, string>>,
-): Promise<readonly Workload[]> {
+async function readHealth(client: ApiClient, namespace: string | undefined): Promise<HealthAnswer> {
+  const read = (scope: string | undefined): Promise<HealthAnswer> =>
+    client.json({ path: '/berth/v1/health', query: scope === undefined ? {} : { namespace: scope } });
   try {
-    const { items } = await client.json<{ readonly items: readonly Workload[] }>({
-      path: `/apis/apps/v1/${kind.toLowerCase()}s`,
-      query,
-    });
-    return items.map((item) => ({ ...item, kind }));
+    const health = await read(namespace);
+    // A user who may not list all pods sees the namespace of their context.
+    return namespace === undefined && health.hidden.includes('pods') ? await read(client.namespace) : health;
   } catch (error) {
-    if (error instanceof ApiFailure && error.code === 403) return [];
+    if (error instanceof ApiFailure && (error.code === 404 || error.code === 403)) return await evaluateHere(client);
     throw error;
   }
 }
 
-async function isReady(client: ApiClient, { apiAddress }: ServerEntry): Promise<boolean> {
-  try {
-    await client
-      .at(`https://${apiAddress}`)
-      .text({ path: '/readyz', accept: '*/*', signal: AbortSignal.timeout(answerTimeoutMs) });
-    return true;
-  } catch {
-    return false;
+/** For a server of a version without the health model, as during an upgrade: the same model over listed objects. */
+async function evaluateHere(client: ApiClient): Promise<HealthAnswer> {
+  const { clusterId, items, leader, reason, revision, servedBy } = await client.json<
+    Pick<HealthAnswer, 'clusterId' | 'revision' | 'servedBy'> & {
+      readonly leader: string;
+      readonly reason?: string;
+      readonly items: readonly { readonly name: string }[];
+    }
+  >({ path: '/berth/v1/servers' });
+  const objects = new Map<string, readonly ApiObject[]>();
+  const hidden = [`the state of ${items.length} servers, because ${servedBy} does not serve health checks`];
+  for (const { apiVersion, group, plural, resource } of healthKinds) {
+    const path = `/${group === '' ? 'api' : 'apis'}/${apiVersion}/${plural}`;
+    try {
+      const query = { resourceVersion: '0' };
+      objects.set(resource, (await client.json<{ readonly items: readonly ApiObject[] }>({ path, query })).items);
+    } catch (error) {
+      if (!(error instanceof ApiFailure && (error.code === 404 || error.code === 403))) throw error;
+      hidden.push(resource);
+    }
   }
+  const list = <T extends ApiObject>({ resource }: Kind<T>) => (objects.get(resource) ?? []) as readonly Stored<T>[];
+  const problems =
+    leader === '' ? [healthProblem('NoLeader', clusterSubject, `the servers have no leader: ${reason}`)] : [];
+  return { clusterId, servedBy, revision, hidden, ...clusterHealth(list, { servers: [], problems }, Date.now()) };
+}
+
+function printSummary(terminal: Terminal, health: HealthAnswer, limit: number): void {
+  const { clusterId, controlPlane, hidden, nodes, pods, revision, servedBy, workloads, zones } = health;
+  const table = (rows: readonly (readonly string[])[]): void => {
+    if (rows.length === 1) return;
+    for (const line of formatTable(rows)) terminal.line(line);
+    terminal.line();
+  };
+  terminal.line(`Cluster ${clusterId}, revision ${revision}, reported by ${servedBy}`);
+  terminal.line();
+  table([
+    ['SERVER', 'STATE', 'ROLE', 'ZONE', 'ADDRESS', 'VERSION'],
+    ...controlPlane.servers.map(({ apiAddress, name, ready, role, version, zone }) => {
+      const state = ready ? terminal.style('green', 'ready') : terminal.style('red', 'down');
+      return [name, state, role, zone, apiAddress, version];
+    }),
+  ]);
+  table([
+    ['ZONE', 'HEALTH', 'NODES READY'],
+    ...zones.map((zone) => [zone.name, stateText(terminal, zone.state), `${zone.readyNodes}/${zone.nodes}`]),
+  ]);
+  if (!hidden.includes('nodes'))
+    terminal.line(`Nodes: ${nodes.filter(({ ready }) => ready).length} of ${nodes.length} ready`);
+  const healthy = workloads.filter(({ state }) => state === 'Healthy').length;
+  terminal.line(`Workloads: ${healthy} of ${workloads.length} healthy`);
+  const counts = Object.entries(pods).map(([state, count]) => `${count} ${state}`);
+  terminal.line(`Pods: ${counts.length === 0 ? 'none' : counts.join(', ')}`);
+  const rollouts = workloads.filter(({ rollout }) => rollout !== undefined);
+  if (rollouts.length > 0) terminal.line('Rollouts:');
+  for (const workload of rollouts.slice(0, limit))
+    terminal.line(`  ${subjectText(workload)} waits ${workload.rollout}`);
+  if (rollouts.length > limit) terminal.line(`  ${rollouts.length - limit} more rollouts`);
+  if (hidden.length > 0) terminal.line(`Not checked: ${hidden.join(', ')}`);
+  terminal.line();
+}
+
+function printProblems(terminal: Terminal, { checkedAt, hidden, problems, state }: HealthAnswer, limit: number): void {
+  const print = ({ action, message, severity, since, subject }: HealthProblem): void => {
+    const age = since === undefined ? '' : ` (for ${formatAge(since, parseTime(checkedAt) ?? 0)})`;
+    terminal.line(
+      `${terminal.style('red', '!')} ${stateText(terminal, severity)} ${subjectText(subject)}: ${message}${age}`,
+    );
+    terminal.line(`    ${action}`);
+  };
+  for (const [code, alike] of Map.groupBy(problems, (problem) => problem.code)) {
+    for (const problem of alike.slice(0, limit)) print(problem);
+    if (alike.length > limit)
+      terminal.line(`! ${alike.length - limit} more problems of type ${code}; -o wide lists all`);
+  }
+  if (state !== 'Healthy') return;
+  terminal.line(terminal.style('green', hidden.length === 0 ? 'The cluster is healthy.' : 'No problem was found.'));
+}
+
+function stateText(terminal: Terminal, state: HealthState): string {
+  return terminal.style(({ Healthy: 'green', Warning: 'yellow', Critical: 'red' } as const)[state], state);
 }

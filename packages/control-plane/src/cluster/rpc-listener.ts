@@ -20,6 +20,7 @@ export interface RpcListenerOptions {
   readonly issueServingCertificate: handleUnaryCall<agentV1.ServingCertificateRequest, agentV1.ServingCertificate>;
   readonly reviewKubeletRequest: handleUnaryCall<agentV1.KubeletRequest, agentV1.KubeletRequestReview>;
   readonly servers: Pick<ServerService, 'reportSessions' | 'locateNode' | 'askNode' | 'shareUsage' | 'relayTunnel'>;
+  readonly checkHealth: handleUnaryCall<serverV1.CheckHealthRequest, serverV1.CheckHealthResponse>;
   readonly world: World;
 }
 
@@ -56,6 +57,7 @@ export async function openRpcListener(options: RpcListenerOptions): Promise<RpcL
     locateNode: door.unary(servers.locateNode),
     askNode: door.unary(servers.askNode),
     shareUsage: door.unary(servers.shareUsage),
+    checkHealth: door.unary(options.checkHealth),
     relayTunnel: door.stream(servers.relayTunnel),
   });
   const { promise, resolve, reject } = Promise.withResolvers<number>();

@@ -43,6 +43,10 @@ export async function openEmbeddedEngine(ground: ServerGround): Promise<ServerSt
     store,
     memberId: store.memberId,
     group: store,
+    faults() {
+      const { core, scrub } = store.metrics();
+      return { quarantinedUpTo: core?.status.quarantinedUpTo, damagedFiles: scrub.damage.length };
+    },
     restrictServers: (servers) => store.restrictServers(servers),
     async addMember(name, { alternativeNames: _names, directoryId: directory, ...at }) {
       const { memberId, groupId } = await store.members.add({ name, directory, ...at });

@@ -16,6 +16,8 @@ import { snapshotRoutes } from '../cluster/snapshot-routes.ts';
 import { conversionWebhook } from '../custom-resources/conversion-webhook.ts';
 import { serveDefinitions } from '../custom-resources/served-definitions.ts';
 import { type StreamRouteOptions, streamRoute } from '../gateway/stream-route.ts';
+import { clusterHealthRoutes } from '../health/cluster-health-routes.ts';
+import type { ControlPlaneMonitor } from '../health/control-plane-monitor.ts';
 import { type ApiServer, createApiServer } from '../http/api-server.ts';
 import { placementRoutes } from '../http/placement-routes.ts';
 import { reviewKinds } from '../http/review-handlers.ts';
@@ -54,7 +56,7 @@ export interface OpenedApi {
 export async function openApi(
   ground: ServerGround,
   state: ServerState,
-  { exchange, openStream, openTunnel, usage }: ServerNodes,
+  { exchange, monitor, openStream, openTunnel, usage }: ServerNodes,
   starting: AsyncDisposableStack,
 ): Promise<OpenedApi> {
   const { certificate, log, metrics, options, trust, world } = ground;
@@ -109,7 +111,7 @@ export async function openApi(
       log,
       clusterInfo: { serverName: self.name, advertisedAddress: self.apiAddress },
       ...openAudit(ground, state, starting),
-      extend: ownRoutes(ground, state, rotation, { door, exchange, sessions, usage }),
+      extend: ownRoutes(ground, state, rotation, { door, exchange, monitor, sessions, usage }),
     }),
   );
   starting.use(certificate.onChange(() => api.replaceCertificate(tls())));
@@ -120,6 +122,7 @@ interface OwnRouteParts extends Pick<StreamRouteOptions, 'exchange'> {
   readonly door: BrowserDoor;
   readonly sessions: SessionLedger;
   readonly usage: UsageDirectory;
+  readonly monitor: ControlPlaneMonitor;
 }
 
 function openAudit(
@@ -137,7 +140,7 @@ function ownRoutes(
   { home, metrics, options, trust, world }: ServerGround,
   state: ServerState,
   rotation: AuthorityRotation,
-  { door, exchange, sessions, usage }: OwnRouteParts,
+  { door, exchange, monitor, sessions, usage }: OwnRouteParts,
 ): RouteExtension {
   const { cache, group, identities, registry, secrets, self, store } = state;
   const tokens = tokenLedger(store, world, () => trust.shown.hash);
@@ -177,6 +180,13 @@ function ownRoutes(
       });
       secretKeyRoutes(app, secrets);
       serverRoutes(app, { store, self });
+      clusterHealthRoutes(app, {
+        ...state,
+        monitor,
+        clock: world.clock,
+        clusterId: store.clusterId,
+        serverName: self.name,
+      });
       nodeRemovalRoutes(app, { registry, ...identities });
       memberRoutes(app, { group, self, store, ...identities });
       snapshotRoutes(app, { group });

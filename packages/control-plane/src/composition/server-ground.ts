@@ -3,6 +3,7 @@ import { realWorld, type World } from '@berth/world';
 import type { DestinationStream, Logger } from 'pino';
 import type { Registry as MetricsRegistry } from 'prom-client';
 import { hostAndPort } from '../cluster/server-list.ts';
+import { type MachineResources, machineResources } from '../health/machine-resources.ts';
 import { openLog } from '../logging/log.ts';
 import { type LoopMetrics, loopMetrics } from '../loops/loop-metrics.ts';
 import { createMetrics } from '../metrics/process-metrics.ts';
@@ -18,6 +19,7 @@ import type { OpenServerStore } from './server-store.ts';
 /** What a test or the simulation replaces. */
 export interface ServerEnvironment {
   readonly world?: World;
+  readonly resources?: MachineResources;
   readonly logDestination?: DestinationStream;
   readonly openStore?: OpenServerStore;
 }
@@ -29,6 +31,7 @@ export type OwnAddresses = Omit<MemberAddress, 'memberId'>;
 export interface ServerGround {
   readonly options: ServerOptions;
   readonly world: World;
+  readonly resources: MachineResources;
   readonly log: Logger;
   readonly metrics: MetricsRegistry;
   readonly loopMetrics: LoopMetrics;
@@ -44,7 +47,7 @@ export async function openGround(
   environment: ServerEnvironment,
   starting: AsyncDisposableStack,
 ): Promise<ServerGround> {
-  const { world = realWorld, logDestination: destination } = environment;
+  const { world = realWorld, resources = machineResources, logDestination: destination } = environment;
   const { dataDir, logLevel, name, settings } = options;
   const log = openLog({ level: logLevel, serverName: name, ...(destination === undefined ? {} : { destination }) });
   const addresses = ownAddresses(options);
@@ -73,7 +76,18 @@ export async function openGround(
   );
   starting.use(trust.onChange(() => certificate.follow()));
   const metrics = createMetrics(world);
-  return { options, world, log, metrics, loopMetrics: loopMetrics(metrics), home, trust, addresses, certificate };
+  return {
+    options,
+    world,
+    resources,
+    log,
+    metrics,
+    loopMetrics: loopMetrics(metrics),
+    home,
+    trust,
+    addresses,
+    certificate,
+  };
 }
 
 function ownAddresses({

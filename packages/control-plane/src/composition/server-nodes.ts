@@ -15,6 +15,8 @@ import { kubeletReviews, servingCertificates } from '../gateway/kubelet-access.t
 import { podKeyProofs } from '../gateway/pod-key-proofs.ts';
 import { podTokens } from '../gateway/pod-tokens.ts';
 import { StreamExchange } from '../gateway/stream-exchange.ts';
+import type { ControlPlaneMonitor } from '../health/control-plane-monitor.ts';
+import { checkHealthHandler } from '../health/health-rpc.ts';
 import type { OpenStream } from '../http/stream-port.ts';
 import type { OpenTunnel } from '../http/tunnel-port.ts';
 import { openApiDoor } from '../security/authentication.ts';
@@ -22,6 +24,7 @@ import { grpcChannelCredentials, grpcServerCredentials } from '../security/grpc-
 import { UsageDirectory } from '../usage/usage-directory.ts';
 import { UsageSharing } from '../usage/usage-sharing.ts';
 import type { ServerGround } from './server-ground.ts';
+import { openHealth } from './server-health.ts';
 import type { ServerState } from './server-state.ts';
 
 /** What the rest of a server needs of its side towards nodes. */
@@ -34,6 +37,7 @@ export interface ServerNodes {
   readonly openStream: OpenStream;
   /** Where agents connect for clients of this server. */
   readonly exchange: StreamExchange;
+  readonly monitor: ControlPlaneMonitor;
 }
 
 /** Whom a server serves besides clients of the API: agents, and the other servers. */
@@ -46,6 +50,7 @@ export async function openNodes(
   const { cache, events, identities, readiness, registry, self, store, tokens, nodeStreams } = state;
   const { ledger } = identities;
   const clients = starting.use(new ServerClients(grpcChannelCredentials(certificate, ledger)));
+  const monitor = openHealth(ground, state, clients, starting);
   const others = (): readonly string[] =>
     serverList(store, self)
       .filter(({ name }) => name !== self.name)
@@ -87,6 +92,7 @@ export async function openNodes(
       requestPodCertificate: podKeyProofs({ cache, registry }),
       ...kubeletCalls(ground, state, starting),
       servers,
+      checkHealth: checkHealthHandler(() => monitor.ownProblems()),
       world,
     }),
   );
@@ -117,6 +123,7 @@ export async function openNodes(
     directory,
     usage,
     exchange,
+    monitor,
     openTunnel: logRouter(openStream, tunnelRouter({ gateway, clients, world, otherGateways: others })),
     openStream,
   };

@@ -4,6 +4,8 @@ import { admissionMetrics } from '../admission/admission-metrics.ts';
 import { peopleAdmission } from '../admission/people-admission.ts';
 import { serverList } from '../cluster/server-list.ts';
 import { dnsSettingsAdmission } from '../gateway/dns-settings.ts';
+import { AdmissionFailures } from '../health/admission-failures.ts';
+import { healthReportTimes } from '../health/health-report-times.ts';
 import type { Authorize } from '../http/access.ts';
 import { createEventRecorder, type EventRecorder } from '../loops/event-recorder.ts';
 import { storeMetrics } from '../metrics/store-metrics.ts';
@@ -44,6 +46,7 @@ export interface ServerState extends ServerStore {
   readonly identities: ServerIdentities;
   readonly readiness: ServerReadiness;
   readonly secrets: ServerSecrets;
+  readonly admissionFailures: AdmissionFailures;
 }
 
 export async function openState(
@@ -81,8 +84,9 @@ export async function openState(
     reach: { cache, world, openStream: nodeStreams.open },
     metrics: admissionMetrics(metrics),
   });
+  const admissionFailures = new AdmissionFailures(cache, world.clock);
   const registry: Registry = createRegistry({
-    dynamicAdmission,
+    dynamicAdmission: admissionFailures.observe(dynamicAdmission),
     store,
     world,
     podCidr,
@@ -101,6 +105,7 @@ export async function openState(
       serviceAddressOwners({ cache, newest, authorize, servers: () => serverList(store, self), podCidr, serviceCidr }),
       dnsSettingsAdmission(clusterDomain),
       deviceTaints(world.clock),
+      healthReportTimes(world.clock),
     ],
   });
   const events: EventRecorder = starting.use(createEventRecorder({ registry, world, log, metrics: loopMetrics }));
@@ -116,6 +121,7 @@ export async function openState(
     ...opened,
     store,
     secrets,
+    admissionFailures,
     self,
     cache,
     registry,

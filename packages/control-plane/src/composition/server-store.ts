@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type { RestrictedServers, Store } from '@berth/store';
 import type { ConsensusGroup } from '../cluster/member-routes.ts';
+import type { StoreFaults } from '../health/server-checks.ts';
 import type { Membership, ServerAddresses } from '../security/join-messages.ts';
 import type { ServerGround } from './server-ground.ts';
 
@@ -18,6 +19,8 @@ export interface ServerStore {
   restrictServers?(servers: RestrictedServers): void;
   /** For operators; undefined when the engine has no members (etcd). */
   readonly group?: ConsensusGroup;
+  /** Faults of this server's own copy of the store; absent when it has none (etcd). */
+  readonly faults?: () => StoreFaults;
   /** Hands the leadership to another server, if this one has it; never rejects, never takes long. */
   abdicate(): Promise<void>;
 }

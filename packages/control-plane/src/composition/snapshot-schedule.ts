@@ -1,13 +1,22 @@
+import { formatDuration } from '@berth/api';
 import { type ScheduledSnapshots, scheduledSnapshots } from '@berth/store';
+import { messageOf } from '@berth/world';
 import { Gauge } from 'prom-client';
 import type { ConsensusGroup } from '../cluster/member-routes.ts';
+import type { ControlPlaneMonitor } from '../health/control-plane-monitor.ts';
 import { CountedSum } from '../metrics/counted-metric.ts';
 import type { ServerGround } from './server-ground.ts';
 
 const lookMs = 1_000;
+/** Saving takes time of its own, which matters with short intervals. */
+const overdueMarginMs = 60_000;
 
 /** Saves a snapshot of the embedded store every so often, as the options say; nothing where there is nothing to save (etcd). */
-export function startSnapshotSchedule(ground: ServerGround, group: ConsensusGroup | undefined): AsyncDisposable {
+export function startSnapshotSchedule(
+  ground: ServerGround,
+  group: ConsensusGroup | undefined,
+  monitor: Pick<ControlPlaneMonitor, 'add'>,
+): AsyncDisposable {
   const { log, metrics, options, world } = ground;
   const { snapshots: wanted } = options;
   if (group === undefined || wanted === undefined) return { [Symbol.asyncDispose]: async () => undefined };
@@ -16,16 +25,32 @@ export function startSnapshotSchedule(ground: ServerGround, group: ConsensusGrou
     help: 'When the last scheduled snapshot was saved, since the start of this server; 0 before.',
     registers: [metrics],
   });
+  let failure: string | undefined;
+  let savedMs = world.clock.monotonicMs();
+  monitor.add(() => {
+    const ageMs = world.clock.monotonicMs() - savedMs;
+    if (failure === undefined && ageMs < 2 * wanted.everyMs + overdueMarginMs) return [];
+    const message =
+      failure === undefined
+        ? `no scheduled snapshot was saved for ${formatDuration(ageMs)}`
+        : `the last scheduled snapshot failed: ${failure}`;
+    return [{ code: 'SnapshotOverdue', message }];
+  });
   const begin = (): ScheduledSnapshots =>
     scheduledSnapshots({
       world,
       store: group,
       ...wanted,
       saved(path, { bytes, revision }) {
+        failure = undefined;
+        savedMs = world.clock.monotonicMs();
         lastSuccess.set(world.clock.wallMs() / 1_000);
         log.info({ path, revision, bytes }, 'snapshot saved');
       },
-      failed: (error) => log.error({ err: error, folder: wanted.folder }, 'a scheduled snapshot could not be saved'),
+      failed(error) {
+        failure = messageOf(error);
+        log.error({ err: error, folder: wanted.folder }, 'a scheduled snapshot could not be saved');
+      },
     });
   const closing = new AbortController();
   let schedule: ScheduledSnapshots | undefined;

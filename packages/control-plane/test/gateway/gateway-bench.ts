@@ -103,6 +103,7 @@ export async function openGatewayBench(options: GatewayBenchOptions = {}): Promi
     credentials,
     door,
     gateway,
+    checkHealth: (_call, answer) => answer(null, { problemsJson: '[]' }),
     issuePodToken: podTokens({ cache, tokens: await newTokens() }),
     requestPodCertificate: podKeyProofs({ cache, registry }),
     issueServingCertificate: (_call, answer) => answer(new Error('not part of this test')),

@@ -1,36 +1,43 @@
+import { formatAge, type HealthAnswer, type HealthProblem, subjectText } from '@berth/api';
 import { type ReactElement, useMemo } from 'react';
-import { useObjects, useViewing } from '../cluster/viewing.ts';
-import { type Trouble, troublesOf } from '../model/troubles.ts';
+import { useAnswer } from '../cluster/use-answer.ts';
+import { useClock, useObjects, useViewing } from '../cluster/viewing.ts';
+import { pastProblems, problemTarget } from '../model/problems.ts';
 import { ConditionText } from '../shell/mark.tsx';
 import { noticeOf } from '../shell/notice.tsx';
 import type { Routing } from '../shell/routing.ts';
 import { ControlPlane } from './control-plane.tsx';
 import { PodReasons } from './pod-reasons.tsx';
 
-/** What does not do what it should, why, and what would help. */
+const everyMs = 2_000;
+/** More problems are only counted. */
+const listedMax = 200;
+
+/** The problems of the health model, each with its cause and what to do. */
 export function WhyView({ routing }: { readonly routing: Routing }): ReactElement {
   const nodes = useObjects('nodes');
   const pods = useObjects('pods');
-  const { moment } = useViewing();
-  const troubles = useMemo(() => troublesOf(nodes.items, pods.items), [nodes.items, pods.items]);
-  const notice = noticeOf('pods', pods);
+  const { moment, namespace: scope } = useViewing();
+  const query = scope === undefined ? '' : `?namespace=${encodeURIComponent(scope)}`;
+  const health = useAnswer<HealthAnswer>(moment.kind === 'past' ? undefined : `/berth/v1/health${query}`, { everyMs });
+  const problems = useMemo(
+    () => (moment.kind === 'past' ? pastProblems(nodes.items, pods.items, moment.atMs) : health.value?.problems),
+    [moment, nodes.items, pods.items, health.value],
+  );
   const [namespace, name] = routing.route.chosen;
   const pod = pods.items.find(({ metadata }) => metadata.namespace === namespace && metadata.name === name);
   return (
     <div className="why" data-has-detail={pod !== undefined}>
       <header className="opening">
-        <h1>
-          {troubles.length === 0
-            ? 'Nothing needs you'
-            : `${troubles.length} ${troubles.length === 1 ? 'thing needs' : 'things need'} you`}
-        </h1>
+        <h1>{headingOf(problems)}</h1>
       </header>
       <div className="why-list">
-        {notice}
+        {noticeOf('pods', pods)}
+        {health.problem === undefined ? null : <p role="alert">The health check failed: {health.problem}</p>}
         <ul className="troubles">
-          {troubles.map((trouble) => (
-            <li key={trouble.chosen.join('/')}>
-              <TroubleEntry trouble={trouble} routing={routing} isShown={trouble.subject === pod?.metadata.name} />
+          {problems?.slice(0, listedMax).map((problem) => (
+            <li key={`${problem.code} ${subjectText(problem.subject)} ${problem.pod ?? problem.message}`}>
+              <ProblemEntry problem={problem} routing={routing} isShown={pod !== undefined && problem.pod === name} />
             </li>
           ))}
         </ul>
@@ -41,21 +48,29 @@ export function WhyView({ routing }: { readonly routing: Routing }): ReactElemen
   );
 }
 
-interface TroubleEntryProps {
-  readonly trouble: Trouble;
+function headingOf(problems: readonly HealthProblem[] | undefined): string {
+  if (problems === undefined) return 'Checking health…';
+  if (problems.length === 0) return 'No problems';
+  return problems.length === 1 ? '1 problem' : `${problems.length} problems`;
+}
+
+interface ProblemEntryProps {
+  readonly problem: HealthProblem;
   readonly routing: Routing;
   readonly isShown: boolean;
 }
 
-function TroubleEntry({ isShown, routing, trouble }: TroubleEntryProps): ReactElement {
-  const { chosen, count, health, place, sentence, subject, word } = trouble;
-  const isNode = place === 'node';
+function ProblemEntry({ isShown, problem, routing }: ProblemEntryProps): ReactElement {
+  const { action, code, message, severity, since, subject } = problem;
+  const nowMs = useClock();
+  const age = formatAge(since, nowMs);
   return (
-    <a href={routing.href({ view: isNode ? 'fleet' : 'why', chosen })} aria-current={isShown}>
-      <ConditionText health={health} word={word} />
-      <span className="name">{subject}</span>
-      <small>{count === 1 ? place : `${place}, and ${count - 1} more like it`}</small>
-      <span className="sentence">{sentence}</span>
+    <a href={routing.href(problemTarget(problem))} aria-current={isShown}>
+      <ConditionText health={severity === 'Critical' ? 'bad' : 'waiting'} word={code} />
+      <span className="name">{subjectText(subject)}</span>
+      <small>{age.startsWith('<') ? severity : `${severity}, for ${age}`}</small>
+      <span className="sentence">{message}</span>
+      <span className="sentence">{action}</span>
     </a>
   );
 }

@@ -103,6 +103,14 @@ export interface SharedUsage {
 export interface UsageShareAck {
 }
 
+export interface CheckHealthRequest {
+}
+
+export interface CheckHealthResponse {
+  /** A JSON array of problems, in the form in which GET /berth/v1/health returns them. */
+  problemsJson: string;
+}
+
 function createBaseSessionReport(): SessionReport {
   return { serverName: "", whole: false, sessions: [] };
 }
@@ -767,6 +775,87 @@ export const UsageShareAck: MessageFns<UsageShareAck> = {
   },
 };
 
+function createBaseCheckHealthRequest(): CheckHealthRequest {
+  return {};
+}
+
+export const CheckHealthRequest: MessageFns<CheckHealthRequest> = {
+  encode(_: CheckHealthRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CheckHealthRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCheckHealthRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCheckHealthResponse(): CheckHealthResponse {
+  return { problemsJson: "" };
+}
+
+export const CheckHealthResponse: MessageFns<CheckHealthResponse> = {
+  encode(message: CheckHealthResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.problemsJson !== "") {
+      writer.uint32(10).string(message.problemsJson);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CheckHealthResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCheckHealthResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.problemsJson = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 export type ServerServiceService = typeof ServerServiceService;
 export const ServerServiceService = {
   /**
@@ -828,6 +917,19 @@ export const ServerServiceService = {
     responseSerialize: (value: UsageShareAck): Buffer => Buffer.from(UsageShareAck.encode(value).finish()),
     responseDeserialize: (value: Buffer): UsageShareAck => UsageShareAck.decode(value),
   },
+  /**
+   * Any server to all others, when it evaluates the health model: the problems that the called server sees in itself.
+   * A server of an earlier version answers UNIMPLEMENTED.
+   */
+  checkHealth: {
+    path: "/berth.server.v1.ServerService/CheckHealth" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CheckHealthRequest): Buffer => Buffer.from(CheckHealthRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CheckHealthRequest => CheckHealthRequest.decode(value),
+    responseSerialize: (value: CheckHealthResponse): Buffer => Buffer.from(CheckHealthResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): CheckHealthResponse => CheckHealthResponse.decode(value),
+  },
 } as const;
 
 export interface ServerServiceServer extends UntypedServiceImplementation {
@@ -850,6 +952,11 @@ export interface ServerServiceServer extends UntypedServiceImplementation {
    * Only in memory; what is lost comes again with the next report. A server of an earlier version answers UNIMPLEMENTED.
    */
   shareUsage: handleUnaryCall<UsageShare, UsageShareAck>;
+  /**
+   * Any server to all others, when it evaluates the health model: the problems that the called server sees in itself.
+   * A server of an earlier version answers UNIMPLEMENTED.
+   */
+  checkHealth: handleUnaryCall<CheckHealthRequest, CheckHealthResponse>;
 }
 
 export interface ServerServiceClient extends Client {
@@ -920,6 +1027,25 @@ export interface ServerServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: UsageShareAck) => void,
+  ): ClientUnaryCall;
+  /**
+   * Any server to all others, when it evaluates the health model: the problems that the called server sees in itself.
+   * A server of an earlier version answers UNIMPLEMENTED.
+   */
+  checkHealth(
+    request: CheckHealthRequest,
+    callback: (error: ServiceError | null, response: CheckHealthResponse) => void,
+  ): ClientUnaryCall;
+  checkHealth(
+    request: CheckHealthRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: CheckHealthResponse) => void,
+  ): ClientUnaryCall;
+  checkHealth(
+    request: CheckHealthRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: CheckHealthResponse) => void,
   ): ClientUnaryCall;
 }
 

@@ -1,0 +1,180 @@
+import { type HealthReport, healthReportExpiryMs } from '../berth/v1/health-report.ts';
+import type { Pod } from '../core/v1/pod.ts';
+import type { Kind } from '../kind/kind.ts';
+import * as resources from '../resources.ts';
+import { formatTime } from '../text/time.ts';
+import {
+  type HealthProblem,
+  type HealthState,
+  healthProblem,
+  type ListObjects,
+  type ProblemSubject,
+  problemCodes,
+  subjectText,
+  worstState,
+} from './health-problem.ts';
+import { isNodeReady, nodeProblems, zoneOfNode } from './node-health.ts';
+import { inspectWorkloads, type WorkloadReplicas } from './workload-health.ts';
+
+export interface ServerHealth {
+  readonly name: string;
+  readonly state: HealthState;
+  readonly ready: boolean;
+  /** `leader`, `voter` or `learner`; empty for a follower when the store is etcd. */
+  readonly role: string;
+  readonly zone: string;
+  /** `host:port`. */
+  readonly apiAddress: string;
+  readonly version: string;
+}
+
+/** What only the servers know: their own state, and whether writes work. */
+export interface ControlPlaneHealth {
+  readonly servers: readonly ServerHealth[];
+  readonly problems: readonly HealthProblem[];
+}
+
+/** The health model: problems, and the state that they give to each level from workload to cluster. */
+export interface ClusterHealth {
+  readonly state: HealthState;
+  /** RFC 3339. */
+  readonly checkedAt: string;
+  /** The most severe first, then from the control plane down to pods. */
+  readonly problems: readonly HealthProblem[];
+  readonly controlPlane: { readonly state: HealthState; readonly servers: readonly ServerHealth[] };
+  readonly zones: readonly ZoneHealth[];
+  readonly nodes: readonly NodeHealth[];
+  readonly workloads: readonly (WorkloadReplicas & { readonly state: HealthState })[];
+  /** Numbers of pods by the status that kubectl shows for their phase. */
+  readonly pods: Readonly<Record<string, number>>;
+}
+
+/** The answer to `GET /berth/v1/health`. */
+export interface HealthAnswer extends ClusterHealth {
+  readonly clusterId: string;
+  readonly servedBy: string;
+  readonly revision: number;
+  /** Resources that were not considered, because the user may not list them. */
+  readonly hidden: readonly string[];
+}
+
+/** The kinds that `clusterHealth` reads. */
+export const healthKinds: readonly Kind[] = [
+  resources.apiServices,
+  resources.daemonSets,
+  resources.deployments,
+  resources.events,
+  resources.healthReports,
+  resources.jobs,
+  resources.nodes,
+  resources.persistentVolumeClaims,
+  resources.pods,
+  resources.replicaSets,
+  resources.statefulSets,
+];
+
+export interface NodeHealth {
+  readonly name: string;
+  readonly zone: string;
+  readonly ready: boolean;
+  readonly state: HealthState;
+}
+
+export interface ZoneHealth {
+  readonly name: string;
+  readonly nodes: number;
+  readonly readyNodes: number;
+  readonly state: HealthState;
+}
+
+/** Evaluates the health model over the objects that `list` returns. */
+export function clusterHealth(list: ListObjects, controlPlane: ControlPlaneHealth, nowMs: number): ClusterHealth {
+  const inspected = inspectWorkloads(list, nowMs);
+  const problems = ordered([
+    ...controlPlane.problems,
+    ...unavailableApis(list),
+    ...nodeProblems(list(resources.nodes)),
+    ...inspected.problems,
+    ...lostClaims(list),
+    ...list(resources.healthReports).flatMap((report) => reportProblems(report, nowMs)),
+  ]);
+  const bySubject = Map.groupBy(problems, ({ subject }) => subjectText(subject));
+  const problemsOf = (subject: ProblemSubject): readonly HealthProblem[] => bySubject.get(subjectText(subject)) ?? [];
+  const nodes = list(resources.nodes).map((node): NodeHealth => {
+    const { name = '' } = node.metadata;
+    const state = worstState(problemsOf({ kind: 'Node', name }));
+    return { name, zone: zoneOfNode(node), ready: isNodeReady(node), state };
+  });
+  const zones = [...Map.groupBy(nodes, ({ zone }) => zone)]
+    .filter(([name]) => name !== '')
+    .map(([name, members]): ZoneHealth => {
+      const subjects = [{ kind: 'Zone', name }, ...members.map((node) => ({ kind: 'Node', name: node.name }))];
+      const readyNodes = members.filter(({ ready }) => ready).length;
+      return { name, nodes: members.length, readyNodes, state: worstState(subjects.flatMap(problemsOf)) };
+    });
+  return {
+    state: worstState(problems),
+    checkedAt: formatTime(nowMs),
+    problems,
+    controlPlane: { state: worstState(controlPlane.problems), servers: controlPlane.servers },
+    zones: zones.toSorted((a, b) => (a.name < b.name ? -1 : 1)),
+    nodes,
+    workloads: inspected.workloads.map((workload) => ({ ...workload, state: worstState(problemsOf(workload)) })),
+    pods: podCounts(list(resources.pods)),
+  };
+}
+
+function ordered(problems: readonly HealthProblem[]): readonly HealthProblem[] {
+  const codes = Object.keys(problemCodes);
+  const rank = ({ code, severity }: HealthProblem): number =>
+    (severity === 'Critical' ? 0 : codes.length + 1) + codes.indexOf(code);
+  return problems.toSorted((a, b) => rank(a) - rank(b));
+}
+
+function unavailableApis(list: ListObjects): readonly HealthProblem[] {
+  return list(resources.apiServices).flatMap(({ metadata: { name = '' }, status }) => {
+    const available = status?.conditions?.find(({ type }) => type === 'Available');
+    if (available?.status !== 'False') return [];
+    const message = `the API is unavailable: ${available.message ?? available.reason}`;
+    return [
+      healthProblem('APIServiceUnavailable', { kind: 'APIService', name }, message, available.lastTransitionTime),
+    ];
+  });
+}
+
+function lostClaims(list: ListObjects): readonly HealthProblem[] {
+  return list(resources.persistentVolumeClaims)
+    .filter(({ status }) => status?.phase === 'Lost')
+    .map(({ metadata: { name = '', namespace = '' }, spec }) =>
+      healthProblem(
+        'ClaimLost',
+        { kind: 'PersistentVolumeClaim', namespace, name },
+        `volume ${spec?.volumeName} no longer exists or belongs to another claim`,
+      ),
+    );
+}
+
+const clusterScoped: ReadonlySet<string> = new Set(['Cluster', 'Node', 'Zone']);
+
+function reportProblems(report: HealthReport, nowMs: number): readonly HealthProblem[] {
+  const { name, namespace = '' } = report.metadata;
+  const { action, message, since, state, subject: named, whenExpired } = report.spec;
+  // Only those who may write to kube-system can change the state of a node, a zone or the cluster as an object.
+  const subject = namespace === 'kube-system' && clusterScoped.has(named.kind) ? named : { ...named, namespace };
+  const expiryMs = healthReportExpiryMs(report, nowMs);
+  if (expiryMs <= nowMs) {
+    if (whenExpired !== 'Warn') return [];
+    return [healthProblem('ReportExpired', subject, `health report ${name} was not renewed`, formatTime(expiryMs))];
+  }
+  if (state === 'Healthy') return [];
+  const problem = healthProblem('Reported', subject, `health report ${name}: ${message ?? state}`, since);
+  return [{ ...problem, severity: state === 'Critical' ? state : 'Warning', action: action ?? problem.action }];
+}
+
+function podCounts(pods: readonly Pod[]): Readonly<Record<string, number>> {
+  const groups = Map.groupBy(pods, ({ metadata, status }) => {
+    if (status?.reason === 'NodeLost') return 'Unknown';
+    return metadata.deletionTimestamp === undefined ? (status?.phase ?? 'Pending') : 'Terminating';
+  });
+  return Object.fromEntries([...groups].map(([state, { length }]) => [state, length] as const).toSorted());
+}

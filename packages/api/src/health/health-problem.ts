@@ -1,0 +1,227 @@
+import type { ApiObject, Stored } from '../kind/api-object.ts';
+import type { Kind } from '../kind/kind.ts';
+
+/** All objects of a kind that the health model is to consider. */
+export type ListObjects = <T extends ApiObject>(kind: Kind<T>) => readonly Stored<T>[];
+
+export type Severity = 'Warning' | 'Critical';
+export type HealthState = 'Healthy' | Severity;
+
+/** The object that a problem is about. Besides kinds of the API, `kind` can be `Cluster`, `Server` or `Zone`. */
+export interface ProblemSubject {
+  readonly kind: string;
+  readonly namespace?: string;
+  readonly name: string;
+}
+
+export interface HealthProblem {
+  /** A `ProblemCode`, or the code of a newer server. */
+  readonly code: string;
+  readonly severity: Severity;
+  readonly subject: ProblemSubject;
+  /** The cause, as a sentence. */
+  readonly message: string;
+  /** RFC 3339. Absent when no object records the time. */
+  readonly since?: string;
+  /** For a problem of pods: the name of the pod that the message describes. */
+  readonly pod?: string;
+  /** What to do. */
+  readonly action: string;
+}
+
+export interface ProblemType {
+  readonly severity: Severity;
+  readonly meaning: string;
+  /** `{name}` stands for the name of the subject, `{object}` for its kind, name and namespace as arguments of a command. */
+  readonly action: string;
+}
+
+export type ProblemCode =
+  | 'NoLeader'
+  | 'WritesFailing'
+  | 'AdmissionBlocked'
+  | 'ServerUnreachable'
+  | 'ServerNotReady'
+  | 'QuorumAtRisk'
+  | 'ServerDiskLow'
+  | 'ServerQuarantined'
+  | 'StoreDamaged'
+  | 'SnapshotOverdue'
+  | 'CertificateExpiring'
+  | 'ServerMemoryHigh'
+  | 'APIServiceUnavailable'
+  | 'ZoneDown'
+  | 'NodeNotReady'
+  | 'NodeCondition'
+  | 'WorkloadUnavailable'
+  | 'ReplicasNotCreated'
+  | 'RolloutStalled'
+  | 'RolledBack'
+  | 'JobFailed'
+  | 'PodUnschedulable'
+  | 'ContainerFailing'
+  | 'PodNotReady'
+  | 'PodFailed'
+  | 'PodNodeLost'
+  | 'PodStuckTerminating'
+  | 'ClaimLost'
+  | 'Reported'
+  | 'ReportExpired';
+
+/** Every problem that the health model can report, from the control plane down to single pods. */
+export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
+  NoLeader: critical(
+    'The servers have no leader, so nothing can be written. Containers keep running.',
+    'Start or reconnect a majority of the servers. If they are lost permanently, run "berth recover".',
+  ),
+  WritesFailing: critical(
+    'A test write through the replicated log failed or timed out.',
+    "Check the servers' disks and logs, and the network between the servers.",
+  ),
+  AdmissionBlocked: critical(
+    "A webhook cannot be called, or a webhook or policy rejects the cluster's own status updates.",
+    'Repair the webhook or policy, or delete its configuration.',
+  ),
+  ServerUnreachable: warning(
+    'A server does not answer the other servers.',
+    'Start the server or repair its network. If it is lost permanently, run "berth member remove {name}".',
+  ),
+  ServerNotReady: warning('A server answers but cannot serve requests.', "Read the server's log."),
+  QuorumAtRisk: warning(
+    'Servers are down, and the loss of one more would stop all writes.',
+    'Bring the missing servers back, or replace them.',
+  ),
+  ServerDiskLow: warning(
+    "Less than 10 % and less than 2 GiB of the disk of a server's data directory are free.",
+    'Free or add disk space before the server rejects writes.',
+  ),
+  ServerQuarantined: warning(
+    'A server lost log entries that it had acknowledged, and does not vote until it has caught up.',
+    "Wait until the server has caught up. Replace the server's disk if this happens again.",
+  ),
+  StoreDamaged: warning(
+    "Files of a server's store are damaged.",
+    'Restart the server to repair the files from the other servers. Replace its disk if this happens again.',
+  ),
+  SnapshotOverdue: warning(
+    'The last scheduled snapshot of a server failed, or is older than two intervals.',
+    "Check the space and permissions of the server's snapshot directory.",
+  ),
+  CertificateExpiring: warning(
+    "A server's certificate was not renewed in time, or the CA expires within 90 days.",
+    'For a server, read its log for the cause. For the CA, run "berth ca rotate".',
+  ),
+  ServerMemoryHigh: warning(
+    'A server uses more than 85 % of its heap limit.',
+    'Give the machine more memory, or delete objects that are no longer needed.',
+  ),
+  APIServiceUnavailable: warning(
+    'An aggregated API does not answer.',
+    'Repair the server behind it, or run "berth delete {object}".',
+  ),
+  ZoneDown: critical(
+    'No node of a zone is ready.',
+    'Check the power and the network of the data center. Pods are replaced in other zones where they fit.',
+  ),
+  NodeNotReady: warning(
+    'A node is not ready.',
+    'Check the machine, its agent, its container engine and its connection to the servers.',
+  ),
+  NodeCondition: warning(
+    'A node reports a problem condition, such as DiskPressure, MemoryPressure or ClockSkew.',
+    'Run "berth describe {object}" for details.',
+  ),
+  WorkloadUnavailable: critical(
+    'A workload has no ready replica, and is not merely starting.',
+    'Run "berth describe {object}" and read the problems of its pods.',
+  ),
+  ReplicasNotCreated: warning(
+    'The pods of a workload are rejected, for example by a quota or by Pod Security.',
+    'Correct the pod template, or change the quota or policy that the message names.',
+  ),
+  RolloutStalled: warning(
+    'A rollout has exceeded its progress deadline.',
+    'Correct the pod template, or run "kubectl rollout undo {object}".',
+  ),
+  RolledBack: warning(
+    'A rollout failed and was rolled back automatically.',
+    'Apply a corrected pod template, or run "kubectl rollout undo {object}".',
+  ),
+  JobFailed: warning(
+    'A Job failed. For a CronJob, only the most recent Job counts.',
+    'Read the logs of its pods. Delete the Job to clear this problem.',
+  ),
+  PodUnschedulable: warning(
+    'A pod fits on no node.',
+    'Run "berth explain pod NAME" to see what would make the pod fit.',
+  ),
+  ContainerFailing: warning(
+    'A container crashes repeatedly or cannot be created.',
+    'Run "berth logs NAME --previous" and "berth describe pod NAME".',
+  ),
+  PodNotReady: warning(
+    'A pod has not been ready for 2 minutes, or for 20 seconds if it has a warning event and has not started.',
+    'Run "berth describe pod NAME" and read its events.',
+  ),
+  PodFailed: warning('A pod without a controller failed.', 'Read its logs. Delete the pod to clear this problem.'),
+  PodNodeLost: warning(
+    'A pod is on a node that is not reachable.',
+    'Bring the node back. If it is lost permanently, run "berth node remove".',
+  ),
+  PodStuckTerminating: warning(
+    'A pod still exists 5 minutes after the end of its grace period.',
+    "Check the pod's node and its finalizers.",
+  ),
+  ClaimLost: critical(
+    'The volume of a PersistentVolumeClaim no longer exists.',
+    'Restore the volume, or delete the claim and create it again for an empty volume.',
+  ),
+  Reported: warning(
+    'A HealthReport states a problem. The report chooses the severity.',
+    'Ask the owner of the health check.',
+  ),
+  ReportExpired: warning(
+    'A HealthReport with whenExpired: Warn was not renewed in time.',
+    'Check that the program that sends the report still runs.',
+  ),
+};
+
+function warning(meaning: string, action: string): ProblemType {
+  return { severity: 'Warning', meaning, action };
+}
+
+function critical(meaning: string, action: string): ProblemType {
+  return { severity: 'Critical', meaning, action };
+}
+
+export function healthProblem(
+  code: ProblemCode,
+  subject: ProblemSubject,
+  message: string,
+  since?: string,
+): HealthProblem {
+  const { action, severity } = problemCodes[code];
+  const { kind, name, namespace } = subject;
+  const object = `${kind.toLowerCase()}/${name}${namespace === undefined ? '' : ` -n ${namespace}`}`;
+  return {
+    code,
+    severity,
+    subject,
+    message,
+    ...(since === undefined ? {} : { since }),
+    action: action.replace('{name}', () => name).replace('{object}', () => object),
+  };
+}
+
+/** `deployment shop/web`, `node node-1`, `cluster`. */
+export function subjectText({ kind, name, namespace }: ProblemSubject): string {
+  if (kind === 'Cluster') return 'cluster';
+  return `${kind.toLowerCase()} ${namespace === undefined ? '' : `${namespace}/`}${name}`;
+}
+
+export function worstState(problems: readonly HealthProblem[]): HealthState {
+  if (problems.length === 0) return 'Healthy';
+  return problems.some(({ severity }) => severity === 'Critical') ? 'Critical' : 'Warning';
+}
+
+export const clusterSubject: ProblemSubject = { kind: 'Cluster', name: 'cluster' };

@@ -1,0 +1,46 @@
+import type { Node } from '../core/v1/node.ts';
+import { zoneLabel } from '../core/v1/topology-labels.ts';
+import { type HealthProblem, healthProblem } from './health-problem.ts';
+
+export function zoneOfNode({ metadata }: Node): string {
+  return metadata.labels?.[zoneLabel] ?? '';
+}
+
+export function isNodeReady(node: Node): boolean {
+  return readyCondition(node)?.status === 'True';
+}
+
+export function nodeProblems(nodes: readonly Node[]): readonly HealthProblem[] {
+  const zones = [...Map.groupBy(nodes, zoneOfNode)].filter(([zone]) => zone !== '');
+  return [...zones.flatMap(([zone, members]) => zoneProblems(zone, members)), ...nodes.flatMap(ownProblems)];
+}
+
+function zoneProblems(zone: string, nodes: readonly Node[]): readonly HealthProblem[] {
+  if (nodes.some(isNodeReady)) return [];
+  const since = nodes.flatMap((node) => readyCondition(node)?.lastTransitionTime ?? []).toSorted();
+  return [
+    healthProblem('ZoneDown', { kind: 'Zone', name: zone }, `0 of ${nodes.length} nodes are ready`, since.at(-1)),
+  ];
+}
+
+function ownProblems(node: Node): readonly HealthProblem[] {
+  const subject = { kind: 'Node', name: node.metadata.name ?? '' };
+  const ready = readyCondition(node);
+  // As with the node problem detector, every other condition is a problem while it is True.
+  const conditions = (node.status?.conditions ?? [])
+    .filter(({ status, type }) => type !== 'Ready' && status === 'True')
+    .map(({ lastTransitionTime, message, reason, type }) =>
+      healthProblem('NodeCondition', subject, `${type}: ${message ?? reason ?? 'no details'}`, lastTransitionTime),
+    );
+  if (ready === undefined) {
+    const message = 'the node is not ready: its agent has never reported';
+    return [healthProblem('NodeNotReady', subject, message, node.metadata.creationTimestamp), ...conditions];
+  }
+  if (ready.status === 'True') return conditions;
+  const message = `the node is not ready: ${ready.message ?? ready.reason ?? ready.status}`;
+  return [healthProblem('NodeNotReady', subject, message, ready.lastTransitionTime), ...conditions];
+}
+
+function readyCondition({ status }: Node): NonNullable<NonNullable<Node['status']>['conditions']>[number] | undefined {
+  return status?.conditions?.find(({ type }) => type === 'Ready');
+}

@@ -1,0 +1,138 @@
+import type { ContainerStatus } from '../core/v1/container-status.ts';
+import type { Event } from '../core/v1/event.ts';
+import type { Pod } from '../core/v1/pod.ts';
+import { parseTime } from '../text/time.ts';
+import { type HealthProblem, healthProblem, type ProblemCode, type ProblemSubject } from './health-problem.ts';
+
+/** What is wrong with one pod. */
+interface PodFault {
+  readonly code: ProblemCode;
+  readonly message: string;
+  readonly since: string | undefined;
+}
+
+const notReadyAfterMs = 120_000;
+/** A pod that has not started and has a warning event, such as FailedMount, is reported sooner. */
+const warnedAfterMs = 20_000;
+const stuckTerminatingAfterMs = 300_000;
+const startingReasons: ReadonlySet<string> = new Set(['ContainerCreating', 'PodInitializing']);
+
+export function isPodReady({ status }: Pod): boolean {
+  return status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True') === true;
+}
+
+/** The problems of the pods of one owner. Pods with the same problem are reported once. */
+export function siblingProblems(
+  pods: readonly Pod[],
+  ownerOf: (pod: Pod) => ProblemSubject,
+  warnings: ReadonlyMap<string, Event>,
+  nowMs: number,
+): readonly HealthProblem[] {
+  const faults = pods.flatMap((pod) => {
+    const fault = podFault(pod, warnings.get(`${pod.metadata.namespace}/${pod.metadata.uid}`), nowMs);
+    return fault === undefined ? [] : [{ pod, fault }];
+  });
+  return [...Map.groupBy(faults, ({ fault }) => fault.code).values()].flatMap(([first, ...others]) =>
+    first === undefined ? [] : [podProblem(ownerOf(first.pod), first.pod, first.fault, others.length)],
+  );
+}
+
+/** The problems of pods when no other objects are known: each is attributed to the pod's direct controller. */
+export function standalonePodProblems(pods: readonly Pod[], nowMs: number): readonly HealthProblem[] {
+  const ownerOf = ({ metadata: { name = '', namespace = '', ownerReferences } }: Pod): ProblemSubject => {
+    const owner = ownerReferences?.find(({ controller }) => controller === true);
+    return { kind: owner?.kind ?? 'Pod', namespace, name: owner?.name ?? name };
+  };
+  const siblings = Map.groupBy(pods, (pod) => JSON.stringify(ownerOf(pod)));
+  return [...siblings.values()].flatMap((group) => siblingProblems(group, ownerOf, new Map(), nowMs));
+}
+
+function podProblem(
+  owner: ProblemSubject,
+  pod: Pod,
+  { code, message, since }: PodFault,
+  others: number,
+): HealthProblem {
+  const { name, namespace } = pod.metadata;
+  const sentence = `pod ${name} ${message}${others === 0 ? '' : ` (and ${others} more with this problem)`}`;
+  const problem = healthProblem(code, owner, sentence, since);
+  return { ...problem, pod: name ?? '', action: problem.action.replaceAll('NAME', () => `${name} -n ${namespace}`) };
+}
+
+/** Undefined for a pod that is healthy, finished or still within its time to start. */
+function podFault(pod: Pod, lastWarning: Event | undefined, nowMs: number): PodFault | undefined {
+  const { metadata, spec, status } = pod;
+  const ageMs = (time: string | undefined): number => nowMs - (parseTime(time ?? '') ?? nowMs);
+  if (metadata.deletionTimestamp !== undefined) {
+    if (ageMs(metadata.deletionTimestamp) < stuckTerminatingAfterMs) return undefined;
+    const finalizers = metadata.finalizers ?? [];
+    const cause =
+      finalizers.length > 0
+        ? `it has the finalizers ${finalizers.join(', ')}`
+        : `node ${spec.nodeName} has not confirmed that it stopped`;
+    return { code: 'PodStuckTerminating', message: `is terminating: ${cause}`, since: metadata.deletionTimestamp };
+  }
+  const condition = (wanted: string) => status?.conditions?.find(({ type }) => type === wanted);
+  const since = condition('Ready')?.lastTransitionTime ?? metadata.creationTimestamp;
+  if (status?.phase === 'Succeeded') return undefined;
+  if (status?.phase === 'Failed') return failedPodFault(pod, since);
+  if (status?.reason === 'NodeLost')
+    return { code: 'PodNodeLost', message: `is on node ${spec.nodeName}, which is not reachable`, since };
+  if (isPodReady(pod)) return undefined;
+  const scheduled = condition('PodScheduled');
+  if (scheduled?.reason === 'SchedulingGated') return undefined;
+  if (scheduled?.status === 'False') {
+    const message = `cannot be scheduled: ${scheduled.message ?? scheduled.reason}`;
+    return { code: 'PodUnschedulable', message, since: scheduled.lastTransitionTime ?? since };
+  }
+  const failing = containerStatuses(pod)
+    .map(waitingFault)
+    .find((fault) => fault !== undefined);
+  if (failing !== undefined) return { code: 'ContainerFailing', message: `is not running: ${failing}`, since };
+  const isWarned = lastWarning !== undefined && status?.phase !== 'Running';
+  if (ageMs(since) < (isWarned ? warnedAfterMs : notReadyAfterMs)) return undefined;
+  const cause =
+    lastWarning === undefined
+      ? (condition('Ready')?.message ?? `its phase is ${status?.phase ?? 'Pending'}`)
+      : `${lastWarning.reason}: ${lastWarning.message}`;
+  return { code: 'PodNotReady', message: `is not ready: ${cause}`, since };
+}
+
+/** A controller replaces a failed pod or fails itself, so only a pod without one is a problem. */
+function failedPodFault(pod: Pod, since: string | undefined): PodFault | undefined {
+  if (pod.metadata.ownerReferences?.some(({ controller }) => controller === true)) return undefined;
+  const stated = [pod.status?.reason, pod.status?.message].filter((part) => part !== undefined && part !== '');
+  const exited = containerStatuses(pod).find(({ state }) => (state?.terminated?.exitCode ?? 0) !== 0);
+  if (stated.length === 0 && exited !== undefined)
+    stated.push(`container ${exited.name} exited with code ${exited.state?.terminated?.exitCode}`);
+  return { code: 'PodFailed', message: ['failed', ...stated].join(': '), since };
+}
+
+function containerStatuses({ status }: Pod): readonly ContainerStatus[] {
+  return [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
+}
+
+function waitingFault({ lastState, name, state }: ContainerStatus): string | undefined {
+  const { message, reason } = state?.waiting ?? {};
+  if (reason === undefined || startingReasons.has(reason)) return undefined;
+  const last = lastState?.terminated;
+  if (reason === 'CrashLoopBackOff' && last !== undefined)
+    return `${reason}: container ${name} exited with code ${last.exitCode} (${last.reason ?? 'Error'})`;
+  return `${reason}: container ${name}${message === undefined ? '' : `: ${message}`}`;
+}
+
+/** The most recent Warning event of each pod, by `NAMESPACE/UID`. */
+export function lastPodWarnings(events: readonly Event[]): ReadonlyMap<string, Event> {
+  const last = new Map<string, Event>();
+  const timeOf = (event: Event): string => event.lastTimestamp ?? event.eventTime ?? '';
+  for (const event of events) {
+    const { kind, namespace, uid } = event.involvedObject ?? {};
+    // An event of another namespace could put foreign text into this namespace's problems.
+    if (event.type !== 'Warning' || kind !== 'Pod' || uid === undefined || namespace !== event.metadata.namespace)
+      continue;
+    const key = `${namespace}/${uid}`;
+    const known = last.get(key);
+    if (known === undefined || timeOf(known) <= timeOf(event)) last.set(key, event);
+  }
+  return last;
+}

@@ -1,0 +1,141 @@
+import type { DaemonSet } from '../apps/v1/daemon-set.ts';
+import type { Deployment } from '../apps/v1/deployment.ts';
+import type { StatefulSet } from '../apps/v1/stateful-set.ts';
+import type { Job } from '../batch/v1/job.ts';
+import type { ApiObject } from '../kind/api-object.ts';
+import * as resources from '../resources.ts';
+import {
+  type HealthProblem,
+  healthProblem,
+  type ListObjects,
+  type ProblemCode,
+  type ProblemSubject,
+} from './health-problem.ts';
+import { isPodReady, lastPodWarnings, siblingProblems } from './pod-health.ts';
+
+export interface WorkloadReplicas extends ProblemSubject {
+  readonly ready: number;
+  readonly desired: number;
+  /** What an unfinished rollout is waiting for. */
+  readonly rollout?: string;
+}
+
+export interface WorkloadFindings {
+  readonly workloads: readonly WorkloadReplicas[];
+  readonly problems: readonly HealthProblem[];
+}
+
+type Workload = DaemonSet | Deployment | StatefulSet;
+
+/** The problems of pods, rolled up to the workloads that own them, and the problems of the workloads themselves. */
+export function inspectWorkloads(list: ListObjects, nowMs: number): WorkloadFindings {
+  const ownerOf = topOwners(list);
+  const warnings = lastPodWarnings(list(resources.events));
+  const podsByOwner = Map.groupBy(list(resources.pods), (pod) => keyOf(ownerOf('Pod', pod)));
+  const podProblems = new Map(
+    [...podsByOwner].map(([key, pods]) => [key, siblingProblems(pods, (pod) => ownerOf('Pod', pod), warnings, nowMs)]),
+  );
+  const workloads: WorkloadReplicas[] = [];
+  const problems: HealthProblem[] = [];
+  for (const [kind, workload] of workloadsOf(list)) {
+    if (workload.metadata.deletionTimestamp !== undefined) continue;
+    const subject = subjectOf(kind, workload);
+    const pods = podsByOwner.get(keyOf(subject)) ?? [];
+    const ready = pods.filter((pod) => pod.metadata.deletionTimestamp === undefined && isPodReady(pod)).length;
+    const desired = desiredReplicas(kind, workload);
+    const rollout = conditionOf(workload, 'Waiting', 'True')?.message;
+    workloads.push({ ...subject, ready, desired, ...(rollout === undefined ? {} : { rollout }) });
+    const own = conditionProblems(subject, workload);
+    const [cause] = [...(podProblems.get(keyOf(subject)) ?? []), ...own.filter(({ code }) => code !== 'RolledBack')];
+    if (desired > 0 && ready === 0 && cause !== undefined)
+      problems.push(healthProblem('WorkloadUnavailable', subject, `0 of ${desired} replicas are ready`, cause.since));
+    problems.push(...own);
+  }
+  return { workloads, problems: [...problems, ...failedJobs(list, ownerOf), ...[...podProblems.values()].flat()] };
+}
+
+function workloadsOf(list: ListObjects): readonly (readonly [string, Workload])[] {
+  return [
+    ...list(resources.deployments).map((each) => ['Deployment', each] as const),
+    ...list(resources.statefulSets).map((each) => ['StatefulSet', each] as const),
+    ...list(resources.daemonSets).map((each) => ['DaemonSet', each] as const),
+  ];
+}
+
+function desiredReplicas(kind: string, workload: Workload): number {
+  if (kind === 'DaemonSet') return (workload as DaemonSet).status?.desiredNumberScheduled ?? 0;
+  return (workload as Deployment | StatefulSet).spec?.replicas ?? 1;
+}
+
+const problemConditions: readonly (readonly [ProblemCode, type: string, status: string])[] = [
+  ['ReplicasNotCreated', 'ReplicaFailure', 'True'],
+  ['RolledBack', 'RolledBack', 'True'],
+  ['RolloutStalled', 'Progressing', 'False'],
+];
+
+function conditionProblems(subject: ProblemSubject, workload: Workload): readonly HealthProblem[] {
+  const problems = problemConditions.flatMap(([code, type, status]) => {
+    const found = conditionOf(workload, type, status);
+    return found === undefined ? [] : [healthProblem(code, subject, found.message ?? type, found.lastTransitionTime)];
+  });
+  // The rollback has already dealt with the stalled rollout.
+  const isRolledBack = problems.some(({ code }) => code === 'RolledBack');
+  return problems.filter(({ code }) => !isRolledBack || code !== 'RolloutStalled');
+}
+
+function failedJobs(list: ListObjects, ownerOf: TopOwner): readonly HealthProblem[] {
+  const isFinished = (job: Job): boolean =>
+    (conditionOf(job, 'Failed', 'True') ?? conditionOf(job, 'Complete', 'True')) !== undefined;
+  const byOwner = Map.groupBy(list(resources.jobs).filter(isFinished), (job) => keyOf(ownerOf('Job', job)));
+  return [...byOwner.values()].flatMap((jobs) => {
+    const newest = jobs.reduce((a, b) =>
+      (a.metadata.creationTimestamp ?? '') > (b.metadata.creationTimestamp ?? '') ? a : b,
+    );
+    const failed = conditionOf(newest, 'Failed', 'True');
+    if (failed === undefined) return [];
+    const message = `job ${newest.metadata.name} failed: ${failed.message ?? failed.reason}`;
+    return [healthProblem('JobFailed', ownerOf('Job', newest), message, failed.lastTransitionTime)];
+  });
+}
+
+interface Condition {
+  readonly type: string;
+  readonly status: string;
+  readonly reason?: string;
+  readonly message?: string;
+  readonly lastTransitionTime?: string;
+}
+
+function conditionOf({ status }: Job | Workload, type: string, wanted: string): Condition | undefined {
+  const conditions: readonly Condition[] = status?.conditions ?? [];
+  return conditions.find((condition) => condition.type === type && condition.status === wanted);
+}
+
+type TopOwner = (kind: string, object: ApiObject) => ProblemSubject;
+
+/** Follows controller references through ReplicaSets and Jobs. An object without a controller is its own owner. */
+function topOwners(list: ListObjects): TopOwner {
+  const between = new Map<string, ApiObject>(
+    [...list(resources.replicaSets), ...list(resources.jobs)].map((each) => [
+      `${each.metadata.namespace}/${each.metadata.uid}`,
+      each,
+    ]),
+  );
+  const controllerOf = (object: ApiObject | undefined) =>
+    object?.metadata.ownerReferences?.find(({ controller }) => controller === true);
+  return (kind, object) => {
+    const { namespace = '' } = object.metadata;
+    const direct = controllerOf(object);
+    if (direct === undefined) return subjectOf(kind, object);
+    const top = controllerOf(between.get(`${namespace}/${direct.uid}`)) ?? direct;
+    return { kind: top.kind, namespace, name: top.name };
+  };
+}
+
+function subjectOf(kind: string, { metadata: { name = '', namespace = '' } }: ApiObject): ProblemSubject {
+  return { kind, namespace, name };
+}
+
+function keyOf({ kind, name, namespace }: ProblemSubject): string {
+  return `${kind}/${namespace}/${name}`;
+}

@@ -1,0 +1,394 @@
+import { writeFile } from 'node:fs/promises';
+import { type HealthAnswer, type ProblemCode, problemCodes } from '@berth/api';
+import { StoreError } from '@berth/store';
+import { realWorld, type World } from '@berth/world';
+import { expect, test } from 'vitest';
+import { ApiClient as TestClient } from '../../control-plane/test/server/running-server.ts';
+import type { ApiClient } from '../src/client/api-client.ts';
+import { reportSubject, sendHealthReport } from '../src/commands/health-report.ts';
+import { status } from '../src/commands/status.ts';
+import { type ClusterFixture, openCluster, paper } from './cluster-fixture.ts';
+import { EmbeddedServers } from './embedded-servers.ts';
+
+/** A cluster of one server whose clock, disk, heap and store report what the test sets. */
+interface Scene extends ClusterFixture {
+  readonly machine: Machine;
+  create(path: string, body: object): Promise<Named>;
+  setStatus(path: string, status: object): Promise<unknown>;
+}
+
+interface Machine {
+  aheadMs: number;
+  freeBytes: number;
+  heapUsedBytes: number;
+  quarantinedUpTo?: number;
+  damage: readonly string[];
+}
+
+interface Named {
+  readonly metadata: { readonly name: string; readonly uid: string };
+}
+
+const gibibyte = 1024 ** 3;
+const dayMs = 86_400_000;
+
+function shiftedWorld(aheadMs: () => number): World {
+  return { ...realWorld, clock: { ...realWorld.clock, wallMs: () => realWorld.clock.wallMs() + aheadMs() } };
+}
+
+async function openScene(): Promise<Scene> {
+  const machine: Machine = { aheadMs: 0, freeBytes: 50 * gibibyte, heapUsedBytes: 0, damage: [] };
+  const cluster = await openCluster({
+    // Nodes without an agent keep the status that the test gives them.
+    moreFlags: ['--new-leader-grace', '24h'],
+    world: shiftedWorld(() => machine.aheadMs),
+    resources: {
+      disk: async () => ({ freeBytes: machine.freeBytes, totalBytes: 100 * gibibyte }),
+      heap: () => ({ usedBytes: machine.heapUsedBytes, limitBytes: gibibyte }),
+    },
+    storeFaults: () => ({ quarantinedUpTo: machine.quarantinedUpTo, damagedFiles: machine.damage.length }),
+  });
+  const { client } = cluster;
+  const contentType = 'application/merge-patch+json';
+  return {
+    ...cluster,
+    machine,
+    create: (path, body) => client.json({ method: 'POST', path, body }),
+    setStatus: (path, status) =>
+      client.json({ method: 'PATCH', path: `${path}/status`, contentType, body: { status } }),
+  };
+}
+
+const core = '/api/v1/namespaces/default';
+const deployments = '/apis/apps/v1/namespaces/default/deployments';
+const containers = [{ name: 'app', image: 'app:1' }];
+const boundPod = { metadata: { name: 'web' }, spec: { nodeName: 'n1', containers } };
+
+function deployment(spec: object = {}, annotations: object = {}): object {
+  const labels = { app: 'web' };
+  const template = { metadata: { labels }, spec: { containers } };
+  return { metadata: { name: 'web', annotations }, spec: { selector: { matchLabels: labels }, template, ...spec } };
+}
+
+async function podWith(scene: Scene, status: object): Promise<Named> {
+  await scene.create('/api/v1/nodes', { metadata: { name: 'n1' } });
+  const pod = await scene.create(`${core}/pods`, boundPod);
+  await scene.setStatus(`${core}/pods/web`, status);
+  return pod;
+}
+
+async function firstPod({ client }: Scene): Promise<string> {
+  const list = () => client.json<{ readonly items: readonly Named[] }>({ path: `${core}/pods` });
+  await expect.poll(async () => (await list()).items).not.toEqual([]);
+  return `${core}/pods/${(await list()).items[0]?.metadata.name}`;
+}
+
+async function report({ client }: Scene, about: string, spec: object): Promise<void> {
+  const { namespace, subject } = await reportSubject(client, about, undefined);
+  const defaults = { subject, state: 'Critical', ttlSeconds: 60, whenExpired: 'Remove' };
+  await sendHealthReport(client, namespace, 'check', { ...defaults, ...spec });
+}
+
+const crashing = {
+  startTime: '2026-01-01T00:00:00Z',
+  phase: 'Running',
+  containerStatuses: [
+    {
+      ...containers[0],
+      imageID: '',
+      ready: false,
+      restartCount: 3,
+      state: { waiting: { reason: 'CrashLoopBackOff' } },
+      lastState: { terminated: { exitCode: 3, reason: 'Error' } },
+    },
+  ],
+};
+
+/** How each problem is provoked on one server, and the line that `berth status` then prints. */
+const provocations = {
+  NoLeader: [
+    /^! Critical cluster: the servers have no leader: no quorum/,
+    ({ store }) => store.elect({ leaderless: 'no quorum' }),
+  ],
+  WritesFailing: [
+    /^! Critical cluster: a test write failed: .*disk of server-1 is full/,
+    ({ store }) => {
+      store.txn = () => Promise.reject(new StoreError('disk-full', 'the disk of server-1 is full'));
+    },
+  ],
+  AdmissionBlocked: [
+    /^! Critical cluster: admission rejects CREATE of configmaps in namespace default: .*"gate.example.com"/,
+    async (scene) => {
+      const webhook = {
+        name: 'gate.example.com',
+        admissionReviewVersions: ['v1'],
+        sideEffects: 'None',
+        clientConfig: { service: { namespace: 'default', name: 'gate' } },
+        rules: [{ apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['configmaps'] }],
+        objectSelector: { matchLabels: { gated: 'yes' } },
+      };
+      const path = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations';
+      await scene.create(path, { metadata: { name: 'gate' }, webhooks: [webhook] });
+      const metadata = { generateName: 'any-', labels: { gated: 'yes' } };
+      await expect.poll(() => scene.create(`${core}/configmaps`, { metadata }).catch(({ code }) => code)).toBe(500);
+    },
+  ],
+  ServerNotReady: [
+    /^! Warning server server-1: a health check failed: input\/output error/,
+    ({ machine }) =>
+      Object.defineProperty(machine, 'freeBytes', {
+        get() {
+          throw new Error('input/output error');
+        },
+      }),
+  ],
+  ServerDiskLow: [
+    /^! Warning server server-1: the disk of \S+ has 3 MiB of 102400 MiB free/,
+    ({ machine }) => Object.assign(machine, { freeBytes: 3 * 1024 ** 2 }),
+  ],
+  ServerQuarantined: [
+    /^! Warning server server-1: the server does not vote until it has log entry 70/,
+    ({ machine }) => Object.assign(machine, { quarantinedUpTo: 70 }),
+  ],
+  StoreDamaged: [
+    /^! Warning server server-1: 2 files of the store are damaged/,
+    ({ machine }) => Object.assign(machine, { damage: ['a', 'b'] }),
+  ],
+  CertificateExpiring: [
+    /^! Warning server server-1: the server's certificate expires in (?:9|10)d/,
+    ({ machine }) => Object.assign(machine, { aheadMs: 80 * dayMs }),
+  ],
+  ServerMemoryHigh: [
+    /^! Warning server server-1: the heap uses 1000 MiB of 1024 MiB/,
+    ({ machine }) => Object.assign(machine, { heapUsedBytes: 1000 * 1024 ** 2 }),
+  ],
+  APIServiceUnavailable: [
+    /^! Warning apiservice v1.example.com: the API is unavailable: /,
+    (scene) =>
+      scene.create('/apis/apiregistration.k8s.io/v1/apiservices', {
+        metadata: { name: 'v1.example.com' },
+        spec: {
+          group: 'example.com',
+          version: 'v1',
+          groupPriorityMinimum: 1,
+          versionPriority: 1,
+          service: { namespace: 'default', name: 'missing' },
+        },
+      }),
+  ],
+  ZoneDown: [
+    /^! Critical zone eu-1: 0 of 1 nodes are ready/,
+    (scene) =>
+      scene.create('/api/v1/nodes', { metadata: { name: 'n1', labels: { 'topology.kubernetes.io/zone': 'eu-1' } } }),
+  ],
+  NodeNotReady: [
+    /^! Warning node n1: the node is not ready: /,
+    (scene) => scene.create('/api/v1/nodes', { metadata: { name: 'n1' } }),
+  ],
+  NodeCondition: [
+    /^! Warning node n1: DiskPressure: 2 % free \(for /,
+    async (scene) => {
+      await scene.create('/api/v1/nodes', { metadata: { name: 'n1' } });
+      const lastTransitionTime = '2026-01-01T00:00:00Z';
+      const conditions = [{ type: 'DiskPressure', status: 'True', message: '2 % free', lastTransitionTime }];
+      await scene.setStatus('/api/v1/nodes/n1', { conditions });
+    },
+  ],
+  WorkloadUnavailable: [
+    /^! Critical deployment default\/web: 0 of 2 replicas are ready/,
+    (scene) => scene.create(deployments, deployment({ replicas: 2 })),
+  ],
+  ReplicasNotCreated: [
+    /^! Warning deployment default\/web: .*exceeded quota/,
+    async (scene) => {
+      await scene.create(`${core}/resourcequotas`, { metadata: { name: 'none' }, spec: { hard: { pods: '0' } } });
+      await scene.create(deployments, deployment());
+    },
+  ],
+  RolloutStalled: [
+    /^! Warning deployment default\/web: .*timed out progressing/,
+    (scene) => scene.create(deployments, deployment({ progressDeadlineSeconds: 1 })),
+  ],
+  RolledBack: [
+    /^! Warning deployment default\/web: .*revision 1/,
+    async (scene) => {
+      const { client } = scene;
+      const status = { conditions: [{ type: 'Ready', status: 'True' }] };
+      await scene.create('/api/v1/nodes', { metadata: { name: 'n1' }, status });
+      const template = { metadata: { labels: { app: 'web' } }, spec: boundPod.spec };
+      await scene.create(deployments, deployment({ template }, { 'berth.dev/auto-rollback': 'true' }));
+      await scene.setStatus(await firstPod(scene), {
+        phase: 'Running',
+        conditions: [{ type: 'Ready', status: 'True', lastTransitionTime: '2026-01-01T00:00:00Z' }],
+      });
+      const path = `${deployments}/web`;
+      await expect.poll(() => client.json({ path })).toMatchObject({ status: { availableReplicas: 1 } });
+      const body = [{ op: 'replace', path: '/spec/template/spec/containers/0/image', value: 'app:2' }];
+      await client.json({ method: 'PATCH', path, contentType: 'application/json-patch+json', body });
+      await failNewPod(scene);
+    },
+  ],
+  JobFailed: [
+    /^! Warning job default\/export: job export failed: .*backoff limit/,
+    async (scene) => {
+      const spec = { backoffLimit: 0, template: { spec: { restartPolicy: 'Never', containers } } };
+      await scene.create('/apis/batch/v1/namespaces/default/jobs', { metadata: { name: 'export' }, spec });
+      await scene.setStatus(await firstPod(scene), { phase: 'Failed' });
+    },
+  ],
+  PodUnschedulable: [
+    /^! Warning deployment default\/web: pod web-\S+ cannot be scheduled: .* \(and 2 more with this problem\)/,
+    (scene) => scene.create(deployments, deployment({ replicas: 3 })),
+  ],
+  ContainerFailing: [
+    /^! Warning pod default\/web: pod web is not running: CrashLoopBackOff: container app exited with code 3/,
+    (scene) => podWith(scene, crashing),
+  ],
+  PodNotReady: [
+    /^! Warning pod default\/web: pod web is not ready: FailedMount: secret "db" not found \(for /,
+    async (scene) => {
+      const { metadata } = await podWith(scene, { phase: 'Pending' });
+      const involvedObject = { kind: 'Pod', namespace: 'default', name: 'web', uid: metadata.uid };
+      const warning = { type: 'Warning', reason: 'FailedMount', message: 'secret "db" not found' };
+      await scene.create(`${core}/events`, { metadata: { name: 'web.1' }, involvedObject, ...warning });
+      scene.machine.aheadMs = 30_000;
+    },
+  ],
+  PodFailed: [
+    /^! Warning pod default\/web: pod web failed: Evicted/,
+    (scene) => podWith(scene, { phase: 'Failed', reason: 'Evicted' }),
+  ],
+  PodNodeLost: [
+    /^! Warning pod default\/web: pod web is on node n1, which is not reachable/,
+    (scene) => podWith(scene, { phase: 'Running', reason: 'NodeLost' }),
+  ],
+  PodStuckTerminating: [
+    /^! Warning pod default\/web: pod web is terminating: it has the finalizers example.com\/hold/,
+    async (scene) => {
+      await scene.create(`${core}/pods`, {
+        metadata: { name: 'web', finalizers: ['example.com/hold'] },
+        spec: { containers },
+      });
+      await scene.client.json({ method: 'DELETE', path: `${core}/pods/web` });
+      scene.machine.aheadMs = 600_000;
+    },
+  ],
+  ClaimLost: [
+    /^! Critical persistentvolumeclaim default\/data: volume gone no longer exists/,
+    (scene) =>
+      scene.create(`${core}/persistentvolumeclaims`, {
+        metadata: { name: 'data', annotations: { 'pv.kubernetes.io/bind-completed': 'yes' } },
+        spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } }, volumeName: 'gone' },
+      }),
+  ],
+  Reported: [
+    /^! Critical node n1: health report check: the fan has stopped/,
+    (scene) => report(scene, 'node/n1', { message: 'the fan has stopped' }),
+  ],
+  ReportExpired: [
+    /^! Warning deployment default\/web: health report check was not renewed/,
+    async (scene) => {
+      await report(scene, 'deploy/web', { state: 'Healthy', whenExpired: 'Warn' });
+      scene.machine.aheadMs = 120_000;
+    },
+  ],
+} satisfies Partial<Record<ProblemCode, readonly [RegExp, (scene: Scene) => unknown]>>;
+
+async function failNewPod(scene: Scene): Promise<void> {
+  type Pods = { readonly items: readonly (Named & { readonly spec: { readonly containers: typeof containers } })[] };
+  const find = async () =>
+    (await scene.client.json<Pods>({ path: `${core}/pods` })).items.find(
+      ({ spec }) => spec.containers[0]?.image === 'app:2',
+    );
+  await expect.poll(find).toBeDefined();
+  await scene.setStatus(`${core}/pods/${(await find())?.metadata.name}`, crashing);
+}
+
+async function printed(client: ApiClient): Promise<{ readonly exitCode: number; readonly lines: readonly string[] }> {
+  const terminal = paper();
+  return { exitCode: await status(client, terminal), lines: terminal.take().out };
+}
+
+async function expectProblem(client: ApiClient, code: string, line: RegExp): Promise<void> {
+  await expect
+    .poll(() => printed(client))
+    .toEqual({ exitCode: 1, lines: expect.arrayContaining([expect.stringMatching(line)]) });
+  const { problems } = await client.json<HealthAnswer>({ path: '/berth/v1/health' });
+  expect(problems).toContainEqual(expect.objectContaining({ code, action: expect.stringMatching(/\.$/) }));
+}
+
+test.each(Object.entries(provocations))('berth status reports %s', async (code, [line, provoke]) => {
+  await using scene = await openScene();
+  expect(await printed(scene.client)).toMatchObject({ exitCode: 0 });
+  await provoke(scene);
+  await expectProblem(scene.client, code, line);
+});
+
+const onSeveralServers = {
+  SnapshotOverdue: /^! Warning server s2: the last scheduled snapshot failed: /,
+  ServerUnreachable: /^! Warning server s3: s1 cannot reach it at /,
+  QuorumAtRisk: /^! Warning cluster: 2 of 3 voting servers are ready/,
+} satisfies Partial<Record<ProblemCode, RegExp>>;
+
+test('berth status reports the problems of other servers', async () => {
+  await using servers = await EmbeddedServers.open();
+  const first = await servers.start('s1');
+  await first.ready();
+  using client = servers.client('s1');
+  const body = { role: 'server' };
+  const { token } = await client.json<{ readonly token: string }>({ method: 'POST', path: '/berth/v1/tokens', body });
+  const join = ['--join', first.url, '--token', token];
+  const file = servers.dataDir('a-file');
+  await writeFile(file, '');
+  await servers.start('s2', [...join, '--snapshot-dir', `${file}/snapshots`], { world: shiftedWorld(() => 60_000) });
+  await servers.start('s3', join);
+  const roles = async () =>
+    (await client.json<HealthAnswer>({ path: '/berth/v1/health' })).controlPlane.servers.map(({ role }) => role);
+  await expect.poll(roles).toEqual(['leader', 'voter', 'voter']);
+  await servers.stop('s3');
+  for (const [code, line] of Object.entries(onSeveralServers)) await expectProblem(client, code, line);
+});
+
+test('every problem of the health model is provoked by a test', () => {
+  const provoked = [...Object.keys(provocations), ...Object.keys(onSeveralServers)];
+  expect(provoked.toSorted()).toEqual(Object.keys(problemCodes).toSorted());
+});
+
+test('a health check changes no revision, and a report disappears after its time to live', async () => {
+  await using scene = await openScene();
+  await report(scene, 'cluster', { ttlSeconds: 1 });
+  const path = '/apis/berth.dev/v1/namespaces/kube-system/healthreports/check';
+  await expect.poll(() => scene.client.json({ path }).catch(({ code }) => code)).toBe(404);
+  const changedRevision = async (): Promise<boolean> => {
+    const before = scene.store.status().revision;
+    expect(await printed(scene.client)).toMatchObject({ exitCode: 0 });
+    return scene.store.status().revision !== before;
+  };
+  await expect.poll(changedRevision).toBe(false);
+});
+
+test('a user of one namespace sees its problems, but not those of other namespaces, nodes or servers', async () => {
+  await using scene = await openScene();
+  await scene.create('/api/v1/namespaces', { metadata: { name: 'other' } });
+  await scene.create('/api/v1/nodes', { metadata: { name: 'secret-node' } });
+  for (const [namespace, name] of [
+    ['default', 'own-report'],
+    ['other', 'secret-report'],
+  ] as const) {
+    const spec = { subject: { kind: 'Node', name: 'x' }, state: 'Warning', ttlSeconds: 600, whenExpired: 'Remove' };
+    await sendHealthReport(scene.client, namespace, name, spec);
+  }
+  await scene.create('/apis/rbac.authorization.k8s.io/v1/namespaces/default/rolebindings', {
+    metadata: { name: 'ed' },
+    roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: 'view' },
+    subjects: [{ kind: 'User', name: 'ed' }],
+  });
+  const admin = await TestClient.admin(scene.server);
+  const asEd = async (query: Record<string, string>) => {
+    const path = `/berth/v1/health?${new URLSearchParams(query)}`;
+    return JSON.stringify((await admin.send(path, { headers: { 'impersonate-user': 'ed' } })).body);
+  };
+  await expect.poll(() => asEd({ namespace: 'default' })).toContain('own-report');
+  for (const query of [{}, { namespace: 'default' }, { namespace: 'other' }])
+    expect(await asEd(query)).not.toMatch(/secret-|127\.0\.0\.1/);
+});

@@ -1,0 +1,37 @@
+import { clusterHealth } from '@berth/api';
+import type { ServerClients } from '../cluster/server-clients.ts';
+import { ControlPlaneMonitor } from '../health/control-plane-monitor.ts';
+import { healthMetrics } from '../health/health-metrics.ts';
+import { askServerHealth } from '../health/health-rpc.ts';
+import { certificateCheck, diskCheck, memoryCheck, readinessCheck, storeCheck } from '../health/server-checks.ts';
+import type { ServerGround } from './server-ground.ts';
+import type { ServerState } from './server-state.ts';
+
+/** The monitor of the control plane with the checks of this server, and the metric of the health model. */
+export function openHealth(
+  { certificate, metrics, options, resources, trust, world }: ServerGround,
+  { admissionFailures, cache, faults, readiness, self, store }: ServerState,
+  clients: ServerClients,
+  starting: AsyncDisposableStack,
+): ControlPlaneMonitor {
+  const monitor = new ControlPlaneMonitor({
+    store,
+    self,
+    world,
+    observedProblems: () => admissionFailures.problems(),
+    askServer: (server) => askServerHealth(clients, server),
+  });
+  monitor.add(
+    readinessCheck(readiness),
+    diskCheck(resources, options.dataDir),
+    memoryCheck(resources),
+    certificateCheck(
+      () => ({ server: certificate.current.certificate, authority: trust.issuer.certificate }),
+      world.clock,
+    ),
+    ...(faults === undefined ? [] : [storeCheck(faults)]),
+  );
+  const check = async () => clusterHealth((kind) => cache.of(kind).list(), await monitor.check(), world.clock.wallMs());
+  starting.use(healthMetrics(metrics, check));
+  return monitor;
+}

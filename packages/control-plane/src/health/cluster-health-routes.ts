@@ -1,0 +1,74 @@
+import {
+  type ApiObject,
+  type ControlPlaneHealth,
+  clusterHealth,
+  type HealthAnswer,
+  healthKinds,
+  type Kind,
+  type ListObjects,
+} from '@berth/api';
+import { type ObjectCache, type Query, queryText, type Requester } from '@berth/registry';
+import type { Clock } from '@berth/world';
+import type { FastifyInstance } from 'fastify';
+import type { Authorize } from '../http/access.ts';
+import { stateOf } from '../http/request-state.ts';
+import type { ControlPlaneMonitor } from './control-plane-monitor.ts';
+
+export interface ClusterHealthRoutesOptions {
+  readonly cache: Pick<ObjectCache, 'of' | 'revision'>;
+  readonly monitor: Pick<ControlPlaneMonitor, 'check'>;
+  readonly authorize: Authorize;
+  readonly clock: Pick<Clock, 'wallMs'>;
+  readonly clusterId: string;
+  readonly serverName: string;
+}
+
+/** `GET /berth/v1/health[?namespace=NAME]`: the health model, evaluated over the objects that the user may list. It works without a leader. */
+export function clusterHealthRoutes(app: FastifyInstance, options: ClusterHealthRoutesOptions): void {
+  const { authorize, cache, clock, clusterId, monitor, serverName } = options;
+  app.get('/berth/v1/health', async (request): Promise<HealthAnswer> => {
+    const { requester } = stateOf(request);
+    if (requester === undefined) throw new Error('the health route was reached without authentication');
+    const namespace = queryText(request.query as Query, 'namespace');
+    const [{ hidden, list }, controlPlane, { allowed: seesServers }] = await Promise.all([
+      authorizedObjects(options, requester, namespace),
+      monitor.check(),
+      authorize(requester, { verb: 'get', path: '/berth/v1/servers' }),
+    ]);
+    const health = clusterHealth(list, seesServers ? controlPlane : withoutDetails(controlPlane), clock.wallMs());
+    return { clusterId, servedBy: serverName, revision: cache.revision, hidden, ...health };
+  });
+}
+
+async function authorizedObjects(
+  { authorize, cache }: ClusterHealthRoutesOptions,
+  requester: Requester,
+  namespace: string | undefined,
+): Promise<{ readonly list: ListObjects; readonly hidden: readonly string[] }> {
+  const scopeOf = ({ namespaced }: Pick<Kind, 'namespaced'>): string | undefined =>
+    namespaced ? namespace : undefined;
+  const decisions = await Promise.all(
+    healthKinds.map(async (kind) => {
+      const { group, plural, version } = kind;
+      const scope = scopeOf(kind);
+      const resource = { group, version, plural, ...(scope === undefined ? {} : { namespace: scope }) };
+      return [kind.resource, (await authorize(requester, { verb: 'list', path: '', resource })).allowed] as const;
+    }),
+  );
+  const allowed = new Map(decisions);
+  return {
+    list: <T extends ApiObject>(kind: Kind<T>) =>
+      allowed.get(kind.resource) ? cache.of(kind).list(scopeOf(kind)) : [],
+    hidden: decisions.filter(([, isAllowed]) => !isAllowed).map(([resource]) => resource),
+  };
+}
+
+/** Every user learns that writes fail, but names and addresses of servers and webhooks need the permission to list servers. */
+function withoutDetails({ problems }: ControlPlaneHealth): ControlPlaneHealth {
+  const affecting = problems.filter(({ code }) => code === 'NoLeader' || code === 'WritesFailing');
+  const action = "Contact the cluster's administrator.";
+  return {
+    servers: [],
+    problems: affecting.map((problem) => ({ ...problem, message: 'the cluster does not accept writes', action })),
+  };
+}

@@ -1,0 +1,148 @@
+import {
+  type ControlPlaneHealth,
+  clusterSubject,
+  formatTime,
+  type HealthProblem,
+  healthProblem,
+  type ServerHealth,
+  worstState,
+} from '@berth/api';
+import type { MemberAddress, Store } from '@berth/store';
+import { messageOf, type World } from '@berth/world';
+import { serverList } from '../cluster/server-list.ts';
+import { readServerRecords } from '../cluster/server-records.ts';
+import type { ServerCheck } from './server-checks.ts';
+
+export interface ControlPlaneMonitorOptions {
+  readonly store: Pick<Store, 'range' | 'status' | 'txn'>;
+  readonly self: MemberAddress;
+  readonly world: Pick<World, 'clock' | 'timers'>;
+  /** Problems that this server has seen and that are about something else, such as admission. */
+  observedProblems(): readonly HealthProblem[];
+  /** What another server reports of itself. Rejects when the server does not answer in time. */
+  askServer(server: MemberAddress): Promise<readonly HealthProblem[]>;
+}
+
+const writeTimeoutMs = 5_000;
+/** The key is never written: the comparison of the test write always fails. */
+const testKey = '/berth/health/test-write';
+
+/** Checks the control plane on request. Nothing runs while nobody asks. */
+export class ControlPlaneMonitor {
+  readonly #options: ControlPlaneMonitorOptions;
+  readonly #checks: ServerCheck[] = [];
+  readonly #ownSince = new FirstSeen();
+  readonly #clusterSince = new FirstSeen();
+  #running: Promise<ControlPlaneHealth> | undefined;
+
+  constructor(options: ControlPlaneMonitorOptions) {
+    this.#options = options;
+  }
+
+  /** Adds checks of this server. */
+  add(...checks: readonly ServerCheck[]): void {
+    this.#checks.push(...checks);
+  }
+
+  /** The problems of this server, for itself and for the others. */
+  async ownProblems(): Promise<readonly HealthProblem[]> {
+    const { observedProblems, self, world } = this.#options;
+    const subject = { kind: 'Server', name: self.name };
+    const results = await Promise.allSettled(this.#checks.map(async (check) => await check()));
+    const problems = results.flatMap((result) =>
+      result.status === 'fulfilled'
+        ? result.value.map(({ code, message }) => healthProblem(code, subject, message))
+        : [healthProblem('ServerNotReady', subject, `a health check failed: ${messageOf(result.reason)}`)],
+    );
+    return this.#ownSince.dated([...problems, ...observedProblems()], world.clock.wallMs());
+  }
+
+  /** Concurrent callers share one check, so the number of clients does not multiply test writes. */
+  check(): Promise<ControlPlaneHealth> {
+    this.#running ??= this.#check().finally(() => {
+      this.#running = undefined;
+    });
+    return this.#running;
+  }
+
+  async #check(): Promise<ControlPlaneHealth> {
+    const { self, store, world } = this.#options;
+    const members = serverList(store, self);
+    const [writeProblems, records, reports] = await Promise.all([
+      this.#testWrite(),
+      readServerRecords(store),
+      Promise.all(members.map((member) => this.#problemsOf(member))),
+    ]);
+    const { leadership, members: roles } = store.status();
+    const leader = leadership.kind === 'follower' ? leadership.leader.name : leadership.kind === 'leader' && self.name;
+    const servers = members.map(({ apiAddress, name }, position): ServerHealth => {
+      const own = (reports[position] ?? []).filter(({ subject }) => subject.kind === 'Server');
+      const { version = '', zone = '' } = records.find((record) => record.name === name) ?? {};
+      const role = name === leader ? 'leader' : (roles.find((member) => member.name === name)?.role ?? '');
+      const ready = !own.some(({ code }) => code === 'ServerUnreachable' || code === 'ServerNotReady');
+      return { name, state: worstState(own), ready, role, zone, apiAddress, version };
+    });
+    // Without a leader no server is ready, and one problem says so.
+    const reported = reports.flat().filter(({ code }) => leader !== false || code !== 'ServerNotReady');
+    const distinct = new Map(reported.map((each) => [`${each.subject.name} ${each.code} ${each.message}`, each]));
+    const problems = [...writeProblems, ...(leader === false ? [] : quorumProblems(servers)), ...distinct.values()];
+    return { servers, problems: this.#clusterSince.dated(problems, world.clock.wallMs()) };
+  }
+
+  async #problemsOf(member: MemberAddress): Promise<readonly HealthProblem[]> {
+    const { askServer, self } = this.#options;
+    if (member.name === self.name) return await this.ownProblems();
+    try {
+      return await askServer(member);
+    } catch (error) {
+      const message = `${self.name} cannot reach it at ${member.gatewayAddress}: ${messageOf(error)}`;
+      return [healthProblem('ServerUnreachable', { kind: 'Server', name: member.name }, message)];
+    }
+  }
+
+  /** A transaction whose comparison fails is replicated and synced like any other, but changes no key and no revision. */
+  async #testWrite(): Promise<readonly HealthProblem[]> {
+    const { store, world } = this.#options;
+    const { leadership } = store.status();
+    if (leadership.kind === 'leaderless')
+      return [healthProblem('NoLeader', clusterSubject, `the servers have no leader: ${leadership.reason}`)];
+    const timedOut = Promise.withResolvers<never>();
+    using _timer = world.timers.after(writeTimeoutMs, () =>
+      timedOut.reject(new Error(`it was not committed within ${writeTimeoutMs / 1_000} s`)),
+    );
+    const write = store.txn({
+      compare: [{ key: testKey, target: 'version', is: '>', version: 0 }],
+      success: [{ kind: 'put', key: testKey, value: Buffer.from('1') }],
+    });
+    try {
+      await Promise.race([write, timedOut.promise]);
+      return [];
+    } catch (error) {
+      return [healthProblem('WritesFailing', clusterSubject, `a test write failed: ${messageOf(error)}`)];
+    }
+  }
+}
+
+function quorumProblems(servers: readonly ServerHealth[]): readonly HealthProblem[] {
+  const voters = servers.filter(({ role }) => role === 'voter' || role === 'leader');
+  const ready = voters.filter((server) => server.ready).length;
+  if (ready === voters.length || ready > Math.floor(voters.length / 2) + 1) return [];
+  const message = `${ready} of ${voters.length} voting servers are ready; the loss of one more stops all writes`;
+  return [healthProblem('QuorumAtRisk', clusterSubject, message)];
+}
+
+/** Gives problems that have no time of their own the time at which they were first seen without interruption. */
+class FirstSeen {
+  #times = new Map<string, string>();
+
+  dated(problems: readonly HealthProblem[], nowMs: number): readonly HealthProblem[] {
+    const before = this.#times;
+    this.#times = new Map();
+    return problems.map((problem) => {
+      const key = `${problem.code} ${problem.subject.name}`;
+      const since = problem.since ?? before.get(key) ?? formatTime(nowMs);
+      this.#times.set(key, since);
+      return { ...problem, since };
+    });
+  }
+}

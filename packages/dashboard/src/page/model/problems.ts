@@ -1,0 +1,17 @@
+import { type HealthProblem, type Node, nodeProblems, type Pod, standalonePodProblems } from '@berth/api';
+import type { Route } from './route.ts';
+
+/** The server evaluates only the present. For a past moment, the same rules run here over that moment's nodes and pods. */
+export function pastProblems(nodes: readonly Node[], pods: readonly Pod[], atMs: number): readonly HealthProblem[] {
+  return [...nodeProblems(nodes), ...standalonePodProblems(pods, atMs)];
+}
+
+/** The page that shows more about a problem. */
+export function problemTarget({ pod, subject }: HealthProblem): Pick<Route, 'chosen' | 'view'> {
+  const { kind, name, namespace = '' } = subject;
+  if (pod !== undefined) return { view: 'why', chosen: [namespace, pod] };
+  if (kind === 'Node') return { view: 'fleet', chosen: ['node', name] };
+  if (kind === 'Zone') return { view: 'fleet', chosen: [] };
+  const isWorkload = ['Deployment', 'StatefulSet', 'DaemonSet'].includes(kind);
+  return isWorkload ? { view: 'applications', chosen: [kind, namespace, name] } : { view: 'why', chosen: [] };
+}
