@@ -45,6 +45,8 @@ export const agentUsage: string = `usage: berth agent --name NAME --data-dir DIR
   --max-pods N            (default 110)
   --pod-max-pids N        processes and threads of one pod; 0: no limit (default: a quarter
                           of the kernel's limit, at least 4096)
+  --verify-image-credentials
+                          a private image on the node is only for pods with credentials for it
   --image-gc-high-threshold PERCENT
                           of the disk in use, above which unused images are removed
                           (default 85; 100: never)
@@ -92,6 +94,7 @@ export function parseAgentOptions(args: readonly string[]): AgentOptions {
     devices: (values.device ?? []).map(parseDevice),
     podsMax: wholeNumber('--max-pods', values['max-pods'] ?? '110'),
     ...parsePodPids(values['pod-max-pids']),
+    ...(values['verify-image-credentials'] === true ? { verifiesImageCredentials: true } : {}),
     imageCleaning: parseImageCleaning(values),
     metricsListen,
     logLevel: parseLevel(values['log-level'] ?? 'info'),
@@ -141,6 +144,7 @@ function parseFlags(args: readonly string[]) {
         device: { type: 'string', multiple: true },
         'max-pods': { type: 'string' },
         'pod-max-pids': { type: 'string' },
+        'verify-image-credentials': { type: 'boolean' },
         'image-gc-high-threshold': { type: 'string' },
         'image-gc-low-threshold': { type: 'string' },
         'minimum-image-ttl-duration': { type: 'string' },

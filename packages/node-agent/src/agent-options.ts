@@ -35,6 +35,8 @@ export interface AgentOptions {
   readonly podsMax: number;
   /** Processes and threads of one pod; 0 = no limit, absent = a part of the machine's limit. */
   readonly podPidsMax?: number;
+  /** A private image that is on the node is used only by pods that have credentials for it. */
+  readonly verifiesImageCredentials?: boolean;
   readonly imageCleaning: ImageCleaningOptions;
   /** `host:port` on a loopback address; undefined = none. */
   readonly metricsListen: string | undefined;

@@ -1,6 +1,7 @@
 import { messageOf, realWorld } from '@berth/world';
 import { DockerEngine } from './engine/docker-engine.ts';
 import { HostCommands } from './host/host-commands.ts';
+import { processesOfPods } from './host/pod-processes.ts';
 import { IdentityFiles } from './identity/node-identity.ts';
 import { leaveFirewalld } from './network/firewalld.ts';
 import { withdrawForwarding } from './network/forward-rules.ts';
@@ -12,7 +13,7 @@ import { closeLoopback } from './network/node-routes.ts';
 import { SharedFolder } from './network/shared-folder.ts';
 import { readNodeRecord } from './node-record.ts';
 import { type NodeScope, scopeLabels } from './pod/container-identity.ts';
-import { removeFile } from './volume/files/agent-files.ts';
+import { listNames, removeFile } from './volume/files/agent-files.ts';
 import { removeTree } from './volume/files/remove-tree.ts';
 import { MountTool } from './volume/mount-tool.ts';
 import { PodFolders } from './volume/pod-folders.ts';
@@ -45,6 +46,13 @@ export async function cleanup({ nodeName, dataDir, machinePid }: CleanupOptions)
       'Its containers may still be running, so their files and network were kept. Start the container engine and try again';
     throw new Error(`node ${nodeName} was not cleaned up: ${messageOf(cause)}. ${advice}`, { cause });
   });
+  const pids = await processesOfPods(await listNames(folders.own(folders.onDisk)));
+  if (pids.length > 0) {
+    const advice = 'Their files and network were kept. Stop these processes and try again';
+    throw new Error(
+      `node ${nodeName} was not cleaned up: the processes ${pids.join(', ')} of its pods still run, although the container engine does not list them. ${advice}`,
+    );
+  }
   const failures: unknown[] = [];
   const attempt = async (step: () => Promise<unknown>) => {
     try {
@@ -54,7 +62,7 @@ export async function cleanup({ nodeName, dataDir, machinePid }: CleanupOptions)
     }
   };
   await attempt(() => removeNetwork(commands, folders.own(runtimeDir), scope, identity?.settings.podCidr));
-  for (const path of [runtimeDir, folders.onDisk]) {
+  for (const path of [runtimeDir, folders.onDisk, folders.imageVolumes]) {
     await attempt(async () => {
       // Files of others may be mounted there: nothing is removed while they are.
       await mounts.unmountBelow(path);

@@ -6,8 +6,11 @@ import { DeviceBook, type DeviceHolder } from './device/device-book.ts';
 import { ContainerProcesses } from './host/container-processes.ts';
 import { MachineGroups } from './host/machine-groups.ts';
 import { EngineImageProvider } from './image/image-provider.ts';
+import type { ImageUse } from './image/image-use.ts';
+import type { PrivateImages } from './image/private-images.ts';
 import { defaultPodPidsMax } from './node/node-resources.ts';
 import type { NodeNetwork } from './node-network.ts';
+import type { NodeStorage } from './node-storage.ts';
 import type { NodeWorkOptions } from './node-work.ts';
 import type { ContainerTable } from './pod/container-table.ts';
 import type { EventSink, PodPorts } from './pod/pod-ports.ts';
@@ -15,7 +18,6 @@ import { StartLimiter } from './pod/start-limiter.ts';
 import type { HealthChecker } from './probe/health-check.ts';
 import { LifecycleHooks } from './probe/lifecycle-hooks.ts';
 import { ensureSandboxImage } from './sandbox/sandbox-image.ts';
-import type { VolumeAccess } from './volume/files/volume-operations.ts';
 import type { MachinePodFiles } from './volume/pod-files.ts';
 
 /** More starts at once than this per core only make each of them slower. */
@@ -26,7 +28,9 @@ export interface OpenedParts {
   readonly config: ConfigStore;
   readonly network: NodeNetwork;
   readonly files: MachinePodFiles;
-  readonly access: VolumeAccess;
+  readonly storage: NodeStorage;
+  readonly imageUse: ImageUse;
+  readonly privateImages: PrivateImages;
   readonly events: EventSink;
   readonly checker: HealthChecker;
   readonly podOf: (uid: string) => DeviceHolder['pod'];
@@ -61,7 +65,16 @@ export function machinePodPorts(parts: NodeWorkOptions, opened: OpenedParts): Po
     groups: new MachineGroups(machine.commands, engineInfo.groupKeeper),
     devices: new DeviceBook({ inventory: devices, given: (uid) => devicesOfOthers(opened, uid) }),
     served: network.cluster,
-    images: new EngineImageProvider({ engine, defaultRegistry: engineInfo.defaultRegistry, config, events, world }),
+    images: new EngineImageProvider({
+      engine,
+      defaultRegistry: engineInfo.defaultRegistry,
+      config,
+      events,
+      world,
+      privateImages: opened.privateImages,
+      verifiesCredentials: parts.options.verifiesImageCredentials === true,
+      onUse: (imageId) => opened.imageUse.note(imageId),
+    }),
     hooks: new LifecycleHooks({ checker, world, hostIps: () => hostIps }),
     composer: new MachineComposer({
       engine,
@@ -69,7 +82,8 @@ export function machinePodPorts(parts: NodeWorkOptions, opened: OpenedParts): Po
       sandboxImage,
       folders,
       mounts,
-      access: opened.access,
+      access: opened.storage.access,
+      imageVolumes: opened.storage.imageVolumes,
       config,
       groupKeeper: engineInfo.groupKeeper,
       inventory: devices,

@@ -2,14 +2,14 @@ import { mkdir } from 'node:fs/promises';
 import type { World } from '@berth/world';
 import type { AgentOptions } from './agent-options.ts';
 import { type DeviceInventory, deviceInventory } from './device/device-inventory.ts';
-import { DockerEngine } from './engine/docker-engine.ts';
+import { DockerEngine, snapHindrance } from './engine/docker-engine.ts';
 import type { Engine, EngineInfo } from './engine/engine.ts';
 import { messageOf } from './engine/engine-error.ts';
 import { HostCommands } from './host/host-commands.ts';
 import { ensureRuntimeFolder } from './host/runtime-folder.ts';
 import type { Log } from './logging/log.ts';
 import { NftTool } from './network/nft-tool.ts';
-import { machinePidsMax } from './node/machine-facts.ts';
+import { imageDirectoryOf, machinePidsMax } from './node/machine-facts.ts';
 import { MountTool } from './volume/mount-tool.ts';
 import { PodFolders } from './volume/pod-folders.ts';
 
@@ -22,6 +22,8 @@ export interface Machine {
   readonly mounts: MountTool;
   readonly nft: NftTool;
   readonly devices: DeviceInventory;
+  /** Where the engine keeps images. */
+  readonly imageDirectory: string;
   /** The kernel's limit for processes and threads. */
   readonly pidsMax: number;
 }
@@ -47,8 +49,10 @@ export async function openMachine(
   await ensureRuntimeFolder(folders, mounts, runtimeDir);
   const engine = new DockerEngine({ socketPath: engineSocket, filePrefix: commands.filePrefix, world });
   const engineInfo = await waitForEngine(engine, world, log, signal);
-  if (engineInfo.hindrances.length > 0)
-    throw new Error(`the container engine at ${engineSocket} cannot run pods: ${engineInfo.hindrances.join('; ')}`);
+  // The snap does see some other directories, such as /home.
+  const hindrances = engineInfo.hindrances.filter((text) => text !== snapHindrance || dataDir.startsWith('/var/lib/'));
+  if (hindrances.length > 0)
+    throw new Error(`the container engine at ${engineSocket} cannot run pods: ${hindrances.join('; ')}`);
   const nft = new NftTool(commands, folders.own(runtimeDir));
   const devices = await deviceInventory({
     named: options.devices,
@@ -56,7 +60,18 @@ export async function openMachine(
     filePrefix: commands.filePrefix,
     onMissing: ({ resource }, path) => log.warn({ resource, path }, 'a device of --device is not there: not offered'),
   });
-  return { engine, engineInfo, commands, folders, mounts, nft, devices, pidsMax: await machinePidsMax() };
+  const imageDirectory = await imageDirectoryOf(engineInfo, commands.filePrefix);
+  return {
+    engine,
+    engineInfo,
+    commands,
+    folders,
+    mounts,
+    nft,
+    devices,
+    imageDirectory,
+    pidsMax: await machinePidsMax(),
+  };
 }
 
 async function waitForEngine(engine: Engine, world: World, log: Log, signal: AbortSignal): Promise<EngineInfo> {

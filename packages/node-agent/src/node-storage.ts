@@ -7,14 +7,17 @@ import type { Log } from './logging/log.ts';
 import type { Machine } from './machine.ts';
 import type { EventSink } from './pod/pod-ports.ts';
 import type { ReportQueue } from './session/report-queue.ts';
-import type { VolumeAccess } from './volume/files/volume-operations.ts';
 import { VolumeWorker } from './volume/files/volume-worker.ts';
 import { FolderQuota } from './volume/folder-quota.ts';
 import { FolderVolumes } from './volume/folder-volumes.ts';
+import { ImageVolumes } from './volume/image-volumes.ts';
+import { VolumeDisk } from './volume/volume-disk.ts';
 import { VolumeMounter } from './volume/volume-mounter.ts';
 
 export interface NodeStorageOptions extends Pick<DriverMounterOptions, 'onDue' | 'tokens'> {
-  readonly machine: Pick<Machine, 'commands' | 'folders' | 'mounts'>;
+  readonly machine: Pick<Machine, 'commands' | 'engine' | 'folders' | 'mounts'>;
+  /** Of every container of this node. */
+  readonly labels: Readonly<Record<string, string>>;
   readonly kubeletDir: string;
   readonly config: ConfigView;
   readonly reports: Pick<ReportQueue, 'drivers' | 'expansion' | 'folder'>;
@@ -27,7 +30,9 @@ export interface NodeStorageOptions extends Pick<DriverMounterOptions, 'onDue' |
 
 /** What this node has of volumes that outlive pods. */
 export interface NodeStorage extends Disposable {
-  readonly access: VolumeAccess;
+  readonly access: VolumeWorker;
+  readonly disk: VolumeDisk;
+  readonly imageVolumes: ImageVolumes;
   readonly folderVolumes: FolderVolumes;
   readonly drivers: DriverMounter;
   readonly mounter: VolumeMounter;
@@ -37,8 +42,11 @@ export async function openNodeStorage(options: NodeStorageOptions): Promise<Node
   const { config, events, kubeletDir, log, machine, onDrivers, onDue, reports, tokens, world } = options;
   const { folders, mounts } = machine;
   const access = new VolumeWorker({ world });
+  const disk = new VolumeDisk(folders, world.timers);
   const folderVolumes = new FolderVolumes({
     folders,
+    disk,
+    access,
     quota: new FolderQuota(machine.commands),
     world,
     log,
@@ -56,7 +64,7 @@ export async function openNodeStorage(options: NodeStorageOptions): Promise<Node
   });
   await registry.open();
   const drivers = new DriverMounter({
-    volumes: new DriverVolumes({ folders, drivers: registry, kubeletDir }),
+    volumes: new DriverVolumes({ folders, mounts, drivers: registry, kubeletDir }),
     config,
     tokens,
     world,
@@ -65,6 +73,8 @@ export async function openNodeStorage(options: NodeStorageOptions): Promise<Node
   });
   return {
     access,
+    disk,
+    imageVolumes: new ImageVolumes({ ...machine, labels: options.labels }),
     folderVolumes,
     drivers,
     mounter: new VolumeMounter({ folders, mounts, access, config, folderVolumes, drivers, events }),

@@ -1,5 +1,6 @@
 import { cpus, loadavg } from 'node:os';
 import { join } from 'node:path';
+import { isFinalPhase, type Pod } from '@berth/api';
 import type { World } from '@berth/world';
 import type { AgentOptions } from './agent-options.ts';
 import { ConfigStore } from './container/config-store.ts';
@@ -8,19 +9,22 @@ import { endStrays } from './host/stray-processes.ts';
 import type { NodeIdentity } from './identity/node-identity.ts';
 import { ImageCleaner } from './image/image-cleaner.ts';
 import { ImageUse } from './image/image-use.ts';
+import { PrivateImages } from './image/private-images.ts';
 import type { Log } from './logging/log.ts';
 import type { Machine } from './machine.ts';
-import { machinePodPorts } from './machine-pod-ports.ts';
+import { machinePodPorts, type OpenedParts } from './machine-pod-ports.ts';
 import type { AgentGauges, AgentMetrics } from './metrics/agent-metrics.ts';
 import { diskSpace } from './node/machine-facts.ts';
 import { type NodeFacts, nodeStatus } from './node/node-status.ts';
-import { NodeWatch } from './node/node-watch.ts';
+import type { NodeWatch } from './node/node-watch.ts';
+import { openNodeWatch } from './node-health.ts';
 import { NodeNetwork, type NodeNetworkOptions } from './node-network.ts';
 import { type NodeStorage, openNodeStorage } from './node-storage.ts';
-import type { NodeScope } from './pod/container-identity.ts';
+import { type NodeScope, scopeLabels } from './pod/container-identity.ts';
 import { ContainerTable } from './pod/container-table.ts';
 import { isMember, type ObservedContainer } from './pod/observed-container.ts';
 import { PodKeeper } from './pod/pod-keeper.ts';
+import { specifiedContainers } from './pod/pod-situation.ts';
 import { MachineHealthChecker } from './probe/health-check.ts';
 import { NodeProber } from './probe/node-prober.ts';
 import { EventReports } from './session/event-reports.ts';
@@ -81,6 +85,7 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
   // The table is opened first, and tells of changes before the rest stands.
   const late: { work?: NodeWork } = {};
   const imageUse = await ImageUse.open(join(options.dataDir, 'images.json'), world, log);
+  const privateImages = await PrivateImages.open(join(options.dataDir, 'private-images.json'), machine.engine, log);
   const containers = await ContainerTable.open({
     engine: machine.engine,
     world,
@@ -110,6 +115,7 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
   });
   const storage = await openNodeStorage({
     machine,
+    labels: scopeLabels(scope),
     kubeletDir: options.kubeletDir,
     config,
     reports,
@@ -121,14 +127,26 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
     log,
   });
   const files = openFiles(parts, network, config, { storage, tokens, certificates });
-  const { keeper, prober } = openPods(parts, { containers, config, network, files, reports, access: storage.access });
-  const watch = openWatch(parts, reports);
+  const { keeper, prober } = openPods(parts, {
+    containers,
+    config,
+    network,
+    files,
+    reports,
+    storage,
+    imageUse,
+    privateImages,
+  });
+  const watch = openNodeWatch(parts, storage, (health) =>
+    reports.nodeStatus({ status: Buffer.from(JSON.stringify(nodeStatus(parts.facts, health))) }),
+  );
   const cleaner = new ImageCleaner({
     ...options.imageCleaning,
     engine: machine.engine,
     use: imageUse,
     usedNow: () => imagesOf(containers.existing()),
-    disk: () => diskSpace(machine.folders.own(machine.engineInfo.rootDirectory)),
+    wanted: () => keeper.pods().flatMap(imageReferences),
+    disk: () => diskSpace(machine.folders.own(machine.imageDirectory)),
     world,
     log,
     onRemoved: () => parts.metrics.imagesRemoved.inc(),
@@ -205,6 +223,12 @@ function runningPods(keeper: PodKeeper): readonly AddressedPod[] {
     .flatMap(({ pod, status: { phase, podIP = '' } }) => (phase === 'Running' ? [{ pod, address: podIP }] : []));
 }
 
+function imageReferences(pod: Pod): readonly string[] {
+  if (isFinalPhase(pod.status?.phase)) return [];
+  const ofVolumes = (pod.spec.volumes ?? []).flatMap(({ image }) => image?.reference ?? []);
+  return [...specifiedContainers(pod).flatMap(({ spec }) => spec.image ?? []), ...ofVolumes];
+}
+
 /** Without those of sandboxes: their image is made when it is missing. */
 function imagesOf(containers: readonly ObservedContainer[]): readonly string[] {
   return containers.filter(isMember).map(({ imageId }) => imageId);
@@ -249,6 +273,7 @@ function openFiles(
     tokens,
     certificates,
     access: storage.access,
+    imageVolumes: storage.imageVolumes,
     mounter: storage.mounter,
     drivers: storage.drivers,
     // No file of a volume may tell the pod's address (core/v1 DownwardAPIVolumeFile).
@@ -258,12 +283,7 @@ function openFiles(
   });
 }
 
-interface PodParts {
-  readonly containers: ContainerTable;
-  readonly config: ConfigStore;
-  readonly network: NodeNetwork;
-  readonly files: MachinePodFiles;
-  readonly access: NodeStorage['access'];
+interface PodParts extends Omit<OpenedParts, 'checker' | 'events' | 'podOf'> {
   readonly reports: ReportQueue;
 }
 
@@ -301,13 +321,4 @@ function openPods(
     onPass: (situation) => prober.follow(situation),
   });
   return { keeper, prober };
-}
-
-function openWatch({ options, machine, facts, world }: NodeWorkOptions, reports: ReportQueue): NodeWatch {
-  return new NodeWatch({
-    engine: machine.engine,
-    world,
-    diskPath: machine.folders.own(options.dataDir),
-    onChange: (health) => reports.nodeStatus({ status: Buffer.from(JSON.stringify(nodeStatus(facts, health))) }),
-  });
 }

@@ -92,9 +92,15 @@ test.each([
     message: 'must be one of trace, debug, info, warn, error, silent, got "loud"',
   },
   { args: [...least, '--max-pods', '0'], message: '--max-pods must be a whole number from 1, got "0"' },
+  { args: [...least, '--pod-max-pids', '9999999'], message: 'must be a whole number from 0 (no limit) to 4194304' },
   { args: [...least, '--colour'], message: "Unknown option '--colour'" },
 ])('$args is refused: $message', ({ args, message }) => {
   expect(() => parseAgentOptions(args)).toThrow(message);
+});
+
+test('the hardening flags reach the options', () => {
+  const options = parseAgentOptions([...least, '--pod-max-pids', '0', '--verify-image-credentials']);
+  expect(options).toMatchObject({ podPidsMax: 0, verifiesImageCredentials: true });
 });
 
 test('two agents of one name have runtime directories of their own', () => {

@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { mkdir, mkdtempDisposable, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,6 +8,7 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { commonVersion } from '../src/engine/docker-connection.ts';
 import { DockerEngine, hindrancesOf } from '../src/engine/docker-engine.ts';
 import { drainProgress } from '../src/engine/docker-images.ts';
+import { imageDirectoryOf } from '../src/node/machine-facts.ts';
 
 /** An engine's socket where every request is handled by `answer`, or by nobody. */
 async function engineSocket(answer: (path: string) => object | undefined) {
@@ -62,6 +65,56 @@ test('an engine that maps users or runs without root is refused with what to do'
   expect(hindrancesOf(['name=apparmor', 'name=seccomp,profile=default', 'name=cgroupns'])).toEqual([]);
   expect(hindrancesOf(['name=userns'])[0]).toContain('userns-remap');
   expect(hindrancesOf(['name=rootless'])[0]).toContain('without root');
+});
+
+async function infoOf(info: object) {
+  await using socket = await engineSocket((path) => (path.endsWith('/version') ? { ApiVersion: '1.41' } : info));
+  return await new DockerEngine({ socketPath: socket.socketPath, world: realWorld }).info();
+}
+
+test('the snap of Docker is refused with what to do', async () => {
+  const { hindrances } = await infoOf({ DockerRootDir: '/var/snap/docker/common/var-lib-docker' });
+  expect(hindrances).toEqual([expect.stringContaining('it is the snap of Docker')]);
+});
+
+const snapshotter = { DriverStatus: [['driver-type', 'io.containerd.snapshotter.v1']] };
+
+test.each([
+  [{ DriverStatus: [['Backing Filesystem', 'extfs']] }, '', '/data/docker'],
+  [snapshotter, '[plugins.x]\nroot = "/other"', '/var/lib/containerd'],
+  [snapshotter, 'version = 2\n# root = "/old"\nroot = "/data/containerd"', '/data/containerd'],
+  [{ ...snapshotter, Containerd: { Address: '/var/run/docker/containerd/containerd.sock' } }, '', '/data/docker'],
+])('an engine with %j and the containerd configuration %j keeps its images in %s', async (info, config, wanted) => {
+  await using root = await mkdtempDisposable(join(tmpdir(), 'berth-containerd-'));
+  await mkdir(join(root.path, 'etc/containerd'), { recursive: true });
+  await writeFile(join(root.path, 'etc/containerd/config.toml'), config);
+  expect(await imageDirectoryOf(await infoOf({ DockerRootDir: '/data/docker', ...info }), root.path)).toBe(wanted);
+});
+
+test('lines that the engine only repeats are not progress of a pull', async () => {
+  const line = (id: string, current: number) => Buffer.from(`${JSON.stringify({ id, progressDetail: { current } })}\n`);
+  async function* progress() {
+    yield* [line('a', 1), line('b', 1), line('a', 1), line('b', 1), line('a', 2), line('b', 1)];
+  }
+  let count = 0;
+  await drainProgress(progress(), () => count++);
+  expect(count).toBe(3);
+});
+
+test('a cancelled pull closes its connection to the engine', async () => {
+  await using root = await mkdtempDisposable(join(tmpdir(), 'berth-pull-'));
+  const socketPath = join(root.path, 'socket');
+  const closed = Promise.withResolvers<void>();
+  await using server = createServer((_request, response) => {
+    response.on('close', closed.resolve).write('{"id":"a","status":"Downloading"}\n');
+  });
+  await once(server.listen(socketPath), 'listening');
+  const cancel = new AbortController();
+  const watcher = { signal: cancel.signal, onProgress: () => cancel.abort() };
+  await expect(
+    new DockerEngine({ socketPath, world: realWorld }).pullImage('web', undefined, watcher),
+  ).rejects.toThrow();
+  await closed.promise;
 });
 
 test.each([

@@ -20,6 +20,7 @@ import { directAccess } from '../src/volume/files/volume-operations.ts';
 import { FolderQuota } from '../src/volume/folder-quota.ts';
 import { FolderVolumes } from '../src/volume/folder-volumes.ts';
 import { PodFolders } from '../src/volume/pod-folders.ts';
+import { VolumeDisk } from '../src/volume/volume-disk.ts';
 
 let dataDir: string;
 let reports: agentV1.FolderReport[];
@@ -29,9 +30,12 @@ beforeEach(() => {
   dataDir = mkdtempSync(join(tmpdir(), 'berth-folders-'));
   reports = [];
   limits = [];
+  const folders = new PodFolders({ root: '', dataDir, runtimeDir: join(dataDir, 'run') });
   volumes = new FolderVolumes({
+    access: directAccess(),
+    disk: new VolumeDisk(folders, realWorld.timers),
     quota: { limit: async (_path, bytes) => void limits.push(bytes) },
-    folders: new PodFolders({ root: '', dataDir, runtimeDir: join(dataDir, 'run') }),
+    folders,
     world: realWorld,
     log: pino({ level: 'silent' }),
     report: (report) => reports.push(report),
@@ -69,7 +73,7 @@ test('what is ordered to be removed is gone, and said to be, also the second tim
   writeFileSync(join((await volumes.open(volume('pvc-1'))).path, 'data'), 'x');
   await volumes.open(volume('pvc-2'));
   for (let time = 0; time < 2; time += 1) await volumes.remove({ name: 'v', uid: 'u', folder: 'pvc-1' });
-  expect(readdirSync(join(dataDir, 'volumes'))).toEqual(['pvc-2']);
+  expect(readdirSync(join(dataDir, 'volumes'))).toEqual(['.berth-volumes', 'pvc-2']);
   expect(reports.slice(-2)).toEqual([
     { name: 'v', uid: 'u', gone: true },
     { name: 'v', uid: 'u', gone: true },

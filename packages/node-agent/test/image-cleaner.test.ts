@@ -39,6 +39,7 @@ async function nodeWithImages(change: Partial<ImageCleanerOptions> = {}) {
     lowPercent: 75,
     minimumAgeMs: 2 * minute,
     usedNow: () => [],
+    wanted: () => [],
     disk: async () => {
       const left = (await engine.listImages()).filter(({ names }) => ours.has(names[0] ?? '')).length;
       return { totalBytes: 100, freeBytes: 40 - 10 * left };
@@ -51,6 +52,25 @@ async function nodeWithImages(change: Partial<ImageCleanerOptions> = {}) {
   const images = async () => (await engine.listImages()).map(({ names }) => names[0]);
   return { world, engine, use, cleaner, images, idOf, removed };
 }
+
+test('an image that a pod of the node names is kept, although it has no container yet', async () => {
+  const { world, cleaner, images } = await nodeWithImages({ wanted: () => ['old'] });
+  await world.advance(5 * minute);
+  await cleaner.look();
+  expect(await images()).toEqual(['old', 'theirs']);
+});
+
+test('an image that can be pulled again is removed before an older one that cannot', async () => {
+  const { world, cleaner, engine, images } = await nodeWithImages({ lowPercent: 80 });
+  const listImages = engine.listImages.bind(engine);
+  engine.listImages = async () =>
+    (await listImages()).map((each) =>
+      each.names[0] === 'middle' ? { ...each, names: ['middle', 'middle@sha256:1'] } : each,
+    );
+  await world.advance(5 * minute);
+  await cleaner.look();
+  expect(await images()).toEqual(['old', 'new', 'theirs']);
+});
 
 test('a disk that is too full is relieved of the images unused for longest, and of no more than it takes', async () => {
   const { world, cleaner, images, removed } = await nodeWithImages();

@@ -10,12 +10,16 @@ import { silentLog } from '../src/logging/log.ts';
 import { readNodeRecord, writeNodeRecord } from '../src/node-record.ts';
 import { Checkpoint } from '../src/session/checkpoint.ts';
 import { makeEmptyDir } from '../src/volume/empty-dir.ts';
+import { directAccess } from '../src/volume/files/volume-operations.ts';
 import { FolderVolumes } from '../src/volume/folder-volumes.ts';
 import type { MountTool } from '../src/volume/mount-tool.ts';
 import { PodFolders } from '../src/volume/pod-folders.ts';
+import { VolumeDisk } from '../src/volume/volume-disk.ts';
 import { FakeWorld } from './support/fake-world.ts';
 import { failing, intercept, killedAt } from './support/file-faults.ts';
 import { driverMount } from './support/storage-driver.ts';
+
+const mounts = { isMounted: async () => false };
 
 let folder: string;
 let folders: PodFolders;
@@ -48,7 +52,7 @@ function driverVolumes(): DriverVolumes {
     nodeUnstageVolume: answer('unstage'),
   };
   const driver = { node, capabilities: new Set([csiV1.RPC_Type.STAGE_UNSTAGE_VOLUME]) } as unknown as StorageDriver;
-  return new DriverVolumes({ folders, drivers: { find: () => driver }, kubeletDir: join(folder, 'kubelet') });
+  return new DriverVolumes({ folders, mounts, drivers: { find: () => driver }, kubeletDir: join(folder, 'kubelet') });
 }
 
 test.each(['readdir', 'readFile'] as const)(
@@ -115,12 +119,21 @@ test('everybody may write into the folder of a persistent volume, also when an a
     metadata: { name: 'v' },
     spec: { csi },
   };
+  const world = new FakeWorld();
   const quota = { limit: async () => undefined };
   const open = () =>
-    new FolderVolumes({ folders, quota, world: new FakeWorld(), log: silentLog, report: () => undefined }).open(volume);
-  await killedAt('chmod', '', open);
+    new FolderVolumes({
+      folders,
+      quota,
+      world,
+      access: directAccess(),
+      disk: new VolumeDisk(folders, world.timers),
+      log: silentLog,
+      report: () => undefined,
+    }).open(volume);
+  await killedAt('chmod', '/proc/self/fd', open);
   expect(statSync((await open()).path).mode & 0o777).toBe(0o777);
-  expect(readdirSync(folders.persistent)).toEqual(['v']);
+  expect(readdirSync(folders.persistent)).toEqual(['.berth-volumes', 'v']);
 });
 
 test('an entry of the checkpoint may be named like the unfinished file of another', async () => {

@@ -4,17 +4,31 @@ import { type NodeHealth, nodeStatus } from '../src/node/node-status.ts';
 
 function statusOf(health: Partial<NodeHealth>) {
   const facts = { name: 'n1', labels: {}, taints: [], addresses: [], capacity: {}, allocatable: {}, runtimes: [] };
-  const well = { engineAnswers: true, memoryPressure: false, diskPressure: false, images: [] };
+  const well = { engineAnswers: true, problems: {}, images: [] };
   return nodeStatus({ ...facts, system: {} as NodeSystemInfo }, { ...well, ...health });
 }
 
-test.each<[Partial<NodeHealth>, readonly string[]]>([
-  [{}, ['MemoryPressure False', 'DiskPressure False', 'PIDPressure False']],
-  [{ memoryPressure: true }, ['MemoryPressure True', 'DiskPressure False', 'PIDPressure False']],
-  [{ diskPressure: true }, ['MemoryPressure False', 'DiskPressure True', 'PIDPressure False']],
-  [{ engineAnswers: false }, ['MemoryPressure False', 'DiskPressure False', 'PIDPressure False', 'Ready False']],
-])('a node with %j says %j', (health, wanted) => {
-  expect(statusOf(health).conditions?.map(({ status, type }) => `${type} ${status}`)).toEqual(wanted);
+const problem = { reason: 'Some', message: 'do this' };
+const types = [
+  'MemoryPressure',
+  'DiskPressure',
+  'PIDPressure',
+  'FileSystemUnresponsive',
+  'VolumesUnavailable',
+  'OrphanedVolumes',
+];
+
+test('a healthy node reports every problem as False, so that earlier reports end', () => {
+  expect(statusOf({}).conditions).toMatchObject(types.map((type) => ({ type, status: 'False' })));
+});
+
+test.each(types)('the problem %s is a condition with the status True', (type) => {
+  const { conditions = [] } = statusOf({ problems: { [type]: problem } });
+  expect(conditions.filter(({ status }) => status === 'True')).toEqual([{ type, status: 'True', ...problem }]);
+});
+
+test('a node whose engine does not answer is not ready', () => {
+  expect(statusOf({ engineAnswers: false }).conditions?.at(-1)).toMatchObject({ type: 'Ready', status: 'False' });
 });
 
 test('a node names its 50 largest images that have a name, in whatever order the engine lists them', () => {

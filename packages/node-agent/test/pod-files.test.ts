@@ -25,6 +25,7 @@ function openFiles(root: string) {
     folders,
     sources: { config },
     mounts: { unmountBelow: note('unmount') },
+    imageVolumes: { removeUnused: async () => undefined },
     drivers: { release: note('release drivers') },
     tokens: { forVolume, forget: note('forget tokens') },
     certificates: { forVolume, forget: note('forget certificates') },

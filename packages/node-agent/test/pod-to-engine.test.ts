@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Container, Pod, PodSpec, Volume, VolumeMount } from '@berth/api';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { ConfigStore } from '../src/container/config-store.ts';
 import { MachineComposer } from '../src/container/machine-composer.ts';
 import { dockerContainerBody } from '../src/engine/docker-container-body.ts';
@@ -12,6 +12,8 @@ import type { MountTool } from '../src/volume/mount-tool.ts';
 import { PodFolders } from '../src/volume/pod-folders.ts';
 import { aPod, scope } from './support/fake-node.ts';
 import { FakeWorld } from './support/fake-world.ts';
+
+const features = ['apparmor', 'seccomp'];
 
 let root: string;
 let composer: MachineComposer;
@@ -30,8 +32,9 @@ beforeAll(async () => {
     nodeMemoryBytes: 2 ** 34,
     groupKeeper: 'cgroupfs',
     inventory: new Map(),
-    profiles: { seccompDirectory: root, features: ['apparmor', 'seccomp'] },
+    profiles: { seccompDirectory: root, features },
     podPidsMax: 6000,
+    imageVolumes: { prepare: async () => undefined },
     clusterDomain: () => 'cluster.local',
     services: () => [],
     facts: () => ({ nodeName: 'n1', hostIps: ['192.0.2.1'], allocatable: {} }),
@@ -186,6 +189,7 @@ test.each<[Omit<Volume, 'name'>, Partial<VolumeMount>, object]>([
   [{ configMap: { name: 'c' } }, { readOnly: false }, { Source: onDisk, ReadOnly: true }],
   [{ downwardAPI: {} }, {}, { Source: onDisk, ReadOnly: true }],
   [{ secret: { secretName: 's' } }, {}, { Source: inMemory, ReadOnly: true }],
+  [{ image: { reference: 'files' } }, {}, { Source: onDisk, ReadOnly: true }],
   [{ projected: {} }, {}, { Source: inMemory, ReadOnly: true }],
   [{ persistentVolumeClaim: { claimName: 'c' } }, {}, { ReadOnly: false }],
   [{ persistentVolumeClaim: { claimName: 'c', readOnly: true } }, {}, { ReadOnly: true }],
@@ -198,6 +202,25 @@ test.each<[Omit<Volume, 'name'>, Partial<VolumeMount>, object]>([
   );
   const path = join('/', mount.mountPath ?? 'data');
   expect(HostConfig?.Mounts?.filter(({ Target }) => Target === path)).toMatchObject([wanted]);
+});
+
+test('under SELinux the engine labels the files of the agent, and no path of the machine or of a server', async () => {
+  features.push('selinux');
+  onTestFinished(() => void features.pop());
+  const volumes = [
+    { name: 'v', secret: { secretName: 's' } },
+    { name: 'host', hostPath },
+    { name: 'nfs', nfs: { server: 's', path: '/' } },
+    { name: 'claim', persistentVolumeClaim: { claimName: 'of-a-driver' } },
+  ];
+  const { HostConfig } = await bodyOf(
+    { volumeMounts: volumes.map(({ name }) => ({ name, mountPath: `/${name}` })) },
+    { volumes },
+  );
+  expect(HostConfig?.Mounts?.map(({ Target }) => Target)).toEqual(['/host', '/nfs', '/claim']);
+  expect(HostConfig?.Binds).toEqual(
+    expect.arrayContaining([`${inMemory}:/v:ro,z`, '/disk/pods/u1/etc/hosts:/etc/hosts:rw,z']),
+  );
 });
 
 const sysctls = ['kernel.shm_rmid_forced', 'net.ipv4.tcp_syncookies'].map((name) => ({ name, value: '1' }));

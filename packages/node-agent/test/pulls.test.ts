@@ -1,22 +1,37 @@
-import { expect, test } from 'vitest';
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
 import { ConfigStore } from '../src/container/config-store.ts';
-import type { RegistryCredentials } from '../src/engine/engine.ts';
+import type { PullWatcher, RegistryCredentials } from '../src/engine/engine.ts';
 import { EngineError } from '../src/engine/engine-error.ts';
 import { FakeEngine } from '../src/engine/fake-engine.ts';
-import { EngineImageProvider } from '../src/image/image-provider.ts';
-import { aPod } from './support/fake-node.ts';
+import { EngineImageProvider, type EngineImageProviderOptions } from '../src/image/image-provider.ts';
+import { PrivateImages } from '../src/image/private-images.ts';
+import { silentLog } from '../src/logging/log.ts';
+import { aPod, FakeNode } from './support/fake-node.ts';
 import { FakeWorld } from './support/fake-world.ts';
 
 /** Its registry lets in those who are named, and everybody while nobody is. */
 class GuardedEngine extends FakeEngine {
   readonly pulledAs: string[] = [];
   users: readonly string[] = [];
+  /** Pulls of images whose name begins with `stalled`, which never end. */
+  readonly stalled: PullWatcher[] = [];
+  /** A pull returns only after this, although its image is there. */
+  answer: Promise<void> = Promise.resolve();
 
-  override async pullImage(reference: string, credentials: RegistryCredentials | undefined): Promise<void> {
+  override async pullImage(
+    reference: string,
+    credentials: RegistryCredentials | undefined,
+    watcher?: PullWatcher,
+  ): Promise<void> {
+    if (reference.startsWith('stalled') && watcher !== undefined) await new Promise(() => this.stalled.push(watcher));
     const user = credentials?.username ?? 'nobody';
     this.pulledAs.push(user);
     if (this.users.length > 0 && !this.users.includes(user)) throw new EngineError('registry', `${user} is denied`);
     await super.pullImage(reference, credentials);
+    await this.answer;
   }
 }
 
@@ -31,7 +46,11 @@ function openNode() {
   }
   const told: string[] = [];
   const events = { tell: (_pod: unknown, { reason }: { readonly reason: string }) => void told.push(reason) };
-  const images = new EngineImageProvider({ engine, defaultRegistry: 'images.example', config, events, world });
+  const options = { engine, defaultRegistry: 'images.example', config, events, world };
+  let images = new EngineImageProvider(options);
+  const restart = (more: Partial<EngineImageProviderOptions>) => {
+    images = new EngineImageProvider({ ...options, ...more });
+  };
   const ensure = (image: string, imagePullPolicy: string, ...secrets: readonly string[]): Promise<string> => {
     const pod = aPod({ imagePullSecrets: secrets.map((name) => ({ name })) });
     return images
@@ -41,7 +60,7 @@ function openNode() {
         (error: { readonly reason?: string; readonly message: string }) => error.reason ?? error.message,
       );
   };
-  return { engine, ensure, told };
+  return { engine, ensure, images, restart, told, world };
 }
 
 test.each([
@@ -94,4 +113,104 @@ test('a fault of the engine is not blamed on the registry', async () => {
   const { engine, ensure } = openNode();
   engine.failNext('pullImage', new EngineError('unreachable', 'the engine does not answer'));
   expect(await ensure('there', 'Always', 'ann', 'bob')).toBe('the engine does not answer');
+});
+
+test('a missing pull secret is reported, and the pull is tried without it', async () => {
+  const { ensure, told } = openNode();
+  expect(await ensure('there', 'Always', 'ann', 'nobody-has-this')).toBe('ready');
+  expect(told).toEqual(['FailedToRetrieveImagePullSecret', 'Pulling', 'Pulled']);
+});
+
+test('pulls without progress fail after five minutes and make way for others; a slow pull goes on', async () => {
+  const { engine, ensure, world } = openNode();
+  const outcomes: string[] = [];
+  for (const image of ['stalled-1', 'stalled-2', 'stalled-3', 'there'])
+    void ensure(image, 'Always', 'ann', 'bob').then((outcome) => outcomes.push(`${image} ${outcome}`));
+  await world.advance(299_000);
+  expect(outcomes).toEqual([]);
+  engine.stalled[0]?.onProgress();
+  await world.advance(1000);
+  expect(outcomes.toSorted()).toEqual(['stalled-2 ErrImagePull', 'stalled-3 ErrImagePull', 'there ready']);
+  expect(engine.stalled.map(({ signal }) => signal.aborted)).toEqual([false, true, true]);
+});
+
+test('a pod that is deleted during a pull goes at once, and the pull is cancelled with the last such pod', async () => {
+  const { engine, images } = openNode();
+  await using node = new FakeNode();
+  await node.boot({ images });
+  const pods = ['a', 'b'].map((uid) => aPod({ containers: [{ name: 'web', image: 'stalled' }] }, { uid, name: uid }));
+  for (const pod of pods) node.keeper.assign(pod);
+  await node.world.advance(10);
+  const seen = [];
+  for (const pod of pods) {
+    node.keeper.assign({ ...pod, metadata: { ...pod.metadata, deletionTimestamp: '2026-01-01T00:00:00Z' } });
+    await node.world.advance(10);
+    seen.push([node.gone.join(), engine.stalled.map(({ signal }) => signal.aborted)]);
+  }
+  expect(seen).toEqual([
+    ['a', [false]],
+    ['a,b', [true]],
+  ]);
+});
+
+async function verifyingNode() {
+  const directory = mkdtempDisposableSync(join(tmpdir(), 'berth-private-images-'));
+  onTestFinished(() => directory.remove());
+  const node = openNode();
+  const path = join(directory.path, 'private-images.json');
+  const restart = async (verifiesCredentials = true) =>
+    node.restart({ privateImages: await PrivateImages.open(path, node.engine, silentLog), verifiesCredentials });
+  await restart();
+  return { ...node, path, restart };
+}
+
+test('a private image on the node is only for pods with credentials that the registry has accepted', async () => {
+  const { engine, ensure, restart } = await verifyingNode();
+  engine.users = ['bob'];
+  await ensure('there', 'IfNotPresent', 'bob');
+  await restart();
+  expect(await ensure('there', 'IfNotPresent')).toBe('ErrImagePull');
+  expect(await ensure('there', 'IfNotPresent', 'ann')).toBe('ErrImagePull');
+  expect(await ensure('there', 'Never', 'ann')).toBe('ErrImageNeverPull');
+  engine.users = ['ann'];
+  expect(await ensure('there', 'IfNotPresent', 'ann')).toBe('ready');
+  engine.users = ['only somebody else'];
+  for (const secret of ['ann', 'bob']) expect(await ensure('there', 'Never', secret)).toBe('ready');
+});
+
+test('without the flag every pod may use it, but it is recorded for later', async () => {
+  const { ensure, restart } = await verifyingNode();
+  await restart(false);
+  await ensure('there', 'IfNotPresent', 'bob');
+  expect(await ensure('there', 'Never')).toBe('ready');
+  await restart(true);
+  expect(await ensure('there', 'Never')).toBe('ErrImageNeverPull');
+});
+
+test('an image that was on the node before, or that the registry gives to everybody, is open to all', async () => {
+  const { ensure } = await verifyingNode();
+  for (const image of ['here', 'there']) await ensure(image, 'Always', 'bob');
+  await ensure('there', 'IfNotPresent');
+  expect([await ensure('here', 'Never'), await ensure('there', 'Never')]).toEqual(['ready', 'ready']);
+});
+
+test('an image is private before its pull is recorded, also when the agent is killed then', async () => {
+  const { engine, ensure, restart } = await verifyingNode();
+  engine.answer = new Promise(() => undefined);
+  void ensure('there', 'Always', 'bob');
+  await expect.poll(() => engine.inspectImage('there')).toBeDefined();
+  expect(await ensure('there', 'Never')).toBe('ErrImageNeverPull');
+  await restart();
+  expect(await ensure('there', 'Never')).toBe('ErrImageNeverPull');
+});
+
+test('with a damaged record, every image from a registry counts as private', async () => {
+  const { engine, ensure, path, restart } = await verifyingNode();
+  engine.addImage('old@sha256:1', {});
+  writeFileSync(path, '');
+  await restart();
+  expect([await ensure('old@sha256:1', 'Never'), await ensure('here', 'Never')]).toEqual([
+    'ErrImageNeverPull',
+    'ready',
+  ]);
 });

@@ -21,6 +21,8 @@ import { FakeWorld } from './support/fake-world.ts';
 import { driverMount, driverName as name, StorageDriver } from './support/storage-driver.ts';
 import { claimed, inline } from './support/volume-uses.ts';
 
+const mounts = { isMounted: async () => false };
+
 let folder: string;
 let driver: StorageDriver;
 let registry: DriverRegistry;
@@ -103,7 +105,7 @@ test('a volume is staged once for the node, published for each pod, and leaves w
   await untilPresent(1);
   driver.asked.length = 0;
   const folders = new PodFolders({ root: '', dataDir: join(folder, 'data'), runtimeDir: join(folder, 'run') });
-  const volumes = new DriverVolumes({ folders, drivers: registry, kubeletDir: folder });
+  const volumes = new DriverVolumes({ folders, mounts, drivers: registry, kubeletDir: folder });
   const target = (uid: string): string => `/pods/${uid}/volumes/kubernetes.io~csi/data/mount`;
   expect(await volumes.mount(driverMount('a'))).toBe(join(folder, target('a')));
   await volumes.mount(driverMount('b'));
@@ -121,14 +123,31 @@ test('a volume is staged once for the node, published for each pod, and leaves w
   await expect(volumes.release('b')).rejects.toThrow('the disk is busy');
   driver.asked.length = 0;
   // As after a restart of the agent: what is to be undone is known from the disk.
-  await new DriverVolumes({ folders, drivers: registry, kubeletDir: folder }).release('b');
+  await new DriverVolumes({ folders, mounts, drivers: registry, kubeletDir: folder }).release('b');
   expect(driver.asked).toEqual([`unpublish ${target('b')}`, `unstage ${staging}`]);
   expect(existsSync(join(folder, staging))).toBe(false);
 });
 
+test('a volume that its driver no longer knows is not given up while it is still mounted', async () => {
+  await driver.start(folder);
+  await untilPresent(1);
+  let isMounted = true;
+  const folders = new PodFolders({ root: '', dataDir: join(folder, 'data'), runtimeDir: join(folder, 'run') });
+  const table = { isMounted: async () => isMounted };
+  const volumes = new DriverVolumes({ folders, mounts: table, drivers: registry, kubeletDir: folder });
+  await volumes.mount(driverMount('a'));
+  Object.assign(driver, { refusal: 'no such volume', refusalCode: status.NOT_FOUND });
+  await expect(volumes.release('a')).rejects.toThrow('does not know the volume, but it is still mounted at');
+  expect(driver.last).not.toHaveProperty('unstage');
+  isMounted = false;
+  driver.refusal = 'no such volume';
+  await volumes.release('a');
+  expect(driver.last).toHaveProperty('unstage');
+});
+
 test('a pod that asks for a driver which is not there is told so', async () => {
   const folders = new PodFolders({ root: '', dataDir: folder, runtimeDir: folder });
-  const volumes = new DriverVolumes({ folders, drivers: registry, kubeletDir: folder });
+  const volumes = new DriverVolumes({ folders, mounts, drivers: registry, kubeletDir: folder });
   await expect(volumes.mount({ driver: 'other.example.com' } as DriverMount)).rejects.toThrow(
     'driver name other.example.com not found in the list of registered CSI drivers',
   );
@@ -173,7 +192,7 @@ async function nodeWith(spec: CSIDriverSpec = {}) {
   let issued = 0;
   const folders = new PodFolders({ root: '', dataDir: join(folder, 'data'), runtimeDir: join(folder, 'run') });
   const mounter = new DriverMounter({
-    volumes: new DriverVolumes({ folders, drivers: registry, kubeletDir: folder }),
+    volumes: new DriverVolumes({ folders, mounts, drivers: registry, kubeletDir: folder }),
     config,
     tokens: new TokenBook({ ask: async () => `token-${++issued}`, world, onDue: () => undefined }),
     world,

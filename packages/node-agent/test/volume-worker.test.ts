@@ -39,7 +39,9 @@ test('an operation that gets no answer fails after 30 s, and a new process takes
   const outcome = worker.run('inspect', root).catch((error: Error) => error.message);
   await world.advance(30_000);
   expect(await outcome).toContain(`the file system at ${root} has not answered for 30 s`);
+  expect(worker.unresponsivePaths()).toEqual([root]);
   expect(await worker.run('inspect', root)).toMatchObject({ kind: 'directory' });
+  expect(worker.unresponsivePaths()).toEqual([]);
   await expect.poll(() => existsSync(`/proc/${pid}`)).toBe(false);
 });
 

@@ -14,6 +14,7 @@ import { deviceTaints } from '../scheduling/device-taints.ts';
 import { volumeBinding } from '../scheduling/volume-admission.ts';
 import { accountAuthentication, type JudgeToken } from '../security/account-authentication.ts';
 import { accountSecrets } from '../security/account-secrets.ts';
+import { annotationRights } from '../security/annotation-rights.ts';
 import { authorityOf, type RulesOf, roleAuthority, rulesByRoles } from '../security/authorization.ts';
 import { certificateRequests } from '../security/certificate-requests.ts';
 import { newestState } from '../security/newest-state.ts';
@@ -87,6 +88,7 @@ export async function openState(
   const admissionFailures = new AdmissionFailures(cache, world.clock);
   const registry: Registry = createRegistry({
     dynamicAdmission: admissionFailures.observe(dynamicAdmission),
+    mayOverrideAnnotation: annotationRights(authorize),
     store,
     world,
     podCidr,

@@ -1,4 +1,4 @@
-import { ApiError, type CSINode, type CSINodeDriver, type Node, resources, type Stored } from '@berth/api';
+import { ApiError, type CSINode, type CSINodeDriver, formatTime, type Node, resources, type Stored } from '@berth/api';
 import type { ObjectCache, Registry } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
@@ -39,21 +39,23 @@ export class DriverReports {
   }
 
   async #writeNow({ context, nodeName }: Reporter, said: readonly agentV1.StorageDriver[]): Promise<void> {
-    const { cache, registry } = this.#options;
-    const drivers = said.map(describe).sort((left, right) => (left.name < right.name ? -1 : 1));
+    const { cache, registry, world } = this.#options;
     const name = { name: nodeName };
     // A node that never had one needs no object that says so.
-    if (drivers.length === 0 && cache.of(csiNodes).get(nodeName) === undefined) return;
-    const labels = Object.fromEntries(
-      said.flatMap(({ topology }) => Object.entries(topology)).filter(([key]) => isOwnLabel(key)),
-    );
+    if (said.length === 0 && cache.of(csiNodes).get(nodeName) === undefined) return;
+    let admitted = admit({}, []);
     const labelled = (node: Stored<Node>): unknown => {
       const { metadata } = node;
+      admitted = admit(metadata.labels ?? {}, said);
+      const { labels } = admitted;
       const isSo = Object.entries(labels).every(([key, value]) => metadata.labels?.[key] === value);
-      return isSo ? undefined : { ...node, metadata: { ...metadata, labels: { ...metadata.labels, ...labels } } };
+      return isSo ? undefined : { ...node, metadata: { ...metadata, labels } };
     };
     const { written } = await registry.modify(nodes, name, 'object', labelled, context);
     const { uid } = written.object().metadata;
+    const now = formatTime(world.clock.wallMs());
+    await registry.modify(nodes, name, 'status', (node) => withConflicts(node, admitted.conflicts, now), context);
+    const drivers = admitted.drivers.map(describe).sort((left, right) => (left.name < right.name ? -1 : 1));
     try {
       const change = (node: Stored<CSINode>): unknown => ({ ...node, spec: { drivers } });
       await registry.modify(csiNodes, name, 'object', change, context);
@@ -68,6 +70,47 @@ export class DriverReports {
       );
     }
   }
+}
+
+interface AdmittedDrivers {
+  readonly drivers: readonly agentV1.StorageDriver[];
+  /** The node's labels with the topology of these drivers. */
+  readonly labels: Readonly<Record<string, string>>;
+  readonly conflicts: readonly string[];
+}
+
+/** As the kubelet does, leaves out a driver whose topology contradicts a label of the node, such as its zone. */
+function admit(present: Readonly<Record<string, string>>, said: readonly agentV1.StorageDriver[]): AdmittedDrivers {
+  const labels = new Map(Object.entries(present));
+  const drivers: agentV1.StorageDriver[] = [];
+  const conflicts: string[] = [];
+  for (const driver of said) {
+    const topology = Object.entries(driver.topology).filter(([key]) => isOwnLabel(key));
+    const [key, value] = topology.find(([key, value]) => (labels.get(key) ?? value) !== value) ?? [];
+    if (key === undefined) {
+      drivers.push(driver);
+      for (const entry of topology) labels.set(...entry);
+    } else conflicts.push(`driver ${driver.name} reports ${key}=${value}, but the node has ${key}=${labels.get(key)}`);
+  }
+  return { drivers, labels: Object.fromEntries(labels), conflicts };
+}
+
+const conflictCondition = 'StorageDriverRefused';
+
+/** The condition exists only while there is a conflict. Undefined when nothing changes. */
+function withConflicts(node: Stored<Node>, conflicts: readonly string[], now: string): Stored<Node> | undefined {
+  const all = node.status?.conditions ?? [];
+  const before = all.find(({ type }) => type === conflictCondition);
+  const advice = "Make the node's label and the driver's configuration agree, then restart the driver's pod";
+  const message = conflicts.length === 0 ? undefined : `${conflicts.slice(0, 3).join('; ')}. ${advice}`;
+  if (before?.message === message) return undefined;
+  const lastTransitionTime = before?.lastTransitionTime ?? now;
+  const condition = { type: conflictCondition, status: 'True', reason: 'TopologyConflict', lastTransitionTime };
+  const conditions = [
+    ...all.filter((each) => each !== before),
+    ...(message === undefined ? [] : [{ ...condition, message }]),
+  ];
+  return { ...node, status: { ...node.status, conditions } };
 }
 
 function describe({ name, nodeId, topology, volumesMax }: agentV1.StorageDriver): CSINodeDriver {

@@ -1,4 +1,4 @@
-import type { CSINode, PersistentVolume, PersistentVolumeClaim } from '@berth/api';
+import type { CSINode, Node, PersistentVolume, PersistentVolumeClaim } from '@berth/api';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type GatewayBench, openGatewayBench } from './gateway-bench.ts';
 import { objectOf, type ScriptedAgent } from './scripted-agent.ts';
@@ -130,4 +130,25 @@ test('a claim says what came of its expansion on the node of its pod; other node
   });
   agent.send({ $case: 'expansion', value: done });
   expect(await statusAfter('NodeResizeInfeasible')).toEqual({ capacity: { storage: '3Gi' } });
+});
+
+test("a driver whose topology contradicts the node's zone is left out, and the node says so", async () => {
+  const zone = 'topology.kubernetes.io/zone';
+  const agent = await bench.agent('n1');
+  agent.hello({}, { metadata: { labels: { [zone]: 'dc-1' } } });
+  await agent.next('synced');
+  const driver = (name: string, value: string) => ({ name, nodeId: 'i', volumesMax: 0, topology: { [zone]: value } });
+  const report = async (value: string, count: number): Promise<Node> => {
+    agent.send({ $case: 'drivers', value: { drivers: [driver('a', value), driver('b', 'dc-1')] } });
+    await bench.settled<CSINode>('csinodes.storage.k8s.io', 'n1', ({ spec }) => spec.drivers.length === count);
+    return bench.cache.of('nodes').get('n1') as unknown as Node;
+  };
+  const refused = ({ status }: Node) => status?.conditions?.find(({ type }) => type === 'StorageDriverRefused');
+  const node = await report('eu-1a', 1);
+  expect(node.metadata.labels?.[zone]).toBe('dc-1');
+  expect(refused(node)).toMatchObject({
+    status: 'True',
+    message: expect.stringContaining(`driver a reports ${zone}=eu-1a`),
+  });
+  expect(refused(await report('dc-1', 2))).toBeUndefined();
 });

@@ -1,5 +1,13 @@
 import { join, relative } from 'node:path';
-import { type Container, engineSettingsKey, type Pod, type Volume, type VolumeMount } from '@berth/api';
+import {
+  type Container,
+  engineSettingsKey,
+  type Pod,
+  podClaims,
+  type Volume,
+  type VolumeMount,
+  volumeFolder,
+} from '@berth/api';
 import type { BindMount, DeviceMapping } from '../engine/container-spec.ts';
 import { messageOf } from '../engine/engine-error.ts';
 import { PodStepError } from '../pod/pod-ports.ts';
@@ -9,6 +17,7 @@ import { removeTree } from '../volume/files/remove-tree.ts';
 import { isMadeFromObjects, volumePath } from '../volume/pod-files.ts';
 import type { PodFolders } from '../volume/pod-folders.ts';
 import { isMounted } from '../volume/volume-mounter.ts';
+import type { ConfigView } from './config-store.ts';
 import { expandVariables } from './variable-expansion.ts';
 
 const propagations: Readonly<Record<string, BindMount['propagation']>> = {
@@ -93,6 +102,17 @@ export function checkDeviceVolumes(pod: Pod, container: Container, devices: read
   }
 }
 
+/** Whether the agent has created what is mounted at `target`, unlike a path of the machine or a volume of a server. */
+export function isAgentOwned(pod: Pod, container: Container, target: string, config: ConfigView): boolean {
+  const name = container.volumeMounts?.find((mount) => mountTarget(mount) === target)?.name;
+  const volume = pod.spec.volumes?.find((each) => each.name === name);
+  if (volume === undefined || !isMounted(volume)) return volume?.hostPath === undefined;
+  const claimName = podClaims(pod).find((each) => each.volume === name)?.name ?? '';
+  const { volumeName = '' } = config.get('PersistentVolumeClaim', pod.metadata.namespace ?? '', claimName)?.spec ?? {};
+  const persistent = config.get('PersistentVolume', '', volumeName);
+  return persistent !== undefined && volumeFolder(persistent) !== undefined;
+}
+
 /** The volumes that a container gets as block devices. */
 export function blockDevices(
   { access, folders }: VolumeTools,
@@ -136,8 +156,10 @@ async function volumeMount(
   const propagation = propagations[mount.mountPropagation ?? 'None'] ?? 'rprivate';
   // The engine would block on a file system that does not answer, and hold up the starts of other pods meanwhile.
   if (isMounted(volume) || volume.hostPath !== undefined) await places.access.run('inspect', places.folders.own(root));
+  // Pods share the files of an image, so nothing is created there.
+  const create = volume.image === undefined ? 'directory' : 'nothing';
   if (subPath !== '')
-    await bindMount(places, { root, subPath, create: 'directory' }, part, propagation).catch((error: unknown) => {
+    await bindMount(places, { root, subPath, create }, part, propagation).catch((error: unknown) => {
       throw configError(`subPath ${JSON.stringify(subPath)} of volume "${volume.name}" ${messageOf(error)}`);
     });
   return {
@@ -149,6 +171,7 @@ async function volumeMount(
 }
 
 function isReadOnly(volume: Volume): boolean {
+  if (volume.image !== undefined) return true;
   return (volume.persistentVolumeClaim ?? volume.nfs ?? volume.csi)?.readOnly === true || isMadeFromObjects(volume);
 }
 

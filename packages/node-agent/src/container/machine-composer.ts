@@ -1,4 +1,4 @@
-import { type EngineSettings, engineSettingsOf, type Pod } from '@berth/api';
+import { type Container, type EngineSettings, engineSettingsOf, type Pod } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import { containerDevices } from '../device/device-book.ts';
 import type { Device, DeviceInventory } from '../device/device-inventory.ts';
@@ -23,9 +23,10 @@ import { hostNetworkArguments } from '../sandbox/sandbox-program.ts';
 import type { VolumeTools } from '../volume/bind-mount.ts';
 import { podHostname } from '../volume/identity-files.ts';
 import { fillFromImage } from '../volume/image-files.ts';
+import { type ImageVolumes, imageVolumesOf } from '../volume/image-volumes.ts';
 import { binaryStart } from './binary-start.ts';
 import type { ConfigView } from './config-store.ts';
-import { blockDevices, checkDeviceVolumes, containerMounts } from './container-mounts.ts';
+import { blockDevices, checkDeviceVolumes, containerMounts, isAgentOwned } from './container-mounts.ts';
 import type { DownwardFacts } from './downward-value.ts';
 import { binaryVariables, environmentOf } from './environment.ts';
 import { containerPidsMax, groupLimits, resourceSettings } from './resource-settings.ts';
@@ -47,6 +48,7 @@ export interface MachineComposerOptions extends VolumeTools {
   /** See `EngineInfo`. */
   readonly groupKeeper: string;
   readonly inventory: DeviceInventory;
+  readonly imageVolumes: Pick<ImageVolumes, 'prepare'>;
   readonly profiles: NodeProfiles;
   /** Processes and threads of one pod; 0 = no limit. */
   readonly podPidsMax: number;
@@ -101,6 +103,13 @@ export class MachineComposer implements ContainerComposer {
     };
   }
 
+  /** Under SELinux, containers may use only files with their label. The agent has it set on its own files alone. */
+  #labelled(pod: Pod, container: Container, mount: BindMount): BindMount {
+    const { config, profiles } = this.#options;
+    const needsLabel = profiles.features.includes('selinux') && isAgentOwned(pod, container, mount.target, config);
+    return needsLabel ? { ...mount, relabel: true } : mount;
+  }
+
   /** Containers that share what the pod may use lie in one group. */
   #group(pod: Pod): Pick<ContainerSpec, 'parentGroup'> {
     if (groupLimits(pod) === undefined) return {};
@@ -118,6 +127,8 @@ export class MachineComposer implements ContainerComposer {
     const stopSignal = spec.lifecycle?.stopSignal;
     const { devices = [], fill = [], init, ulimits } = engineSettings(pod, spec.name);
     checkDeviceVolumes(pod, spec, devices);
+    for (const { name, reference } of imageVolumesOf(pod, spec))
+      await this.#options.imageVolumes.prepare(pod.metadata.uid ?? '', name, reference);
     const allMounts = [...(await containerMounts(this.#options, pod, spec, attempt, environment))];
     const request = { engine, access, folders, image: spec.image ?? '', labels: scopeLabels(scope) };
     for (const mount of allMounts)
@@ -142,7 +153,7 @@ export class MachineComposer implements ContainerComposer {
       network: { kind: 'container', containerId: sandboxId },
       ipc: pod.spec.hostIPC === true ? { kind: 'host' } : { kind: 'container', containerId: sandboxId },
       pid: targetId === undefined ? processNamespace(pod, sandboxId) : { kind: 'container', containerId: targetId },
-      mounts: allMounts.filter((mount) => !isDevice(mount)),
+      mounts: allMounts.filter((mount) => !isDevice(mount)).map((mount) => this.#labelled(pod, spec, mount)),
       ...deviceSettings(
         [...allMounts.filter(isDevice), ...(await blockDevices(this.#options, pod, spec))],
         containerDevices(pod, spec, place.devices, inventory),

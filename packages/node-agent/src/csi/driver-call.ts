@@ -49,7 +49,7 @@ export function isInfeasible(error: unknown): boolean {
   return code === status.INVALID_ARGUMENT || code === status.OUT_OF_RANGE || code === status.NOT_FOUND;
 }
 
-/** Throws it again, unless the driver has no such volume: then there is nothing to undo. */
+/** Throws it again, unless the driver has no such volume. */
 export function unlessUnknownVolume(error: unknown): void {
   if (codeOf(error) !== status.NOT_FOUND) throw error;
 }

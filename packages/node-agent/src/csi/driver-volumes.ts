@@ -4,6 +4,7 @@ import { csiV1 } from '@berth/wire';
 import { Turns } from '../host/turns.ts';
 import { unfinishedSuffix, writeWhole } from '../host/whole-file.ts';
 import { listNames, makeDirectory, readText, removeFile, removeIfEmpty } from '../volume/files/agent-files.ts';
+import type { MountTool } from '../volume/mount-tool.ts';
 import type { PodFolders } from '../volume/pod-folders.ts';
 import { answerOf, unlessUnknownVolume } from './driver-call.ts';
 import type { DriverRegistry, StorageDriver } from './driver-registry.ts';
@@ -48,6 +49,7 @@ interface MountNote {
 
 export interface DriverVolumesOptions {
   readonly folders: PodFolders;
+  readonly mounts: Pick<MountTool, 'isMounted'>;
   readonly drivers: Pick<DriverRegistry, 'find'>;
   /** Where drivers expect the volumes of pods: the folder of Kubernetes' own agent. They see it at the same path. */
   readonly kubeletDir: string;
@@ -189,12 +191,25 @@ export class DriverVolumes {
   async #undo({ driver: name, staging, target, volumeHandle }: MountNote, file: string): Promise<void> {
     const driver = this.#driver(name);
     const request = { volumeId: volumeHandle, targetPath: target };
-    await answerOf(driver.node.nodeUnpublishVolume.bind(driver.node), request).catch(unlessUnknownVolume);
+    await answerOf(driver.node.nodeUnpublishVolume.bind(driver.node), request).catch((error: unknown) =>
+      this.#unlessUnmounted(error, name, target),
+    );
     await this.#removeEmpty(target, dirname(target));
     if (staging === '' || (await this.#isStagedForOthers(staging, file))) return;
     const unstaging = { volumeId: volumeHandle, stagingTargetPath: staging };
-    await answerOf(driver.node.nodeUnstageVolume.bind(driver.node), unstaging).catch(unlessUnknownVolume);
+    await answerOf(driver.node.nodeUnstageVolume.bind(driver.node), unstaging).catch((error: unknown) =>
+      this.#unlessUnmounted(error, name, staging),
+    );
     await this.#removeEmpty(staging, dirname(staging));
+  }
+
+  /** A driver that has lost its state answers NOT_FOUND for a volume that is still mounted, and must not be detached. */
+  async #unlessUnmounted(error: unknown, driver: string, path: string): Promise<void> {
+    unlessUnknownVolume(error);
+    if (await this.#options.mounts.isMounted(path))
+      throw new Error(
+        `driver ${driver} does not know the volume, but it is still mounted at ${path}: repair the driver, or unmount that path on the node`,
+      );
   }
 
   /** Only empty folders: whatever is still mounted belongs to somebody. */

@@ -53,6 +53,8 @@ export interface BindMount {
   readonly target: string;
   readonly readOnly: boolean;
   readonly propagation: 'rprivate' | 'rslave' | 'rshared';
+  /** The engine gives the source the SELinux label that containers may use. */
+  readonly relabel?: true;
 }
 
 export interface ContainerSecurity {

@@ -32,7 +32,8 @@ function hostConfig(spec: ContainerSpec): Docker.HostConfig {
     NetworkMode: namespaceMode(spec.network),
     IpcMode: spec.ipc.kind === 'shareable' ? 'shareable' : namespaceMode(spec.ipc),
     PidMode: spec.pid.kind === 'own' ? '' : namespaceMode(spec.pid),
-    Mounts: spec.mounts.map(mountBody),
+    Mounts: spec.mounts.filter((mount) => !isRelabelled(mount)).map(mountBody),
+    ...(spec.mounts.some(isRelabelled) ? { Binds: spec.mounts.filter(isRelabelled).map(bindText) } : {}),
     Privileged: security.privileged,
     CapAdd: [...security.addCapabilities],
     CapDrop: [...security.dropCapabilities],
@@ -85,6 +86,16 @@ function namespaceMode(choice: NamespaceChoice): string {
 
 function deviceBody({ permissions = 'rwm', source, target }: DeviceMapping): Docker.DeviceMapping {
   return { PathOnHost: source, PathInContainer: target, CgroupPermissions: permissions };
+}
+
+/** Only Docker's older syntax can ask for a label, and it cannot express a path with a colon. */
+function isRelabelled({ relabel, source, target }: BindMount): boolean {
+  return relabel === true && !`${source}${target}`.includes(':');
+}
+
+function bindText({ propagation, readOnly, source, target }: BindMount): string {
+  const options = [readOnly ? 'ro' : 'rw', 'z', ...(propagation === 'rprivate' ? [] : [propagation])];
+  return `${source}:${target}:${options.join(',')}`;
 }
 
 function mountBody(mount: BindMount): Docker.MountSettings {

@@ -25,6 +25,7 @@ import type {
   LogChunk,
   LogRequest,
   OpenExecRequest,
+  PullWatcher,
   RegistryCredentials,
 } from './engine.ts';
 import { EngineError, isNotFound } from './engine-error.ts';
@@ -72,11 +73,15 @@ export class DockerEngine implements Engine {
       cpus: info.NCPU,
       memoryBytes: info.MemTotal,
       rootDirectory: info.DockerRootDir,
+      hasSystemContainerdStore: hasSystemContainerdStore(info),
       defaultRegistry: registryHost(info.IndexServerAddress ?? ''),
       groupKeeper: info.CgroupDriver ?? 'cgroupfs',
       runtimes: Object.keys(info.Runtimes ?? {}),
       securityFeatures: securityFeaturesOf(info.SecurityOptions ?? []),
-      hindrances: hindrancesOf(info.SecurityOptions ?? []),
+      hindrances: [
+        ...hindrancesOf(info.SecurityOptions ?? []),
+        ...(info.DockerRootDir?.startsWith('/var/snap/') ? [snapHindrance] : []),
+      ],
     };
   }
 
@@ -207,8 +212,12 @@ export class DockerEngine implements Engine {
     }
   }
 
-  async pullImage(reference: string, credentials: RegistryCredentials | undefined): Promise<void> {
-    await pullDockerImage(this.#docker.streams, reference, credentials);
+  async pullImage(
+    reference: string,
+    credentials: RegistryCredentials | undefined,
+    watcher?: PullWatcher,
+  ): Promise<void> {
+    await pullDockerImage(this.#docker.streams, reference, credentials, watcher);
   }
 
   listImages(): Promise<readonly ImageRecord[]> {
@@ -293,6 +302,20 @@ export function hindrancesOf(securityOptions: readonly string[]): readonly strin
       ? ['it runs without root (rootless mode): install Docker Engine for the whole machine']
       : []),
   ];
+}
+
+export const snapHindrance =
+  "it is the snap of Docker, which cannot see the files of pods below /var/lib: install Docker Engine from your distribution's or Docker's packages";
+
+interface StoreInfo {
+  readonly DriverStatus?: readonly (readonly string[])[];
+  readonly Containerd?: { readonly Address?: string };
+}
+
+/** A containerd that Docker starts itself has its socket below `docker`, and its files below Docker's root. */
+function hasSystemContainerdStore({ Containerd, DriverStatus }: StoreInfo): boolean {
+  const usesSnapshotter = DriverStatus?.some(([, value]) => value?.startsWith('io.containerd.snapshotter')) === true;
+  return usesSnapshotter && Containerd?.Address?.includes('/docker/') !== true;
 }
 
 function securityFeaturesOf(securityOptions: readonly string[]): readonly string[] {

@@ -66,6 +66,7 @@ const [directoryBit, linkBit] = [2 ** 31, 2 ** 27];
 
 /** Undefined when the path is not a directory. A link is resolved within the image, as Docker does for its own volumes. */
 async function directoryArchive(container: Docker.Container, path: string): Promise<IncomingMessage | undefined> {
+  if (path === '/') return (await container.export()) as IncomingMessage;
   const archive = (await container.getArchive({ path })) as IncomingMessage;
   const header = archive.headers['x-docker-container-path-stat'];
   if (typeof header !== 'string') return archive;
@@ -73,7 +74,9 @@ async function directoryArchive(container: Docker.Container, path: string): Prom
   if ((mode & directoryBit) !== 0) return archive;
   archive.destroy();
   // Docker reports the end of a chain of links, so one more request is enough.
-  return (mode & linkBit) === 0 || linkTarget === path ? undefined : await directoryArchive(container, linkTarget);
+  return (mode & linkBit) === 0 || [path, '/'].includes(linkTarget)
+    ? undefined
+    : await directoryArchive(container, linkTarget);
 }
 
 interface PathStat {

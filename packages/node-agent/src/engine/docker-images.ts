@@ -1,7 +1,7 @@
 import type { Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import { engineErrorOf } from './docker-error.ts';
-import type { ImageContent, ImageRecord, RegistryCredentials } from './engine.ts';
+import type { ImageContent, ImageRecord, PullWatcher, RegistryCredentials } from './engine.ts';
 import { EngineError } from './engine-error.ts';
 import { jsonLines } from './json-lines.ts';
 
@@ -10,10 +10,16 @@ export async function pullDockerImage(
   docker: Docker,
   reference: string,
   credentials: RegistryCredentials | undefined,
+  watcher?: PullWatcher,
 ): Promise<void> {
   try {
-    const progress = (await docker.createImage(authConfig(credentials), { fromImage: withTag(reference) })) as Readable;
-    await drainProgress(progress);
+    // Docker cancels a pull when the connection of its last client closes.
+    const request = {
+      fromImage: withTag(reference),
+      ...(watcher === undefined ? {} : { abortSignal: watcher.signal }),
+    };
+    const progress = (await docker.createImage(authConfig(credentials), request)) as Readable;
+    await drainProgress(progress, watcher?.onProgress);
   } catch (thrown) {
     const error = engineErrorOf(thrown, `pulling image ${reference}`);
     throw error.code === 'unreachable' ? error : new EngineError('registry', error.message, { cause: thrown });
@@ -54,15 +60,22 @@ export async function listDockerImages(docker: Docker): Promise<readonly ImageRe
 }
 
 interface ProgressLine {
+  /** Of a layer. */
+  readonly id?: string;
   readonly errorDetail?: { readonly message?: string };
   /** The same sentence; newer engines leave it out. */
   readonly error?: string;
 }
 
 /** The status code of these calls is sent before the work is done: an error comes as a line of the answer. */
-export async function drainProgress(progress: AsyncIterable<Uint8Array>): Promise<void> {
+export async function drainProgress(progress: AsyncIterable<Uint8Array>, onProgress?: () => void): Promise<void> {
+  // The containerd image store repeats the last line of every layer while nothing happens.
+  const lastLines = new Map<string | undefined, string>();
   for await (const line of jsonLines(progress)) {
-    const { errorDetail, error } = (line ?? {}) as ProgressLine;
+    const { errorDetail, error, id } = (line ?? {}) as ProgressLine;
+    const text = JSON.stringify(line);
+    if (lastLines.get(id) !== text) onProgress?.();
+    lastLines.set(id, text);
     if (errorDetail !== undefined || error !== undefined)
       throw new EngineError('registry', errorDetail?.message ?? error ?? 'the engine does not say why');
   }

@@ -34,12 +34,12 @@ export interface Engine {
 
   /** Answers undefined when the image is not on this machine. */
   inspectImage(reference: string): Promise<ImageRecord | undefined>;
-  pullImage(reference: string, credentials: RegistryCredentials | undefined): Promise<void>;
+  pullImage(reference: string, credentials: RegistryCredentials | undefined, watcher?: PullWatcher): Promise<void>;
   listImages(): Promise<readonly ImageRecord[]>;
   /** Removes an image with all its names, unless a container uses it, whoever made that and whether it runs or not. */
   removeImage(imageId: string): Promise<'removed' | 'in-use' | 'missing'>;
   /**
-   * The folder that an image has at a path, as a tar archive; undefined when it has none. `labels` are those of a container that is made for it, and
+   * The folder that an image has at a path, as a tar archive; undefined when it has none. The archive of `/` has no top directory. `labels` are those of a container that is made for it, and
    * removed when the archive was read; one that is left over goes with the next call for the same labels.
    */
   imageFiles(
@@ -57,6 +57,13 @@ export interface Engine {
    * or between two calls is not told: list afterwards.
    */
   watch(labels: Readonly<Record<string, string>>, watcher: EngineWatcher, signal: AbortSignal): Promise<void>;
+}
+
+export interface PullWatcher {
+  /** Cancels the pull. */
+  readonly signal: AbortSignal;
+  /** Called when the pull has advanced; not when the engine only repeats itself. */
+  readonly onProgress: () => void;
 }
 
 /** What an imported image is besides its files. */
@@ -96,6 +103,8 @@ export interface EngineInfo {
   readonly memoryBytes: number;
   /** Where images and writable layers lie. */
   readonly rootDirectory: string;
+  /** Images lie in the machine's containerd instead. */
+  readonly hasSystemContainerdStore: boolean;
   /** `host[:port]` of the registry of images that name none. */
   readonly defaultRegistry: string;
   /** Who keeps its control groups: `cgroupfs` (itself) or `systemd`. */

@@ -149,6 +149,7 @@ export class FakeEngine implements Engine {
       defaultRegistry: 'registry.example',
       groupKeeper: 'cgroupfs',
       runtimes: ['fake'],
+      hasSystemContainerdStore: false,
       securityFeatures: [],
       hindrances: [],
     };

@@ -74,15 +74,20 @@ export class HostCommands {
       const options = {
         env: environment,
         maxBuffer: outputBytesMax,
-        timeout: timeoutMs,
-        killSignal: 'SIGKILL',
       } as const;
+      const command = [program, ...args.slice(0, 4)].join(' ');
       const child = execFile(program, args, options, (error, stdout, stderr) => {
+        clearTimeout(timer);
         if (error === null) return resolve(stdout);
         const code = typeof error.code === 'number' ? error.code : undefined;
         const output = stderr === '' ? (code === undefined ? error.message : stdout) : stderr;
-        reject(new CommandError([program, ...args.slice(0, 4)].join(' '), code, output));
+        reject(new CommandError(command, code, output));
       });
+      // Does not wait for the exit: a program that is blocked on a dead file system may outlive SIGKILL.
+      const timer = setTimeout(() => {
+        child.kill('SIGKILL');
+        reject(new CommandError(command, undefined, `did not finish within ${timeoutMs / 1000} s`));
+      }, timeoutMs);
       child.stdin?.on('error', () => undefined);
       child.stdin?.end(input ?? '');
     });

@@ -1,6 +1,6 @@
 import type { World } from '@berth/world';
 import type { Engine } from '../engine/engine.ts';
-import { messageOf } from '../engine/engine-error.ts';
+import { EngineError, messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';
 import type { DiskSpace } from '../node/machine-facts.ts';
 import type { ImageUse } from './image-use.ts';
@@ -23,6 +23,8 @@ export interface ImageCleanerOptions extends ImageCleaningOptions {
   readonly use: ImageUse;
   /** Images of the containers that exist. */
   readonly usedNow: () => readonly string[];
+  /** References of the images that the pods of this node name, whether they have containers yet or not. */
+  readonly wanted: () => readonly string[];
   /** Of the file system that images lie on. */
   readonly disk: () => Promise<DiskSpace>;
   readonly world: World;
@@ -63,7 +65,7 @@ export class ImageCleaner implements AsyncDisposable {
     for (const imageId of usedNow()) use.note(imageId);
     await use.save();
     if (highPercent >= 100 || (await this.#percentUsed()) < highPercent) return;
-    for (const imageId of use.before(world.clock.wallMs() - minimumAgeMs)) {
+    for (const imageId of await this.#removalOrder(use.before(world.clock.wallMs() - minimumAgeMs))) {
       if (this.#isClosed || (await this.#percentUsed()) <= lowPercent) return;
       await this.#remove(imageId);
     }
@@ -72,10 +74,29 @@ export class ImageCleaner implements AsyncDisposable {
       log.warn({ percent, lowPercent }, 'the disk is full beyond the threshold, and no more images can be removed');
   }
 
+  /** An image without a digest did not come from a registry and cannot be pulled again, so those are removed last. */
+  async #removalOrder(imageIds: readonly string[]): Promise<readonly string[]> {
+    const images = await this.#options.engine.listImages();
+    const pulled = new Set(images.filter(({ names }) => names.some((name) => name.includes('@'))).map(({ id }) => id));
+    return imageIds.toSorted((a, b) => Number(pulled.has(b)) - Number(pulled.has(a)));
+  }
+
+  async #isWanted(imageId: string): Promise<boolean> {
+    const { engine, wanted } = this.#options;
+    for (const reference of new Set(wanted())) {
+      const image = await engine.inspectImage(reference).catch((error: unknown) => {
+        if (!(error instanceof EngineError) || error.code !== 'invalid') throw error;
+      });
+      if (image?.id === imageId) return true;
+    }
+    return false;
+  }
+
   async #remove(imageId: string): Promise<void> {
     const { engine, use, usedNow, log, onRemoved } = this.#options;
     if (usedNow().includes(imageId)) return;
     try {
+      if (await this.#isWanted(imageId)) return;
       const outcome = await engine.removeImage(imageId);
       // Containers of others have it: it is looked at again when they may have gone.
       if (outcome === 'in-use') return;

@@ -1,12 +1,14 @@
 import type { Pod } from '@berth/api';
 import type { World } from '@berth/world';
 import type { ConfigView } from '../container/config-store.ts';
-import type { Engine, RegistryCredentials } from '../engine/engine.ts';
+import type { Engine, ImageRecord } from '../engine/engine.ts';
 import { EngineError } from '../engine/engine-error.ts';
 import { type EventSink, type ImageProvider, PodStepError } from '../pod/pod-ports.ts';
 import type { SpecifiedContainer } from '../pod/pod-situation.ts';
-import { StartLimiter } from '../pod/start-limiter.ts';
-import { registryCredentials } from './registry-credentials.ts';
+import { imageVolumesOf } from '../volume/image-volumes.ts';
+import { ImagePulls } from './image-pulls.ts';
+import type { PrivateImages } from './private-images.ts';
+import { missingPullSecrets, registryCredentials } from './registry-credentials.ts';
 
 const pullsAtOnce = 3;
 
@@ -17,26 +19,61 @@ export interface EngineImageProviderOptions {
   readonly config: ConfigView;
   readonly events: EventSink;
   readonly world: World;
+  readonly privateImages?: PrivateImages;
+  /** A pod may use a private image that is on the node only if it has credentials for it. */
+  readonly verifiesCredentials?: boolean;
+  /** Called for each image that a pod is going to use. */
+  readonly onUse?: (imageId: string) => void;
+}
+
+interface WantedImage {
+  readonly reference: string;
+  readonly pullPolicy: string | undefined;
 }
 
 /** Gets images as the pull policy says: an image that is on the machine counts, wherever it came from. */
 export class EngineImageProvider implements ImageProvider {
   readonly #options: EngineImageProviderOptions;
-  readonly #limiter = new StartLimiter(pullsAtOnce);
-  /** Two containers that want the same image wait for one pull. */
-  readonly #pulls = new Map<string, Promise<void>>();
+  readonly #pulls: ImagePulls;
 
   constructor(options: EngineImageProviderOptions) {
     this.#options = options;
+    this.#pulls = new ImagePulls({ ...options, pullsAtOnce });
   }
 
-  async ensure(pod: Pod, container: SpecifiedContainer): Promise<void> {
-    const { engine, events } = this.#options;
-    const { name, image = '', imagePullPolicy = 'IfNotPresent' } = container.spec;
+  async ensure(
+    pod: Pod,
+    container: SpecifiedContainer,
+    signal: AbortSignal = new AbortController().signal,
+  ): Promise<void> {
+    const { config, events } = this.#options;
+    const missing = missingPullSecrets(pod, config);
+    if (missing.length > 0) {
+      // The kubelet's words.
+      const message = `Unable to retrieve some image pull secrets (${missing.join(', ')}); attempting to pull the image may not succeed.`;
+      events.tell(pod, {
+        type: 'Warning',
+        container: '',
+        role: 'container',
+        reason: 'FailedToRetrieveImagePullSecret',
+        message,
+      });
+    }
+    const { image = '', imagePullPolicy } = container.spec;
+    for (const wanted of [{ reference: image, pullPolicy: imagePullPolicy }, ...imageVolumesOf(pod, container.spec)])
+      await this.#ensureImage(pod, container, wanted, signal);
+  }
+
+  async #ensureImage(pod: Pod, container: SpecifiedContainer, wanted: WantedImage, signal: AbortSignal): Promise<void> {
+    const { config, defaultRegistry, engine, events, onUse, privateImages, verifiesCredentials } = this.#options;
+    const { name } = container.spec;
+    const { reference: image, pullPolicy: imagePullPolicy = 'IfNotPresent' } = wanted;
+    const credentials = registryCredentials(pod, image, defaultRegistry, config);
     const tell = (type: 'Normal' | 'Warning', reason: string, message: string) =>
       events.tell(pod, { type, container: name, role: container.role, reason, message });
     const found = imagePullPolicy === 'Always' ? undefined : await this.#find(image);
-    if (found !== undefined) {
+    if (found !== undefined && (verifiesCredentials !== true || (await privateImages?.mayUse(found.id, credentials)))) {
+      onUse?.(found.id);
       tell('Normal', 'Pulled', `Container image "${image}" already present on machine`);
       return;
     }
@@ -48,7 +85,7 @@ export class EngineImageProvider implements ImageProvider {
     tell('Normal', 'Pulling', `Pulling image "${image}"`);
     const sinceMs = this.#options.world.clock.monotonicMs();
     try {
-      await this.#pull(pod, image);
+      await this.#pulls.pull(image, credentials, signal);
     } catch (error) {
       if (error instanceof EngineError && error.code === 'registry') {
         tell('Warning', 'Failed', `Failed to pull image "${image}": ${error.message}`);
@@ -58,7 +95,8 @@ export class EngineImageProvider implements ImageProvider {
       throw error;
     }
     const seconds = (this.#options.world.clock.monotonicMs() - sinceMs) / 1000;
-    const size = (await engine.inspectImage(image))?.sizeBytes ?? 0;
+    const { id = '', sizeBytes: size = 0 } = (await engine.inspectImage(image)) ?? {};
+    onUse?.(id);
     tell(
       'Normal',
       'Pulled',
@@ -66,7 +104,7 @@ export class EngineImageProvider implements ImageProvider {
     );
   }
 
-  async #find(image: string): Promise<object | undefined> {
+  async #find(image: string): Promise<ImageRecord | undefined> {
     try {
       return await this.#options.engine.inspectImage(image);
     } catch (error) {
@@ -74,31 +112,5 @@ export class EngineImageProvider implements ImageProvider {
       const message = `Failed to apply default image tag "${image}": ${error.message}`;
       throw new PodStepError('InvalidImageName', message, { cause: error });
     }
-  }
-
-  #pull(pod: Pod, image: string): Promise<void> {
-    const credentials = registryCredentials(pod, image, this.#options.defaultRegistry, this.#options.config);
-    const key = JSON.stringify([image, credentials]);
-    const known = this.#pulls.get(key);
-    if (known !== undefined) return known;
-    const pull = this.#limiter.run(() => this.#pullWith(image, credentials)).finally(() => this.#pulls.delete(key));
-    this.#pulls.set(key, pull);
-    return pull;
-  }
-
-  /** One secret that no longer opens the registry must not keep a good one from being tried. */
-  async #pullWith(image: string, credentials: readonly RegistryCredentials[]): Promise<void> {
-    const { engine } = this.#options;
-    const refusals = new Set<string>();
-    for (const one of credentials.length === 0 ? [undefined] : credentials) {
-      try {
-        await engine.pullImage(image, one);
-        return;
-      } catch (error) {
-        if (!(error instanceof EngineError) || error.code !== 'registry') throw error;
-        refusals.add(error.message);
-      }
-    }
-    throw new EngineError('registry', [...refusals].join('; '));
   }
 }

@@ -20,10 +20,8 @@ export function registryCredentials(
   config: ConfigView,
 ): readonly RegistryCredentials[] {
   const namespace = pod.metadata.namespace ?? '';
-  const account = config.get('ServiceAccount', namespace, pod.spec.serviceAccountName ?? 'default');
-  const references = [...(pod.spec.imagePullSecrets ?? []), ...(account?.imagePullSecrets ?? [])];
   const repository = repositoryOf(image, defaultRegistry);
-  const found = references.flatMap(({ name = '' }) => {
+  const found = pullSecretNames(pod, config).flatMap((name) => {
     const entries = entriesOf(config.get('Secret', namespace, name)?.data ?? {});
     return entries
       .map(([address, entry]) => ({ place: placeOf(address, defaultRegistry), entry }))
@@ -34,6 +32,18 @@ export function registryCredentials(
   return found.filter(({ username, password }, index) => {
     return found.findIndex((other) => other.username === username && other.password === password) === index;
   });
+}
+
+function pullSecretNames({ metadata: { namespace = '' }, spec }: Pod, config: ConfigView): readonly string[] {
+  const account = config.get('ServiceAccount', namespace, spec.serviceAccountName ?? 'default');
+  const references = [...(spec.imagePullSecrets ?? []), ...(account?.imagePullSecrets ?? [])];
+  return [...new Set(references.map(({ name = '' }) => name))].filter((name) => name !== '');
+}
+
+/** The pull secrets that the pod or its service account names, and that do not exist. */
+export function missingPullSecrets(pod: Pod, config: ConfigView): readonly string[] {
+  const { namespace = '' } = pod.metadata;
+  return pullSecretNames(pod, config).filter((name) => config.get('Secret', namespace, name) === undefined);
 }
 
 /** `host[:port]/path` of an image reference. Its first part is a host when it looks like one; else the engine's default is meant. */

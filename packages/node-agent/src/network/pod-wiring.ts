@@ -53,9 +53,9 @@ export async function wirePod(commands: HostCommands, world: World, wire: Wire):
 /** BusyBox as the shell would take its own `ip`, which knows no batches, for any but a full path. */
 const execIp = '{ IFS=:; for folder in $PATH; do [ -x "$folder/ip" ] && exec "$folder/ip" -batch -; done; }';
 
-/** Ports below 1024 are open to every user of a container, as container engines have it. */
+/** Every user of a container may use ports below 1024 and `ping`, as container engines have it. */
 function insideScript(sysctls: Readonly<Record<string, string>>): string {
-  const all = { 'net.ipv4.ip_unprivileged_port_start': '0', ...sysctls };
+  const all = { 'net.ipv4.ip_unprivileged_port_start': '0', 'net.ipv4.ping_group_range': '0 2147483647', ...sysctls };
   // Pods have IPv4 only; a half-made IPv6 address would only make programs wait.
   const noIpv6 = 'printf 1 > /proc/sys/net/ipv6/conf/eth0/disable_ipv6 2>/dev/null || true';
   const writes = Object.entries(all).map(

@@ -26,13 +26,21 @@ export async function nodeSystemInfo(engine: EngineInfo, filePrefix: string): Pr
 export interface DiskSpace {
   readonly totalBytes: number;
   readonly freeBytes: number;
+  /** Absent or 0 where the file system has no fixed number of inodes. */
+  readonly totalInodes?: number;
+  readonly freeInodes?: number;
 }
 
 /** Of the file system that a path lies on; zeros when it cannot be asked. */
 export async function diskSpace(path: string): Promise<DiskSpace> {
   const found = await statfs(path).catch(() => undefined);
   if (found === undefined) return { totalBytes: 0, freeBytes: 0 };
-  return { totalBytes: found.blocks * found.bsize, freeBytes: found.bavail * found.bsize };
+  return {
+    totalBytes: found.blocks * found.bsize,
+    freeBytes: found.bavail * found.bsize,
+    totalInodes: found.files,
+    freeInodes: found.ffree,
+  };
 }
 
 /** Memory that programs could still get, in bytes; undefined when the kernel does not say. */
@@ -47,6 +55,26 @@ export async function machinePidsMax(): Promise<number> {
   const limits = await Promise.all(['pid_max', 'threads-max'].map((name) => firstLine(`/proc/sys/kernel/${name}`)));
   // The kernel's own maximum stands in for a limit that cannot be read.
   return Math.min(...limits.map((text) => Number(text) || 2 ** 22));
+}
+
+/** Processes and threads of the whole machine: the fourth field of `/proc/loadavg` is RUNNING/ALL. */
+export async function pidsInUse(): Promise<number> {
+  return Number(/\/(\d+)/.exec(await firstLine('/proc/loadavg'))?.[1] ?? 0);
+}
+
+/**
+ * Where the engine keeps images and the writable layers of containers. With Docker's containerd image store that is
+ * the root of containerd, whatever `data-root` says.
+ */
+export async function imageDirectoryOf(
+  { hasSystemContainerdStore, rootDirectory }: Pick<EngineInfo, 'hasSystemContainerdStore' | 'rootDirectory'>,
+  filePrefix: string,
+): Promise<string> {
+  if (!hasSystemContainerdStore) return rootDirectory;
+  const config = await readFile(`${filePrefix}/etc/containerd/config.toml`, 'utf8').catch(() => '');
+  // Only the lines before the first table: plugins have settings of the same name.
+  const [topLevel = ''] = config.split(/^\s*\[/m);
+  return /^\s*root\s*=\s*["']([^"']+)["']/m.exec(topLevel)?.[1] ?? '/var/lib/containerd';
 }
 
 async function firstLine(path: string): Promise<string> {

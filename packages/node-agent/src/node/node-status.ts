@@ -22,11 +22,31 @@ export interface NodeFacts {
   readonly runtimes: readonly string[];
 }
 
+/** A condition with the status True. Its message says what to do. */
+export interface NodeProblem {
+  readonly reason: string;
+  readonly message: string;
+}
+
+/** The reason and message of each condition while there is no problem. */
+const healthyConditions = {
+  MemoryPressure: { reason: 'HasSufficientMemory', message: 'the node has sufficient memory available' },
+  DiskPressure: { reason: 'HasNoDiskPressure', message: 'the node has sufficient disk space available' },
+  PIDPressure: { reason: 'HasSufficientPID', message: 'the node has sufficient process ids available' },
+  FileSystemUnresponsive: { reason: 'FileSystemsAnswer', message: 'no file call has timed out recently' },
+  VolumesUnavailable: {
+    reason: 'VolumesPresent',
+    message: 'no directory of a persistent volume is known to be missing',
+  },
+  OrphanedVolumes: { reason: 'NoOrphanedVolumes', message: 'no directory without a PersistentVolume is known' },
+} as const;
+
+export type NodeProblems = { readonly [Type in keyof typeof healthyConditions]?: NodeProblem | undefined };
+
 /** What changes while the node lives. */
 export interface NodeHealth {
   readonly engineAnswers: boolean;
-  readonly memoryPressure: boolean;
-  readonly diskPressure: boolean;
+  readonly problems: NodeProblems;
   readonly images: readonly ImageRecord[];
 }
 
@@ -69,22 +89,12 @@ function byName(a: string, b: string): number {
 }
 
 /** Ready is the servers' word as long as the session stands; only a dead engine makes us say otherwise. */
-function nodeConditions({ engineAnswers, memoryPressure, diskPressure }: NodeHealth): readonly NodeCondition[] {
-  const pressure = [
-    condition('MemoryPressure', memoryPressure, 'HasInsufficientMemory', 'HasSufficientMemory', 'memory available'),
-    condition('DiskPressure', diskPressure, 'HasDiskPressure', 'HasNoDiskPressure', 'disk space available'),
-    condition('PIDPressure', false, 'HasInsufficientPID', 'HasSufficientPID', 'process ids available'),
-  ];
-  if (engineAnswers) return pressure;
+function nodeConditions({ engineAnswers, problems }: NodeHealth): readonly NodeCondition[] {
+  const conditions = Object.entries(healthyConditions).map(([type, healthy]): NodeCondition => {
+    const problem = problems[type as keyof NodeProblems];
+    return { type, status: problem === undefined ? 'False' : 'True', ...(problem ?? healthy) };
+  });
+  if (engineAnswers) return conditions;
   const message = 'the container engine does not answer';
-  return [...pressure, { type: 'Ready', status: 'False', reason: 'EngineUnreachable', message }];
-}
-
-function condition(type: string, bad: boolean, badReason: string, goodReason: string, what: string): NodeCondition {
-  return {
-    type,
-    status: bad ? 'True' : 'False',
-    reason: bad ? badReason : goodReason,
-    message: bad ? `the node has too little ${what}` : `the node has sufficient ${what}`,
-  };
+  return [...conditions, { type: 'Ready', status: 'False', reason: 'EngineUnreachable', message }];
 }

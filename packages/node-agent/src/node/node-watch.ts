@@ -1,35 +1,53 @@
 import type { World } from '@berth/world';
-import type { Engine, ImageRecord } from '../engine/engine.ts';
-import { diskSpace, memoryAvailableBytes } from './machine-facts.ts';
-import type { NodeHealth } from './node-status.ts';
+import type { Engine } from '../engine/engine.ts';
+import type { NodeHealth, NodeProblem, NodeProblems } from './node-status.ts';
 
-const lookEveryMs = 60_000;
-/** The kubelet's threshold for memory; disks are judged more leniently, since nothing is evicted here. */
+/** As often as the kubelet. Images are listed less often, because that costs the engine more. */
+const checkEveryMs = 10_000;
+const listImagesEveryMs = 60_000;
+/** The kubelet's threshold. */
 const memoryBytesMin = 100 * 2 ** 20;
-const diskFreeShareMin = 0.03;
+/** Lower than the kubelet's threshold, because nothing is evicted here. */
+export const diskFreeShareMin = 0.03;
+const pidsFreeShareMin = 0.05;
+/** A message names no more paths than this. */
+const namedMax = 5;
+
+export interface DiskFindings {
+  readonly pressure: NodeProblem | undefined;
+  readonly unresponsive: readonly string[];
+}
 
 export interface NodeWatchOptions {
-  readonly engine: Engine;
-  readonly world: World;
-  /** A path on the disk that images and volumes share. */
-  readonly diskPath: string;
+  readonly engine: Pick<Engine, 'listImages'>;
+  readonly world: Pick<World, 'timers'>;
+  readonly disks: { check(): Promise<DiskFindings> };
+  /** Undefined when the kernel does not report it. */
+  readonly memoryAvailableBytes: () => Promise<number | undefined>;
+  /** The share of the kernel's process ids that is free, from 0 to 1. */
+  readonly pidsFreeShare: () => Promise<number>;
+  /** Problems with the directory of persistent volumes. */
+  readonly volumeProblems: () => Promise<NodeProblems>;
+  /** Volumes whose file system has recently failed to answer. */
+  readonly unresponsiveVolumes: () => readonly string[];
   /** Only called when something has changed. */
   readonly onChange: (health: NodeHealth) => void;
 }
 
-/** Looks after the health of the machine. */
+/** Checks the health of the machine. */
 export class NodeWatch implements Disposable {
   readonly #options: NodeWatchOptions;
-  readonly #timer: Disposable;
-  #health: NodeHealth = { engineAnswers: true, memoryPressure: false, diskPressure: false, images: [] };
+  readonly #timers = new DisposableStack();
+  #health: NodeHealth = { engineAnswers: true, problems: {}, images: [] };
 
   constructor(options: NodeWatchOptions) {
     this.#options = options;
-    this.#timer = options.world.timers.every(lookEveryMs, () => void this.look());
+    this.#timers.use(options.world.timers.every(checkEveryMs, () => void this.#check()));
+    this.#timers.use(options.world.timers.every(listImagesEveryMs, () => void this.#listImages()));
   }
 
   [Symbol.dispose](): void {
-    this.#timer[Symbol.dispose]();
+    this.#timers.dispose();
   }
 
   get health(): NodeHealth {
@@ -37,26 +55,59 @@ export class NodeWatch implements Disposable {
   }
 
   engineAnswers(engineAnswers: boolean): void {
-    this.#change({ ...this.#health, engineAnswers });
+    this.#change({ engineAnswers });
     if (engineAnswers) void this.look();
   }
 
   async look(): Promise<void> {
-    const { engine, diskPath } = this.#options;
-    const available = await memoryAvailableBytes();
-    const disk = await diskSpace(diskPath);
-    const images: readonly ImageRecord[] = await engine.listImages().catch(() => this.#health.images);
-    this.#change({
-      engineAnswers: this.#health.engineAnswers,
-      memoryPressure: available !== undefined && available < memoryBytesMin,
-      diskPressure: disk.totalBytes > 0 && disk.freeBytes < disk.totalBytes * diskFreeShareMin,
-      images,
-    });
+    await Promise.all([this.#check(), this.#listImages()]);
   }
 
-  #change(health: NodeHealth): void {
+  async #listImages(): Promise<void> {
+    this.#change({ images: await this.#options.engine.listImages().catch(() => this.#health.images) });
+  }
+
+  async #check(): Promise<void> {
+    const { disks, memoryAvailableBytes, pidsFreeShare, unresponsiveVolumes, volumeProblems } = this.#options;
+    const { pressure, unresponsive } = await disks.check();
+    const problems: NodeProblems = {
+      MemoryPressure: ((await memoryAvailableBytes()) ?? memoryBytesMin) < memoryBytesMin ? memoryPressure : undefined,
+      DiskPressure: pressure,
+      PIDPressure: (await pidsFreeShare()) < pidsFreeShareMin ? pidPressure : undefined,
+      FileSystemUnresponsive: unresponsiveProblem([...unresponsive, ...unresponsiveVolumes()]),
+      ...(await volumeProblems()),
+    };
+    this.#change({ problems });
+  }
+
+  #change(change: Partial<NodeHealth>): void {
+    const health = { ...this.#health, ...change };
     if (JSON.stringify(health) === JSON.stringify(this.#health)) return;
     this.#health = health;
     this.#options.onChange(health);
   }
+}
+
+const memoryPressure: NodeProblem = {
+  reason: 'HasInsufficientMemory',
+  message:
+    'the node has too little memory available. Set memory limits on its pods, or move some of them to other nodes',
+};
+
+const pidPressure: NodeProblem = {
+  reason: 'HasInsufficientPID',
+  message:
+    'the node has too few process ids available. Stop the pod that uses them, or lower --pod-max-pids of the agent',
+};
+
+function unresponsiveProblem(paths: readonly string[]): NodeProblem | undefined {
+  if (paths.length === 0) return undefined;
+  const message = `the file system does not answer at ${someOf(paths)}. Check its NFS server or disk; containers that need it cannot start`;
+  return { reason: 'FileCallTimedOut', message };
+}
+
+/** The first few in alphabetical order, so that a message stays short and stable. */
+export function someOf(texts: readonly string[]): string {
+  const rest = texts.length - namedMax;
+  return texts.toSorted().slice(0, namedMax).join(', ') + (rest > 0 ? ` and ${rest} more` : '');
 }

@@ -29,6 +29,12 @@ export function planPod(situation: PodSituation): PodPlan {
   return draft.finish(situation.memory.busy);
 }
 
+/** Whether the pod will start no more containers. */
+export function isEnding(situation: PodSituation): boolean {
+  const { goal } = situation;
+  return goal.kind === 'gone' || isBeingDeleted(goal.pod) || podProgress(situation, goal.pod).outcome.kind !== 'open';
+}
+
 /** Reads what ended containers left in their termination message files, before anything overwrites or removes them. */
 function planLastWords(draft: PlanDraft, situation: PodSituation): void {
   for (const { container, ended } of unreadLastWords(situation)) {

@@ -107,8 +107,11 @@ export interface AddressReservation extends Disposable {
 }
 
 export interface ImageProvider {
-  /** Makes sure the image is there, as the pull policy says. Rejects with a `PodStepError`. */
-  ensure(pod: Pod, container: SpecifiedContainer): Promise<void>;
+  /**
+   * Makes sure that the images of the container and of its image volumes are there, as their pull policies say. Rejects
+   * with a `PodStepError`, or with the signal's reason.
+   */
+  ensure(pod: Pod, container: SpecifiedContainer, signal: AbortSignal): Promise<void>;
 }
 
 export interface HookRunner {

@@ -4,7 +4,7 @@ import { adoptPod } from './adoption.ts';
 import { isMember } from './observed-container.ts';
 import { actionKey, type PodAction } from './pod-action.ts';
 import { PodMemoryBook } from './pod-memory-book.ts';
-import { planPod, unreadLastWords } from './pod-plan.ts';
+import { isEnding, planPod, unreadLastWords } from './pod-plan.ts';
 import type { PodPorts } from './pod-ports.ts';
 import { podProgress } from './pod-progress.ts';
 import { isBeingDeleted, liveSandbox, type PodGoal, type PodSituation, podSituation } from './pod-situation.ts';
@@ -43,6 +43,7 @@ export class PodWorker implements Disposable {
   #status: PodStatus = {};
   #statusText = '';
   #timer: Disposable | undefined;
+  #ending = new AbortController();
   #woken = false;
   #closed = false;
   #adopted = false;
@@ -55,6 +56,7 @@ export class PodWorker implements Disposable {
 
   [Symbol.dispose](): void {
     this.#closed = true;
+    this.#ending.abort();
     this.#timer?.[Symbol.dispose]();
   }
 
@@ -153,6 +155,9 @@ export class PodWorker implements Disposable {
     this.#memory.prune((id) => ports.containers.get(id) !== undefined);
     const situation = podSituation(uid, this.#goal, containers, this.#memory, time);
     const plan = planPod(situation);
+    if (isEnding(situation)) this.#ending.abort();
+    // A pod that a server no longer listed can be assigned again.
+    else if (this.#ending.signal.aborted) this.#ending = new AbortController();
     this.#report(situation);
     onPass(situation);
     this.#sleepUntil(plan.wakeAtMs, situation.nowMs);
@@ -175,7 +180,7 @@ export class PodWorker implements Disposable {
     const { uid, ports, onReleased } = this.#options;
     const key = actionKey(action);
     this.#memory.busy.add(key);
-    const context = { uid, pod: this.#goal.pod, memory: this.#memory, ports };
+    const context = { uid, pod: this.#goal.pod, memory: this.#memory, ports, ending: this.#ending.signal };
     runStep(context, action)
       .then(() => {
         if (action.kind === 'release' && !this.#closed) onReleased(uid);

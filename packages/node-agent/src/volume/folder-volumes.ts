@@ -11,15 +11,18 @@ import { messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';
 import { makeOpenDirectory } from './files/open-directory.ts';
 import { ignoring, OpenPath } from './files/open-path.ts';
-import { removeEntry } from './files/remove-tree.ts';
+import type { VolumeAccess } from './files/volume-operations.ts';
 import type { FolderQuota } from './folder-quota.ts';
 import type { PodFolders } from './pod-folders.ts';
+import type { VolumeDisk } from './volume-disk.ts';
 
 /** Pause before a folder that could not be removed is tried again. */
 const retryMs = 10_000;
 
 export interface FolderVolumesOptions {
   readonly folders: PodFolders;
+  readonly disk: VolumeDisk;
+  readonly access: VolumeAccess;
   readonly quota: Pick<FolderQuota, 'limit'>;
   readonly world: Pick<World, 'timers'>;
   readonly log: Log;
@@ -40,6 +43,8 @@ export class FolderVolumes implements Disposable {
   readonly #closing = new AbortController();
   /** The size for which a quota was last asked, by name of the folder. */
   readonly #sizes = new Map<string, string>();
+  /** Uids of the volumes that are being removed. Each new session repeats the order. */
+  readonly #removing = new Set<string>();
 
   constructor(options: FolderVolumesOptions) {
     this.#options = options;
@@ -51,16 +56,25 @@ export class FolderVolumes implements Disposable {
 
   /** The folder is made once: one that is missing later was lost, and an empty one in its place would hide that. */
   async open(volume: PersistentVolume): Promise<OpenedFolder> {
-    const { folders, report } = this.#options;
+    const { disk, folders, log, report } = this.#options;
     const { name = '', uid = '', annotations } = volume.metadata;
-    const path = this.#pathOf(volumeFolder(volume)?.folder ?? '');
+    const { folder = '' } = volumeFolder(volume) ?? {};
+    const path = this.#pathOf(folder);
     const own = folders.own(path);
     const wasMade = annotations?.[folderMadeAnnotation] !== undefined;
+    await disk.require();
+    if (!wasMade) await disk.mark();
     // Whoever the program runs as must be able to write; the folder above lets nobody else in.
     if (!wasMade) await makeOpenDirectory(own, undefined);
     else if (!(await exists(own)))
       throw new Error(
         `the folder of volume ${name} is missing: ${path} held its data; was it removed, or its disk not mounted?`,
+      );
+    const { name: claimName = '', namespace: claimNamespace = '' } = volume.spec?.claimRef ?? {};
+    await disk
+      .noteClaim(folder, { claimName, claimNamespace })
+      .catch((error: unknown) =>
+        log.warn({ volume: name, error: messageOf(error) }, 'the claim of a volume was not noted'),
       );
     const unlimited = await this.#limit(volume);
     if (wasMade) return { path };
@@ -82,30 +96,46 @@ export class FolderVolumes implements Disposable {
     return await this.#options.quota.limit(this.#pathOf(folder), resourceAmount('storage', storage));
   }
 
-  /** Removes the data for good, and says so when nothing is left. */
+  /** Removes the data for good, and reports when nothing is left. It waits for as long as the disk is missing. */
   async remove({ folder, name, uid }: agentV1.RemoveFolder): Promise<void> {
-    const { folders, log, report, world } = this.#options;
+    const { disk, log, report, world } = this.#options;
     const { signal } = this.#closing;
-    while (!signal.aborted) {
+    if (this.#removing.has(uid)) return;
+    this.#removing.add(uid);
+    // The order may be withdrawn during the wait, for example by a change of the reclaim policy.
+    const isStillOrdered = () => disk.volumes?.some((volume) => volume.uid === uid && volume.removing) ?? true;
+    do {
       try {
-        this.#pathOf(folder);
-        await using volumes = await OpenPath.trusted(folders.own(folders.persistent));
-        // Renamed first, so that a partly removed volume is never taken for a whole one.
-        const ending = `.ending-${folder}`;
-        await volumes.move(folder, volumes, ending).catch(ignoring('ENOENT'));
-        await removeEntry(volumes, ending);
-        this.#sizes.delete(folder);
-        log.info({ volume: name }, 'the folder of a persistent volume was removed');
+        await this.#removeDirectory(folder, uid);
         report({ name, uid, gone: true });
-        return;
+        break;
       } catch (error) {
         log.warn(
           { volume: name, error: messageOf(error) },
-          'the folder of a persistent volume could not be removed yet',
+          'the directory of a persistent volume could not be removed yet',
         );
         await world.timers.sleep(retryMs, signal).catch(() => undefined);
       }
-    }
+    } while (!signal.aborted && isStillOrdered());
+    this.#removing.delete(uid);
+  }
+
+  async #removeDirectory(folder: string, uid: string): Promise<void> {
+    const { access, disk, folders, log } = this.#options;
+    const path = this.#pathOf(folder);
+    const other = disk.volumes?.find((volume) => volume.folder === folder && volume.uid !== uid && !volume.removing);
+    if (other !== undefined) return log.info({ path, volume: other.name }, 'a directory is kept for another volume');
+    await disk.require();
+    await using volumes = await OpenPath.trusted(folders.own(folders.persistent)).catch(ignoring('ENOENT'));
+    const ending = `.ending-${folder}`;
+    const removeRenamed = () => access.run('remove', folders.own(folders.persistentVolume(ending)));
+    await removeRenamed();
+    // Renamed first, so that a partly removed volume is never taken for a whole one.
+    await volumes?.move(folder, volumes, ending).catch(ignoring('ENOENT'));
+    await removeRenamed();
+    await disk.forgetClaim(folder);
+    this.#sizes.delete(folder);
+    log.info({ path }, 'the directory of a persistent volume was removed');
   }
 
   #pathOf(folder: string): string {

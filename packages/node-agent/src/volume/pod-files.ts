@@ -11,6 +11,7 @@ import { removeTree } from './files/remove-tree.ts';
 import type { VolumeAccess } from './files/volume-operations.ts';
 import { prepareHostPath } from './host-path.ts';
 import { hostsFile, machineHostsFile, podHostname } from './identity-files.ts';
+import type { ImageVolumes } from './image-volumes.ts';
 import type { MountTool } from './mount-tool.ts';
 import type { PodFolders } from './pod-folders.ts';
 import { type PayloadSources, volumePayload } from './projected-payload.ts';
@@ -29,6 +30,7 @@ export interface MachinePodFilesOptions {
   readonly tokens: TokenBook;
   readonly certificates: CertificateBook;
   readonly mounter: Pick<VolumeMounter, 'mount'>;
+  readonly imageVolumes: Pick<ImageVolumes, 'removeUnused'>;
   readonly drivers: Pick<DriverMounter, 'release'>;
   /** The node's DNS server as pods reach it, and the cluster's domain. */
   readonly cluster: () => { readonly address: string; readonly clusterDomain: string };
@@ -65,6 +67,8 @@ export class MachinePodFiles implements PodFiles {
   }
 
   async #prepareVolume(pod: Pod, volume: Volume): Promise<PodStepError | undefined> {
+    // It is pulled and unpacked with the first container that mounts it.
+    if (volume.image !== undefined) return undefined;
     const { certificates, folders, mounter, mounts, sources, tokens } = this.#options;
     const group = pod.spec.securityContext?.fsGroup;
     try {
@@ -126,6 +130,8 @@ export class MachinePodFiles implements PodFiles {
     // A container with bidirectional propagation can leave mounts in an emptyDir volume.
     await mounts.unmountBelow(folders.podOnDisk(uid));
     for (const path of [folders.podInMemory(uid), folders.podOnDisk(uid)]) await removeTree(folders.own(path));
+    // A failure must not keep this pod from going. The release of the next pod tries again.
+    await this.#options.imageVolumes.removeUnused().catch(() => undefined);
   }
 
   /** Pods of which files are left here. */

@@ -26,6 +26,16 @@ export class PodFolders {
     return join(this.#dataDir, 'volumes');
   }
 
+  /** Exists once `persistent` has its marker file. */
+  get volumesRecord(): string {
+    return join(this.#dataDir, 'volumes-marked');
+  }
+
+  /** The unpacked images of image volumes. */
+  get imageVolumes(): string {
+    return join(this.#dataDir, 'image-volumes');
+  }
+
   get inMemory(): string {
     return join(this.#runtimeDir, 'pods');
   }

@@ -18,12 +18,12 @@ test('an agent tells about itself on a loopback port, and to its server', async 
   });
   const port = node.agent.metricsPort;
   expect(await get(port, '/livez')).toEqual({ code: 200, text: 'ok\n' });
+  node.server.synced();
   await node.server.until('the network stands', () => node.agent.notReady().length === 0);
   expect(await get(port, '/readyz')).toEqual({ code: 200, text: 'ok\n' });
   const metrics = await get(port, '/metrics');
   expect(metrics.text).toMatch(/^berth_agent_connected 1$/m);
   expect(metrics.text).toMatch(/^process_resident_memory_bytes \d/m);
-  node.server.synced();
   await node.run(node.pod('counted', { command: untilTerminated() }));
   await engine.signal(node.containerId('counted'), 'SIGKILL');
   await node.server.until(

@@ -1,12 +1,17 @@
 import { execFileSync } from 'node:child_process';
-import { closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import type { Pod } from '@berth/api';
+import { realWorld } from '@berth/world';
 import { pack } from 'tar-stream';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { cleanup } from '../../src/cleanup.ts';
+import { openNodeWatch } from '../../src/node-health.ts';
 import { readNodeRecord, writeNodeRecord } from '../../src/node-record.ts';
+import { PodFolders } from '../../src/volume/pod-folders.ts';
 import { EngineNode, engine, machine, untilTerminated } from '../support/engine-node.ts';
 
 /** Has a directory with a file, and a link to that directory, as `/run` and `/var/run` in common base images. */
@@ -15,7 +20,7 @@ const linkImage = 'berth.test/links:1';
 let node: EngineNode;
 
 beforeAll(async () => {
-  node = await EngineNode.open();
+  node = await EngineNode.open({ podPidsMax: 40 });
   node.server.synced();
   if ((await engine.inspectImage(linkImage)) !== undefined) return;
   const archive = pack();
@@ -113,6 +118,74 @@ test('pods start and are removed while other pods wait for a file system that do
   await Promise.all(waiting.map((pod) => node.delete(pod)));
 });
 
+test('pods share the read-only files of an image volume, which go with the last of them', async () => {
+  const volumeMounts = [
+    { name: 'v', mountPath: '/whole' },
+    { name: 'v', mountPath: '/part', subPath: 'run' },
+  ];
+  const volumes = [{ name: 'v', image: { reference: linkImage, pullPolicy: 'IfNotPresent' } }];
+  const podOf = (name: string, mounts = volumeMounts) =>
+    node.pod(name, { command: untilTerminated(), volumeMounts: mounts }, { volumes });
+  const [first, second] = await Promise.all([node.run(podOf('first')), node.run(podOf('second'))]);
+  const unpacked = () => readdirSync(join(node.dataDir, 'image-volumes'));
+  expect(unpacked()).toHaveLength(1);
+  await node.delete(first);
+  expect(await node.exec('second', ['ls', '-A', '/whole'])).toBe('bin\nrun\nvar\n');
+  expect(await node.exec('second', ['cat', '/part/motd'])).toBe('from the image');
+  for (const path of ['/whole/new', '/part/new'])
+    await expect(node.exec('second', ['touch', path])).rejects.toThrow('Read-only');
+  const wrong = podOf('wrong', [{ name: 'v', mountPath: '/part', subPath: 'missing' }]);
+  node.server.assign(wrong);
+  await expect
+    .poll(() => node.server.statusOf('wrong')?.containerStatuses?.[0]?.state?.waiting?.message)
+    .toBe('subPath "missing" of volume "v" does not exist');
+  await Promise.all([node.delete(second), node.delete(wrong)]);
+  expect(unpacked()).toEqual([]);
+});
+
+test('a container has a process limit and its seccomp profile, and ping sockets are open to all its users', async () => {
+  mkdirSync(join(node.folder, 'kubelet/seccomp'));
+  const syscalls = [{ names: ['mkdir', 'mkdirat'], action: 'SCMP_ACT_ERRNO' }];
+  writeFileSync(
+    join(node.folder, 'kubelet/seccomp/p.json'),
+    JSON.stringify({ defaultAction: 'SCMP_ACT_ALLOW', syscalls }),
+  );
+  const securityContext = { runAsUser: 1000, seccompProfile: { type: 'Localhost', localhostProfile: 'p.json' } };
+  const pod = await node.run(node.pod('limited', { command: untilTerminated(), securityContext }));
+  const run = (script: string) => node.exec('limited', ['sh', '-c', script]);
+  expect(await run('cat /proc/sys/net/ipv4/ping_group_range')).toBe('0\t2147483647\n');
+  await expect(run('mkdir /tmp/new')).rejects.toThrow('Operation not permitted');
+  await expect(run('for n in `/bin/busybox seq 60`; do sleep 60 > /dev/null 2>&1 & done')).rejects.toThrow(
+    "can't fork",
+  );
+  await node.delete(pod);
+});
+
+test.each(['docker', 'containerd', 'agent/volumes'])('a full disk at %s is reported as disk pressure', async (full) => {
+  const root = join(node.folder, 'machine');
+  mkdirSync(join(root, full), { recursive: true });
+  machine('mount', '-t', 'tmpfs', '-o', 'size=4k', 'tmpfs', join(root, full));
+  onTestFinished(() => void machine('umount', join(root, full)));
+  writeFileSync(join(root, full, 'file'), 'x');
+  const options = { ...node.options(), dataDir: '/agent' };
+  const folders = new PodFolders({ ...options, root });
+  const parts = {
+    engine,
+    folders,
+    engineInfo: { rootDirectory: '/docker' },
+    imageDirectory: '/containerd',
+    pidsMax: 2 ** 22,
+  };
+  const storage = { disk: { problems: async () => ({}) }, access: { unresponsivePaths: () => [] } };
+  using watch = openNodeWatch(
+    { options, world: realWorld, machine: parts as never },
+    storage as never,
+    () => undefined,
+  );
+  await watch.look();
+  expect(watch.health.problems.DiskPressure?.message).toContain(`/${full} (`);
+});
+
 test('cleanup keeps the files and the network of containers that it cannot remove', async () => {
   const container = { command: untilTerminated(), volumeMounts: [{ name: 'v', mountPath: '/v' }] };
   await node.run(node.pod('running', container, { volumes: [{ name: 'v', emptyDir: {} }] }));
@@ -120,10 +193,20 @@ test('cleanup keeps the files and the network of containers that it cannot remov
   await node.stop();
   const record = await readNodeRecord(node.dataDir);
   if (record === undefined) throw new Error('the agent has left no record');
-  await writeNodeRecord(node.dataDir, { ...record, engineSocket: join(node.folder, 'no-engine.sock') });
-  const outcome = await cleanup({ nodeName: node.name, dataDir: node.dataDir }).catch((error: Error) => error.message);
-  await writeNodeRecord(node.dataDir, record);
-  expect(await node.exec('running', ['cat', '/v/file'])).toBe('kept\n');
-  expect(await node.exec('running', ['ip', 'link', 'show', 'eth0'])).toContain('LOWER_UP');
-  expect(outcome).toContain('Start the container engine and try again');
+  const cleanUpWith = async (engineSocket: string): Promise<unknown> => {
+    await writeNodeRecord(node.dataDir, { ...record, engineSocket });
+    const outcome = await cleanup({ nodeName: node.name, dataDir: node.dataDir }).catch(
+      ({ message }: Error) => message,
+    );
+    await writeNodeRecord(node.dataDir, record);
+    expect(await node.exec('running', ['cat', '/v/file'])).toBe('kept\n');
+    expect(await node.exec('running', ['ip', 'link', 'show', 'eth0'])).toContain('LOWER_UP');
+    return outcome;
+  };
+  const socket = join(node.folder, 'other-engine.sock');
+  expect(await cleanUpWith(socket)).toContain('Start the container engine and try again');
+  // An engine that has started without its disk lists nothing.
+  await using empty = createServer((_request, response) => response.setHeader('connection', 'close').end('[]'));
+  await once(empty.listen(socket), 'listening');
+  expect(await cleanUpWith(socket)).toContain('still run, although the container engine does not list them');
 });

@@ -157,7 +157,7 @@ const volumeSource: Message<VolumeSource> = message({
     storageos: nested(27, 'A StorageOS volume.', storageOSVolumeSource, { refused: notServed('network volumes') }),
     csi: nested(28, 'A volume made by a storage driver.', csiVolumeSource),
     ephemeral: nested(29, 'A claim that goes with the pod.', ephemeralVolumeSource),
-    image: nested(30, 'The files of an image.', imageVolumeSource, { refused: notServed('image volumes') }),
+    image: nested(30, 'The files of an image.', imageVolumeSource),
   },
 });
 

@@ -14,9 +14,10 @@ export async function ensureImage(context: StepContext, step: Step<'ensure-image
   const { container, attempt } = step;
   const { name } = container.spec;
   try {
-    await ports.images.ensure(knownPod(context), container);
+    await ports.images.ensure(knownPod(context), container, context.ending);
     memory.changeContainer(name, { image: { kind: 'present', attempt } });
   } catch (error) {
+    if (context.ending.aborted) return;
     if (!(error instanceof PodStepError)) throw error;
     memory.imageFailed(name, failureOf(context, error, 'ErrImagePull'));
   }

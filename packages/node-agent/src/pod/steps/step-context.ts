@@ -12,6 +12,8 @@ export interface StepContext {
   readonly pod: Pod | undefined;
   readonly memory: PodMemoryBook;
   readonly ports: PodPorts;
+  /** Aborted when the pod will start no more containers. */
+  readonly ending: AbortSignal;
 }
 
 export function knownPod({ pod, uid }: StepContext): Pod {

@@ -16,6 +16,9 @@ const idleLimitMs = 15_000;
 /** A blocked call occupies one thread. With this many, the volumes of a dead server do not delay other volumes. */
 const threads = 256;
 
+/** Longer than the longest back-off of a pod, so a volume stays reported for as long as a pod waits for it. */
+const reportTimeoutForMs = 360_000;
+
 const program = fileURLToPath(new URL('./worker-program.ts', import.meta.url));
 
 interface Outcome {
@@ -31,9 +34,7 @@ export type ToWorker =
 export type FromWorker = { readonly type: 'ready' } | ({ readonly type: 'progress' | 'callback' | 'done' } & Outcome);
 
 export interface VolumeWorkerOptions {
-  readonly world: Pick<World, 'timers'>;
-  /** Called when the file system of a path has not answered in time. */
-  readonly onTimeout?: (path: string) => void;
+  readonly world: Pick<World, 'clock' | 'timers'>;
 }
 
 interface Operation {
@@ -53,6 +54,8 @@ export class VolumeWorker implements VolumeAccess, Disposable {
   readonly #options: VolumeWorkerOptions;
   /** The last one takes new operations, unless it is retired. */
   #processes: WorkerProcess[] = [];
+  /** When an operation last timed out, by path. */
+  readonly #timeouts = new Map<string, number>();
   #isClosed = false;
 
   constructor(options: VolumeWorkerOptions) {
@@ -64,6 +67,13 @@ export class VolumeWorker implements VolumeAccess, Disposable {
     for (const each of this.#processes) each.stop();
   }
 
+  /** The paths whose last operation has timed out, if that was recently. */
+  unresponsivePaths(): readonly string[] {
+    const nowMs = this.#options.world.clock.monotonicMs();
+    for (const [path, atMs] of this.#timeouts) if (nowMs - atMs > reportTimeoutForMs) this.#timeouts.delete(path);
+    return [...this.#timeouts.keys()];
+  }
+
   async run<N extends OperationName>(
     name: N,
     path: string,
@@ -73,15 +83,20 @@ export class VolumeWorker implements VolumeAccess, Disposable {
     if (this.#isClosed) throw new Error('the agent is stopping');
     let current = this.#processes.at(-1);
     if (current === undefined || current.isRetired) {
-      current = new WorkerProcess(this.#options);
+      current = new WorkerProcess(this.#options, (blocked) =>
+        this.#timeouts.set(blocked, this.#options.world.clock.monotonicMs()),
+      );
       this.#processes = [...this.#processes.filter(({ isBusy }) => isBusy), current];
     }
-    return (await current.run(name, path, input, callback as Operation['callback'])) as OperationResult<N>;
+    const result = await current.run(name, path, input, callback as Operation['callback']);
+    this.#timeouts.delete(path);
+    return result as OperationResult<N>;
   }
 }
 
 class WorkerProcess {
   readonly #options: VolumeWorkerOptions;
+  readonly #onTimeout: (path: string) => void;
   readonly #child: ChildProcess;
   readonly #operations = new Map<number, Operation>();
   #lastId = 0;
@@ -89,8 +104,9 @@ class WorkerProcess {
   /** It takes no new operations, and is killed after its last one. */
   isRetired = false;
 
-  constructor(options: VolumeWorkerOptions) {
+  constructor(options: VolumeWorkerOptions, onTimeout: (path: string) => void) {
     this.#options = options;
+    this.#onTimeout = onTimeout;
     this.#child = fork(program, {
       env: { ...process.env, UV_THREADPOOL_SIZE: String(threads), MALLOC_ARENA_MAX: '2' },
       execArgv: ['--max-semi-space-size=1'],
@@ -159,7 +175,7 @@ class WorkerProcess {
     if (operation.answering !== undefined) return;
     operation.timer = this.#options.world.timers.after(volumeSilenceLimitMs, () => {
       this.isRetired = true;
-      this.#options.onTimeout?.(operation.path);
+      this.#onTimeout(operation.path);
       const message = `the file system at ${operation.path} has not answered for ${volumeSilenceLimitMs / 1000} s; check its server or disk`;
       operation.result.reject(new Error(message));
     });

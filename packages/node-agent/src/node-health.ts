@@ -1,0 +1,34 @@
+import type { World } from '@berth/world';
+import type { AgentOptions } from './agent-options.ts';
+import type { Machine } from './machine.ts';
+import { DiskWatch } from './node/disk-watch.ts';
+import { diskSpace, memoryAvailableBytes, pidsInUse } from './node/machine-facts.ts';
+import { NodeWatch, type NodeWatchOptions } from './node/node-watch.ts';
+import type { NodeStorage } from './node-storage.ts';
+
+/** Watches everything on this machine that the Node's conditions report. */
+export function openNodeWatch(
+  { machine, options, world }: { readonly machine: Machine; readonly options: AgentOptions; readonly world: World },
+  storage: NodeStorage,
+  onChange: NodeWatchOptions['onChange'],
+): NodeWatch {
+  const { engine, engineInfo, folders, imageDirectory } = machine;
+  const disks = [
+    { path: options.dataDir, holds: "the agent's data" },
+    { path: folders.onDisk, holds: 'emptyDir volumes' },
+    { path: folders.persistent, holds: 'persistent volumes' },
+    { path: options.runtimeDir, holds: 'Secret volumes' },
+    { path: engineInfo.rootDirectory, holds: 'containers and their logs' },
+    ...(imageDirectory === engineInfo.rootDirectory ? [] : [{ path: imageDirectory, holds: 'images' }]),
+  ];
+  return new NodeWatch({
+    engine,
+    world,
+    disks: new DiskWatch(disks, (path) => diskSpace(folders.own(path)), world.timers),
+    memoryAvailableBytes,
+    pidsFreeShare: async () => 1 - (await pidsInUse()) / machine.pidsMax,
+    volumeProblems: () => storage.disk.problems(),
+    unresponsiveVolumes: () => storage.access.unresponsivePaths(),
+    onChange,
+  });
+}

@@ -1,0 +1,148 @@
+import { join } from 'node:path';
+import { checkDnsSubdomain } from '@berth/api';
+import type { Timers } from '@berth/world';
+import { messageOf } from '../engine/engine-error.ts';
+import { boundedCall } from '../host/bounded-call.ts';
+import type { NodeProblem, NodeProblems } from '../node/node-status.ts';
+import { someOf } from '../node/node-watch.ts';
+import { ensureFile, listNames, readText, removeFile, writeInPlace } from './files/agent-files.ts';
+import type { PodFolders } from './pod-folders.ts';
+
+/** In `volumes`. No volume has a name that begins with a dot. */
+const markerName = '.berth-volumes';
+const claimsName = '.claims';
+
+/** A PersistentVolume that is a directory of this node, as the servers know it. */
+export interface NodeVolume {
+  readonly name: string;
+  readonly uid: string;
+  readonly folder: string;
+  readonly claimNamespace: string;
+  readonly claimName: string;
+  readonly made: boolean;
+  readonly removing: boolean;
+}
+
+type Claim = Pick<NodeVolume, 'claimName' | 'claimNamespace'>;
+
+interface DiskState {
+  /** Why no volume may be created, opened or removed; undefined when the disk is there. */
+  readonly problem?: NodeProblem;
+  readonly directories: readonly string[];
+}
+
+/**
+ * The disk that holds the directories of persistent volumes. While it is not mounted, `volumes` is an empty directory on
+ * another disk. To tell the two apart, the disk gets a marker file with its first volume, and a second file outside of
+ * it records that the marker exists.
+ */
+export class VolumeDisk {
+  readonly #folders: PodFolders;
+  readonly #state: () => Promise<DiskState | undefined>;
+  /** The volumes of this node; undefined until a server has listed them, which earlier versions do not do. */
+  #volumes: readonly NodeVolume[] | undefined;
+  /** What was written to the claim files, by directory. */
+  readonly #claimTexts = new Map<string, string>();
+
+  constructor(folders: PodFolders, timers: Timers) {
+    this.#folders = folders;
+    this.#state = boundedCall(timers, () => this.#inspect());
+  }
+
+  get volumes(): readonly NodeVolume[] | undefined {
+    return this.#volumes;
+  }
+
+  learn({ volumes }: { readonly volumes: readonly NodeVolume[] }): void {
+    this.#volumes = volumes;
+  }
+
+  /** Rejects, with what to do, unless the disk is there. */
+  async require(): Promise<void> {
+    const { problem } = await this.#currentState();
+    if (problem !== undefined) throw new Error(problem.message);
+  }
+
+  /** Marks the disk. Call `require` first. */
+  async mark(): Promise<void> {
+    // In this order: the record without the marker would mean that the disk is missing.
+    await ensureFile(this.#own(markerName), 0o600);
+    await ensureFile(this.#folders.own(this.#folders.volumesRecord), 0o600);
+  }
+
+  /** Writes the claim's namespace and name beside a directory, so that its data can be identified without the cluster. */
+  async noteClaim(directory: string, { claimName, claimNamespace }: Claim): Promise<void> {
+    const text = `${claimNamespace}/${claimName}\n`;
+    if (claimName === '' || this.#claimTexts.get(directory) === text) return;
+    await writeInPlace(this.#own(claimsName, directory), Buffer.from(text), 0o600);
+    this.#claimTexts.set(directory, text);
+  }
+
+  async forgetClaim(directory: string): Promise<void> {
+    this.#claimTexts.delete(directory);
+    await removeFile(this.#own(claimsName, directory));
+  }
+
+  /** Never rejects. */
+  async problems(): Promise<NodeProblems> {
+    // Read before the directories: a volume is listed as made only after its directory exists.
+    const listed = this.#volumes;
+    const { directories, problem } = await this.#currentState();
+    if (problem !== undefined || listed === undefined) return { VolumesUnavailable: problem };
+    const present = listed.filter(({ folder, removing }) => !removing && directories.includes(folder));
+    for (const volume of present) await this.noteClaim(volume.folder, volume).catch(() => undefined);
+    const known = new Set([...listed, ...(this.#volumes ?? [])].map(({ folder }) => folder));
+    const missing = listed.filter(({ folder, made, removing }) => made && !removing && !directories.includes(folder));
+    return {
+      VolumesUnavailable: this.#missingProblem(missing),
+      OrphanedVolumes: await this.#orphanProblem(directories.filter((name) => !known.has(name))),
+    };
+  }
+
+  async #currentState(): Promise<DiskState> {
+    const unreadable = (why: string): DiskState => {
+      const message = `${this.#folders.persistent} cannot be used: ${why}. Check its disk`;
+      return { problem: { reason: 'DiskError', message }, directories: [] };
+    };
+    const state = await this.#state().catch((error: unknown) => unreadable(messageOf(error)));
+    return state ?? unreadable('its file system does not answer');
+  }
+
+  async #inspect(): Promise<DiskState> {
+    const isRecorded = (await readText(this.#folders.own(this.#folders.volumesRecord))) !== undefined;
+    const names = await listNames(this.#own());
+    const directories = names.filter((name) => checkDnsSubdomain(name) === undefined);
+    // Without a marker, the directories that an earlier version has made show that this is the right disk.
+    if (names.includes(markerName) || (!isRecorded && directories.length > 0)) {
+      // A full disk must still allow volumes to be opened and removed.
+      if (!isRecorded) await this.mark().catch(() => undefined);
+      return { directories };
+    }
+    if (!isRecorded && this.#volumes?.some(({ made }) => made) !== true) return { directories };
+    const marker = join(this.#folders.persistent, markerName);
+    const message = `${marker} is missing, so the disk of the volumes is probably not mounted. Mount it. If its data is lost for good, create that file to continue with the present disk`;
+    return { problem: { reason: 'DiskNotMounted', message }, directories };
+  }
+
+  #missingProblem(missing: readonly NodeVolume[]): NodeProblem | undefined {
+    if (missing.length === 0) return undefined;
+    const names = missing.map((each) => `${each.folder} (claim ${each.claimNamespace}/${each.claimName})`);
+    const message = `${this.#folders.persistent} lacks the directories ${someOf(names)}. Restore them from a backup, or delete the claims`;
+    return { reason: 'DirectoryMissing', message };
+  }
+
+  async #orphanProblem(orphans: readonly string[]): Promise<NodeProblem | undefined> {
+    if (orphans.length === 0) return undefined;
+    const names: string[] = [];
+    for (const name of orphans) {
+      const claim = (await readText(this.#own(claimsName, name)).catch(() => undefined))?.trim() ?? '';
+      names.push(claim === '' ? name : `${name} (claim ${claim})`);
+    }
+    const message = `${this.#folders.persistent} has directories without a PersistentVolume: ${someOf(names)}. Adopt them as docs/node-conditions.md describes, or move or delete them`;
+    return { reason: 'DirectoryWithoutVolume', message };
+  }
+
+  #own(...names: readonly string[]): string {
+    return this.#folders.own(join(this.#folders.persistent, ...names));
+  }
+}
