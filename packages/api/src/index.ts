@@ -40,6 +40,7 @@ export {
   isTerminating,
 } from './apiextensions/v1/custom-resource-definition.ts';
 export type * from './apiregistration/v1/api-service.ts';
+export type { APIService } from './apiregistration/v1/api-service.ts';
 export { frontProxyName } from './apiregistration/v1/api-service.ts';
 export { type Application, type Applied, applyObject } from './apply/applied-object.ts';
 export { applyConflict } from './apply/apply-conflict.ts';
@@ -83,7 +84,7 @@ export {
 export type * from './authorization/v1/rules-review.ts';
 export { selfSubjectRulesReview } from './authorization/v1/rules-review.ts';
 export type { Scale, ScaleSpec, ScaleStatus } from './autoscaling/v1/scale.ts';
-export { replicaSelector, scaleMessage } from './autoscaling/v1/scale.ts';
+export { replicaSelector, scaleMessage, scaleResource } from './autoscaling/v1/scale.ts';
 export type * from './autoscaling/v2/horizontal-pod-autoscaler.ts';
 export type * from './autoscaling/v2/metric.ts';
 export type * from './autoscaling/v2/metric-status.ts';
@@ -117,8 +118,9 @@ export type { Lease, LeaseSpec } from './coordination/v1/lease.ts';
 export { lease } from './coordination/v1/lease.ts';
 export { annotatedAppArmorProfile } from './core/v1/app-armor-annotation.ts';
 export type { Binding } from './core/v1/binding.ts';
-export { bindingMessage } from './core/v1/binding.ts';
+export { bindingMessage, bindingResource } from './core/v1/binding.ts';
 export { pendingNodeSize } from './core/v1/claim-expansion.ts';
+export { componentStatus } from './core/v1/component-status.ts';
 export type { ConfigMap } from './core/v1/config-map.ts';
 export { configMap } from './core/v1/config-map.ts';
 export type { Container, ContainerPort } from './core/v1/container.ts';
@@ -287,6 +289,7 @@ export { beginsRemoval, type ToldChange } from './history/told-change.ts';
 export { JsonPathError, parseJsonPath, parseTemplate } from './json-path/json-path.ts';
 export { templateText, valuesAt, valueText } from './json-path/path-values.ts';
 export type { ApiObject, Stored, StoredMeta } from './kind/api-object.ts';
+export { bodyMessages } from './kind/body-messages.ts';
 export { glanceFor } from './kind/glance.ts';
 export type { Disruption, GroupVersionKind, Kind, KindEnding, ScalePlaces, Subresource, Verb } from './kind/kind.ts';
 export { isStored, type KindConversion, storedKind, storedKinds } from './kind/kind-conversion.ts';
@@ -315,11 +318,13 @@ export type { DeleteOptions, Preconditions } from './meta/v1/delete-options.ts';
 export { deleteOptionsMessage } from './meta/v1/delete-options.ts';
 export type { LabelSelector, LabelSelectorRequirement } from './meta/v1/label-selector.ts';
 export type { ListMeta } from './meta/v1/list-meta.ts';
+export { listMeta } from './meta/v1/list-meta.ts';
 export type { ObjectList } from './meta/v1/object-list.ts';
 export type { ManagedFieldsEntry, ObjectMeta, OwnerReference } from './meta/v1/object-meta.ts';
 export type { PartialObjectMetadata, PartialObjectMetadataList } from './meta/v1/partial-object-metadata.ts';
 export { partialObjectMetadata } from './meta/v1/partial-object-metadata.ts';
 export type { Status, StatusCause, StatusDetails } from './meta/v1/status.ts';
+export { status as statusMessage } from './meta/v1/status.ts';
 export type { Table, TableColumnDefinition, TableRow } from './meta/v1/table.ts';
 export { type NodeMetrics, nodeMetrics } from './metrics/v1beta1/node-metrics.ts';
 export { type PodMetrics, podMetrics } from './metrics/v1beta1/pod-metrics.ts';
@@ -352,7 +357,13 @@ export {
 export { cpuMillis, resourceAmount, wholeAmount } from './quantity/resource-amount.ts';
 export { type Access, type AccessedResource, ruleAllows } from './rbac/access.ts';
 export { aggregatedRules, isAggregated } from './rbac/aggregation.ts';
-export { autoupdateAnnotation, defaultClusterRoleBindings, defaultClusterRoles } from './rbac/default-roles.ts';
+export {
+  autoupdateAnnotation,
+  defaultClusterRoleBindings,
+  defaultClusterRoles,
+  defaultRoleBindings,
+  defaultRoles,
+} from './rbac/default-roles.ts';
 export { keysOf, keysOfSubjects, serviceAccountGroups, serviceAccountUser } from './rbac/granted-subject.ts';
 export { compactRules, missingRules, ruleText } from './rbac/rule-cover.ts';
 export type * from './rbac/v1/cluster-role.ts';
@@ -406,6 +417,11 @@ export {
 export type * from './storage/v1/storage-class.ts';
 export type * from './storage/v1/volume-attachment.ts';
 export type * from './storage/v1/volume-attributes-class.ts';
+export {
+  migratedResourceOf,
+  migrationState,
+  type StorageVersionMigration,
+} from './storagemigration/v1/storage-version-migration.ts';
 export { formatAge, formatDuration } from './text/age.ts';
 export { type CronSchedule, parseCronSchedule } from './text/cron-schedule.ts';
 export { latestCronTime, nextCronTime } from './text/cron-time.ts';

@@ -67,3 +67,4 @@ export { csiStorageCapacity as csiStorageCapacities } from './storage/v1/csi-sto
 export { storageClass as storageClasses } from './storage/v1/storage-class.ts';
 export { volumeAttachment as volumeAttachments } from './storage/v1/volume-attachment.ts';
 export { volumeAttributesClass as volumeAttributesClasses } from './storage/v1/volume-attributes-class.ts';
+export { storageVersionMigration as storageVersionMigrations } from './storagemigration/v1/storage-version-migration.ts';

@@ -104,7 +104,6 @@ test.each<[string, unknown, unknown, string]>([
   ['a member of every object', {}, [{ op: 'remove', path: '/toString' }], 'inapplicable'],
   ['an unknown operation', {}, [{ op: 'spam', path: '/a' }], 'inapplicable'],
   ['no path', {}, [{ op: 'remove' }], 'inapplicable'],
-  ['no value', {}, [{ op: 'add', path: '/a' }], 'inapplicable'],
   ['no from', {}, [{ op: 'move', path: '/a' }], 'inapplicable'],
   ['a path without a slash', { a: 1 }, [{ op: 'remove', path: 'a' }], 'inapplicable'],
   ['a lone tilde', { a: 1 }, [{ op: 'remove', path: '/~a' }], 'inapplicable'],
@@ -169,3 +168,7 @@ function faultOf(attempt: () => unknown): string {
     return error instanceof PatchError ? error.fault : String(error);
   }
 }
+
+test('a missing value is null, as Go clients leave it out', () => {
+  expect(applyJsonPatch({ a: 1 }, [{ op: 'replace', path: '/a' }])).toEqual({ a: null });
+});

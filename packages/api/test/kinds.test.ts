@@ -29,6 +29,7 @@ test('the stable kinds are served', () => {
       "resource.k8s.io/v1: DeviceClass DeviceTaintRule ResourceClaim ResourceClaimTemplate ResourceSlice",
       "scheduling.k8s.io/v1: PriorityClass",
       "storage.k8s.io/v1: CSIDriver CSINode CSIStorageCapacity StorageClass VolumeAttachment VolumeAttributesClass",
+      "storagemigration.k8s.io/v1: StorageVersionMigration",
     ]
   `);
 });

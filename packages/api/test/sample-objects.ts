@@ -49,6 +49,7 @@ const sampleBodies: Readonly<Record<string, object>> = {
   },
   DaemonSet: { spec: workload },
   Deployment: { spec: workload },
+  StorageVersionMigration: { spec: { resource: { resource: 'secrets' } } },
   DeviceTaintRule: {
     spec: { deviceSelector: { pool: name }, taint: { key: 'example.com/broken', effect: 'NoExecute' } },
   },

@@ -4,7 +4,9 @@ import { configFollowingController } from './config-following.ts';
 import type { Controller } from './controller.ts';
 import { cronJobController } from './cron-job/cron-job-controller.ts';
 import { customDefinitionController } from './custom-resource/custom-definition-controller.ts';
+import { storageMigrationController } from './custom-resource/storage-migration-controller.ts';
 import { daemonSetController } from './daemon-set/daemon-set-controller.ts';
+import { localApiServiceController, systemPriorityController } from './default-objects.ts';
 import { deploymentController } from './deployment/deployment-controller.ts';
 import { disruptionBudgetController } from './disruption/disruption-budget-controller.ts';
 import { dnsServiceController } from './endpoints/dns-service-controller.ts';
@@ -45,6 +47,9 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
   return [
     systemNamespacesController,
     customDefinitionController,
+    storageMigrationController,
+    localApiServiceController,
+    systemPriorityController,
     defaultRolesController,
     roleAggregationController,
     serviceAccountController,

@@ -95,3 +95,20 @@ test('nothing is written when all is as it should be', () => {
   for (const key of ['admin', 'edit', 'view', 'cluster-admin'])
     expect(runTwice(cluster, roleAggregationController, key).writes).toEqual([]);
 });
+
+test('the roles for leader election are created once kube-system exists', () => {
+  const [resource, key] = ['roles.rbac.authorization.k8s.io', 'kube-system/system::leader-locking-kube-scheduler'];
+  expect(cluster.get(resource, key)).toBeUndefined();
+  cluster.create('namespaces', { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'kube-system' } });
+  loops.settle();
+  expect(cluster.get(resource, key)).toMatchObject({
+    rules: expect.arrayContaining([expect.objectContaining({ resourceNames: ['kube-scheduler'] })]),
+  });
+  expect(cluster.get('rolebindings.rbac.authorization.k8s.io', key)).toMatchObject({ roleRef: { kind: 'Role' } });
+});
+
+test('no binding gives nodes the role system:node, and a namespace administrator may grant the group extensions', () => {
+  expect(allows('system:node', 'list', 'secrets')).toBe(true);
+  expect(cluster.get<Stored<ClusterRoleBinding>>(bindings, 'system:node')?.subjects ?? []).toEqual([]);
+  expect(allows('admin', 'create', 'ingresses', 'extensions')).toBe(true);
+});

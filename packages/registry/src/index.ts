@@ -18,6 +18,7 @@ export {
   parseWatchOptions,
   type Query,
   queryFlag,
+  queryInt64,
   queryInteger,
   queryText,
   type WatchOptions,
@@ -44,6 +45,7 @@ export { Written } from './stored/written.ts';
 export { type BodyKind, readValue, type Strictness } from './versions/body-kind.ts';
 export { ShownEvents } from './versions/shown-events.ts';
 export { showAll } from './versions/shown-objects.ts';
+export type { ApplyPatch } from './write/apply-object.ts';
 export { bindingKind, podBindingOf } from './write/bind-pod.ts';
 export type { Companions } from './write/companions.ts';
 export { deleteRequestOf } from './write/delete-request.ts';

@@ -36,7 +36,7 @@ import { finalizeNamespace } from './write/finalize-namespace.ts';
 import { LargeSteps } from './write/large-steps.ts';
 import { applyPatch } from './write/patch-object.ts';
 import { confirmRequest } from './write/request-hearing.ts';
-import { changeScale } from './write/scale-object.ts';
+import { applyScale, changeScale } from './write/scale-object.ts';
 import { Turns } from './write/turns.ts';
 import type { WriteParts } from './write/write-parts.ts';
 
@@ -96,6 +96,7 @@ export function createRegistry(options: RegistryOptions): Registry {
         shownPage(kind, await deleteCollection(parts, storage(kind), selection, list, request, context)),
       ),
     scale: (kind, name, make, context) => refusing('write', () => changeScale(parts, kind, name, make, context)),
+    applyScale: (kind, name, patch, context) => refusing('write', () => applyScale(parts, kind, name, patch, context)),
     bind: (binding, context) => refusing('write', () => bindPod(parts, binding, context)),
     evict: (name, eviction, context) => refusing('write', () => evictPod(parts, name, eviction, context)),
     confirmConnection: (request, context) =>

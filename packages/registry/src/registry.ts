@@ -67,6 +67,8 @@ export interface ObjectName {
 export interface DeleteRequest {
   readonly gracePeriodSeconds?: Int64;
   readonly propagation?: 'Orphan' | 'Background' | 'Foreground';
+  /** Applies when neither `propagation` nor a finalizer of the object names a policy. */
+  readonly defaultPropagation?: 'Orphan';
   readonly preconditions?: { readonly uid?: string; readonly resourceVersion?: string };
   /** A pod that ends for the cluster's sake says so in its condition `DisruptionTarget`. */
   readonly disruption?: Disruption;
@@ -178,6 +180,8 @@ export interface Registry {
     make: (current: Scale) => Scale,
     context: WriteContext,
   ): Promise<Scale>;
+  /** Server-side apply of a `Scale`: the manager owns the number of replicas of the workload. */
+  applyScale(kind: Kind, name: ObjectName, patch: ApplyPatch, context: WriteContext): Promise<Scale>;
   /** Sets `spec.nodeName` of an unassigned pod and its PodScheduled condition, as POST …/pods/NAME/binding does. */
   bind(binding: PodBinding, context: WriteContext): Promise<void>;
   /** Deletes a pod unless a disruption budget forbids it. */

@@ -52,21 +52,24 @@ function customKind(
   version: CustomResourceDefinitionVersion,
   stored: CustomResourceDefinitionVersion,
   ask: AskForVersion | undefined,
+  adapt: (kind: Kind) => Kind = (same) => same,
 ): Kind {
   const { group } = definition.spec;
   const schema = schemaOf(version);
-  const storage = version === stored ? undefined : writtenUnchecked(kind(rulesOf(definition, stored)));
-  const made: Kind = kind({
-    ...rulesOf(definition, version),
-    conversion: {
-      get stored() {
-        return storage ?? made;
+  const storage = version === stored ? undefined : customKind(definition, stored, stored, ask, writtenUnchecked);
+  const made: Kind = adapt(
+    kind({
+      ...rulesOf(definition, version),
+      conversion: {
+        get stored() {
+          return storage ?? made;
+        },
+        show: (object) => shownIn(schema, `${group}/${version.name}`, asJson(object)) as unknown as ApiObject,
+        store: (object) => ({ ...object, apiVersion: `${group}/${stored.name}` }),
+        ...(ask === undefined ? {} : { ask }),
       },
-      show: (object) => shownIn(schema, `${group}/${version.name}`, asJson(object)) as unknown as ApiObject,
-      store: (object) => ({ ...object, apiVersion: `${group}/${stored.name}` }),
-      ...(ask === undefined ? {} : { ask }),
-    },
-  });
+    }),
+  );
   return made;
 }
 

@@ -69,10 +69,8 @@ function parseOperation(operation: RawOperation, index: number): Operation {
     case 'add':
     case 'replace':
     case 'test':
-      if (!Object.hasOwn(operation, 'value')) {
-        throw new PatchError('inapplicable', `operation ${index} (${op}) of the JSON patch needs a value`);
-      }
-      return { op, path, value };
+      // Go's `omitempty` drops a nil value, and Kubernetes reads that as null.
+      return { op, path, value: value ?? null };
     case 'remove':
       return { op, path };
     case 'move':
@@ -103,7 +101,7 @@ function apply(root: Root, operation: Operation): void {
       add(root, operation.path, structuredClone(operation.value));
       break;
     case 'remove':
-      remove(root, operation.path);
+      if (!isAbsentTimestamp(root, operation.path)) remove(root, operation.path);
       break;
     case 'replace':
       replace(root, operation.path, structuredClone(operation.value));
@@ -128,6 +126,11 @@ function apply(root: Root, operation: Operation): void {
     default:
       unreachable(operation);
   }
+}
+
+/** Kubernetes 1.33 writes `creationTimestamp: null` into the metadata of templates, so patches made for it may remove that. */
+function isAbsentTimestamp(root: Root, path: readonly string[]): boolean {
+  return path.at(-1) === 'creationTimestamp' && path.at(-2) === 'metadata' && testedValue(root, path) === null;
 }
 
 function add(root: Root, path: readonly string[], value: unknown): void {

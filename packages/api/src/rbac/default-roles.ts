@@ -1,7 +1,11 @@
+import { componentRules, leaderElectionRules } from './component-rules.ts';
 import { adminRules, editRules, metricsRules, plainRules, viewRules } from './default-rules.ts';
 import type { ClusterRole } from './v1/cluster-role.ts';
 import type { ClusterRoleBinding } from './v1/cluster-role-binding.ts';
 import type { PolicyRule } from './v1/policy-rule.ts';
+import type { Role } from './v1/role.ts';
+import type { RoleBinding } from './v1/role-binding.ts';
+import type { Subject } from './v1/subject.ts';
 
 /** The roles and bindings that a cluster has from the start. */
 
@@ -39,7 +43,7 @@ export const defaultClusterRoles: readonly ClusterRole[] = [
   role('system:aggregate-to-edit', editRules, partOf('edit')),
   role('system:aggregate-to-view', viewRules, partOf('view')),
   role('system:aggregated-metrics-reader', metricsRules, { ...partOf('admin'), ...partOf('edit'), ...partOf('view') }),
-  ...Object.entries(plainRules).map(([name, rules]) => role(name, rules)),
+  ...Object.entries({ ...plainRules, ...componentRules }).map(([name, rules]) => role(name, rules)),
 ];
 
 const boundGroups: Readonly<Record<string, readonly string[]>> = {
@@ -54,8 +58,11 @@ const boundGroups: Readonly<Record<string, readonly string[]>> = {
   'system:service-account-issuer-discovery': ['system:serviceaccounts'],
 };
 
+const user = (name: string): Subject => ({ apiGroup: 'rbac.authorization.k8s.io', kind: 'User', name });
+const account = (name: string): Subject => ({ kind: 'ServiceAccount', name, namespace: 'kube-system' });
+
 /** A binding has the name of its role. */
-function binding(name: string, subjects: NonNullable<ClusterRoleBinding['subjects']>): ClusterRoleBinding {
+function binding(name: string, subjects: readonly Subject[]): ClusterRoleBinding {
   return {
     apiVersion,
     kind: 'ClusterRoleBinding',
@@ -72,8 +79,45 @@ export const defaultClusterRoleBindings: readonly ClusterRoleBinding[] = [
       groups.map((group) => ({ apiGroup: 'rbac.authorization.k8s.io', kind: 'Group', name: group })),
     ),
   ),
+  binding('system:kube-controller-manager', [user('system:kube-controller-manager')]),
+  binding('system:kube-dns', [account('kube-dns')]),
+  binding('system:kube-scheduler', [user('system:kube-scheduler')]),
+  binding('system:node', []),
+  binding('system:node-proxier', [user('system:kube-proxy')]),
+  binding('system:volume-scheduler', [user('system:kube-scheduler')]),
   // Autoscalers ask adapters of metrics in this name, and those ask back whether it may.
-  binding('system:controller:horizontal-pod-autoscaler', [
-    { kind: 'ServiceAccount', name: 'horizontal-pod-autoscaler', namespace: 'kube-system' },
-  ]),
+  binding('system:controller:horizontal-pod-autoscaler', [account('horizontal-pod-autoscaler')]),
+];
+
+const inSystem = (name: string): Role['metadata'] => ({
+  name,
+  namespace: 'kube-system',
+  annotations,
+  labels: ownLabels,
+});
+const electors = ['kube-controller-manager', 'kube-scheduler'];
+
+export const defaultRoles: readonly Role[] = electors.map((component) => ({
+  apiVersion,
+  kind: 'Role',
+  metadata: inSystem(`system::leader-locking-${component}`),
+  rules: leaderElectionRules(component),
+}));
+
+function roleBinding(name: string, role: string, subjects: readonly Subject[]): RoleBinding {
+  const roleRef = { apiGroup: 'rbac.authorization.k8s.io', kind: 'Role', name: role };
+  return { apiVersion, kind: 'RoleBinding', metadata: inSystem(name), roleRef, subjects };
+}
+
+export const defaultRoleBindings: readonly RoleBinding[] = [
+  ...electors.map((component) => {
+    const name = `system::leader-locking-${component}`;
+    const others = component === 'kube-controller-manager' ? [account('leader-election-controller')] : [];
+    return roleBinding(name, name, [user(`system:${component}`), account(component), ...others]);
+  }),
+  roleBinding(
+    'system::extension-apiserver-authentication-reader',
+    'extension-apiserver-authentication-reader',
+    electors.map((component) => user(`system:${component}`)),
+  ),
 ];

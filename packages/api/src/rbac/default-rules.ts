@@ -2,10 +2,10 @@ import type { PolicyRule } from './v1/policy-rule.ts';
 
 /** The rules of the roles that every cluster has, by what they are about. Names and extent are those of Kubernetes: charts count on them. */
 
-const read = ['get', 'list', 'watch'] as const;
+export const read = ['get', 'list', 'watch'] as const;
 const write = ['create', 'delete', 'deletecollection', 'patch', 'update'] as const;
 
-function on(group: string, resources: readonly string[], verbs: readonly string[]): PolicyRule {
+export function on(group: string, resources: readonly string[], verbs: readonly string[]): PolicyRule {
   return { apiGroups: [group], resources, verbs };
 }
 
@@ -36,6 +36,15 @@ export const viewRules: readonly PolicyRule[] = [
   on('berth.dev', ['healthreports'], read),
   on('discovery.k8s.io', ['endpointslices'], read),
   on('events.k8s.io', ['events'], read),
+  on(
+    'extensions',
+    [
+      ...withParts(['daemonsets', 'ingresses'], ['status']),
+      ...withParts(['deployments', 'replicasets'], ['scale', 'status']),
+    ],
+    read,
+  ),
+  on('extensions', ['networkpolicies', 'replicationcontrollers/scale'], read),
   on('networking.k8s.io', [...withParts(['ingresses'], ['status']), 'networkpolicies'], read),
   on('policy', withParts(['poddisruptionbudgets'], ['status']), read),
   on('resource.k8s.io', [...withParts(['resourceclaims'], ['status']), 'resourceclaimtemplates'], read),
@@ -49,12 +58,19 @@ export const editRules: readonly PolicyRule[] = [
   on('', ['pods/eviction', 'serviceaccounts/token'], ['create']),
   on('', ['configmaps', 'events', 'persistentvolumeclaims', 'secrets', 'serviceaccounts'], write),
   on('', ['replicationcontrollers', 'replicationcontrollers/scale', 'services', 'services/proxy'], write),
-  on('apps', ['daemonsets', ...withParts(scaled, ['scale'])], write),
+  on('apps', ['daemonsets', 'deployments/rollback', ...withParts(scaled, ['scale'])], write),
   on('autoscaling', ['horizontalpodautoscalers'], write),
   on('batch', ['cronjobs', 'jobs'], write),
   on('berth.dev', ['healthreports'], write),
   on('coordination.k8s.io', ['leases'], [...read, ...write]),
   on('events.k8s.io', ['events'], write),
+  // No longer served, but a user can only grant what they have, and old charts still grant these.
+  on(
+    'extensions',
+    ['daemonsets', 'deployments/rollback', 'ingresses', 'networkpolicies', 'replicationcontrollers/scale'],
+    write,
+  ),
+  on('extensions', withParts(['deployments', 'replicasets'], ['scale']), write),
   on('networking.k8s.io', ['ingresses', 'networkpolicies'], write),
   on('policy', ['poddisruptionbudgets'], write),
   on('resource.k8s.io', ['resourceclaims', 'resourceclaimtemplates'], write),
@@ -108,12 +124,20 @@ export const plainRules: Readonly<Record<string, readonly PolicyRule[]>> = {
     on('', ['persistentvolumeclaims', 'persistentvolumes'], read),
     on('apps', ['replicasets', 'statefulsets'], read),
     on('coordination.k8s.io', ['leases'], ['create', 'get', 'list', 'update', 'watch']),
+    on('authentication.k8s.io', ['tokenreviews'], ['create']),
+    on('authorization.k8s.io', ['subjectaccessreviews'], ['create']),
+    on('coordination.k8s.io', ['leasecandidates'], [...read, ...write]),
+    on('extensions', ['replicasets'], read),
     on('policy', ['poddisruptionbudgets'], read),
-    on('storage.k8s.io', ['csidrivers', 'csinodes', 'csistoragecapacities'], read),
+    on('storage.k8s.io', ['csidrivers', 'csinodes', 'csistoragecapacities', 'volumeattachments'], read),
   ],
   'system:kubelet-api-admin': [
     on('', ['nodes'], [...read, 'proxy']),
-    on('', ['nodes/log', 'nodes/metrics', 'nodes/proxy', 'nodes/stats'], ['*']),
+    on(
+      '',
+      ['nodes/configz', 'nodes/healthz', 'nodes/log', 'nodes/metrics', 'nodes/pods', 'nodes/proxy', 'nodes/stats'],
+      ['*'],
+    ),
   ],
   'system:monitoring': [onPaths(...health.flatMap((path) => [path, `${path}/*`]), '/metrics', '/metrics/slis')],
   'system:node-problem-detector': [on('', ['nodes'], ['get']), on('', ['nodes/status'], ['patch']), ...writeEvents],
@@ -125,7 +149,9 @@ export const plainRules: Readonly<Record<string, readonly PolicyRule[]>> = {
     ...writeEvents,
   ],
   'system:public-info-viewer': [onPaths(...health, ...version)],
-  'system:service-account-issuer-discovery': [onPaths('/.well-known/openid-configuration', '/openid/v1/jwks')],
+  'system:service-account-issuer-discovery': [
+    onPaths(...['/.well-known/openid-configuration', '/openid/v1/jwks'].flatMap((path) => [path, `${path}/`])),
+  ],
   'system:volume-scheduler': [
     on('', ['persistentvolumes'], [...read, 'patch', 'update']),
     on('', ['persistentvolumeclaims'], [...read, 'patch', 'update']),

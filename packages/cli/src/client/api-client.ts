@@ -193,7 +193,7 @@ export class ApiClient implements Disposable {
         request.prependListener('upgrade', ({ headers }) => delete headers['sec-websocket-protocol']);
         request.end();
       },
-      ...(url.protocol === 'wss:' ? { agent: this.#agent } : {}),
+      ...(url.protocol === 'wss:' ? { agent: agentOf(this.#access) } : {}),
     });
     return await openedSocket(socket, server);
   }
@@ -285,7 +285,10 @@ function agentOf({ ca, clientCertificate: cert, clientKey: key }: ClusterAccess)
   let trust: CertificateTrust | undefined;
   agent.createConnection = (options) => {
     trust ??= new CertificateTrust({ ca, cert, key });
-    return trust.connect(options as ConnectionOptions).setNoDelay();
+    return trust
+      .connect(options as ConnectionOptions)
+      .setNoDelay()
+      .setKeepAlive(true, 1_000);
   };
   return agent;
 }

@@ -120,8 +120,7 @@ export class ExtensionApis implements AsyncDisposable {
   }
 
   /** Such as metrics of pods and nodes, whatever somebody installs for them. */
-  #isLocal({ apiService, group, version }: ExtensionApi): boolean {
-    if (apiService.spec.service === undefined) return true;
+  #isLocal({ group, version }: ExtensionApi): boolean {
     return this.#options.kinds.all.some((kind) => kind.group === group && kind.version === version);
   }
 
@@ -138,10 +137,11 @@ export class ExtensionApis implements AsyncDisposable {
   #follow(name: string, apiService: Stored<APIService> | undefined): void {
     const known = this.#followed.get(name);
     if (apiService !== undefined && deepEqual(known?.api.apiService.spec, apiService.spec)) return;
+    if (known === undefined && apiService?.spec.service === undefined) return;
     known?.ending.abort();
     this.#followed.delete(name);
     this.#tell();
-    if (apiService === undefined) return;
+    if (apiService?.spec.service === undefined) return;
     const { group = '', version = '' } = apiService.spec;
     const api: ExtensionApi = {
       group,

@@ -1,4 +1,12 @@
-import { type ApiObject, type Kind, nodeMetrics, podMetrics, resources } from '@berth/api';
+import {
+  type ApiObject,
+  bindingResource,
+  componentStatus,
+  type Kind,
+  nodeMetrics,
+  podMetrics,
+  resources,
+} from '@berth/api';
 import { PageFiles } from '@berth/dashboard';
 import { reportAvailability } from '../aggregation/availability-reports.ts';
 import { ExtensionApis } from '../aggregation/extension-apis.ts';
@@ -62,7 +70,7 @@ export async function openApi(
   const { certificate, log, metrics, options, trust, world } = ground;
   const rotation = starting.use(openRotation(ground, state));
   const { authorize, cache, identities, judgeToken, readiness, registry, rulesOf, self, store, tokens } = state;
-  for (const kind of [nodeMetrics, podMetrics, ...reviewKinds])
+  for (const kind of [bindingResource, componentStatus, nodeMetrics, podMetrics, ...reviewKinds])
     starting.use(registry.kinds.add<ApiObject>(kind as Kind));
   const converter = conversionWebhook.bind(undefined, { cache, world, openStream });
   starting.use(serveDefinitions({ cache, kinds: registry.kinds, log, converter }));

@@ -3,6 +3,7 @@ import { type Moment, type Query, queryText, type Requester } from '@berth/regis
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { type AnswerForm, answerMediaTypes, chooseForm } from './answer-form.ts';
 import type { BodyText } from './body-text.ts';
+import { acceptAsJson } from './protobuf-answer.ts';
 import type { ReadScope } from './read-scope.ts';
 import type { ResourcePath } from './resource-path.ts';
 import type { ServerParts } from './server-parts.ts';
@@ -28,14 +29,14 @@ export interface ApiCall {
 
 /** How the client wants objects written; 406 when no form it accepts is served. */
 export function formOf(call: ApiCall): AnswerForm {
-  const form = chooseForm(call.request.headers.accept);
+  const form = chooseForm(acceptAsJson(call) ?? call.request.headers.accept);
   if (form === undefined) throw notAcceptable(answerMediaTypes);
   return form;
 }
 
 /** The same for what is never a table, such as a Scale. */
 export function plainEncodingOf(call: ApiCall): AnswerForm['encoding'] {
-  const form = chooseForm(call.request.headers.accept, { transformed: false });
+  const form = chooseForm(acceptAsJson(call) ?? call.request.headers.accept, { transformed: false });
   if (form === undefined) throw notAcceptable(answerMediaTypes);
   return form.encoding;
 }

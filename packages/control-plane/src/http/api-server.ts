@@ -9,7 +9,7 @@ import { ConcurrencyLimit } from './concurrency-limit.ts';
 import { discoveryRoutes } from './discovery-routes.ts';
 import { answerError } from './error-answer.ts';
 import { EventEncodings } from './event-encoding.ts';
-import { healthRoutes } from './health-routes.ts';
+import { healthMetricsRoute, healthRoutes } from './health-routes.ts';
 import { sendInPieces, zipForBrowsers } from './large-answer.ts';
 import { LargeBodies } from './large-bodies.ts';
 import { listeningApp, secureContext, trackSessions } from './listening-app.ts';
@@ -136,6 +136,7 @@ async function guardedRoutes(
   const { extensions } = options;
   if (extensions !== undefined) passOnExtensions(app, extensions, server.streams);
   discoveryRoutes(app, kinds, options.clusterInfo.advertisedAddress, extensions);
+  healthMetricsRoute(app, options.readiness);
   openApiRoutes(app, kinds, extensions);
   timelineRoutes(app, server);
   await options.extend?.guarded?.(app, server);

@@ -1,11 +1,11 @@
-import { type DeleteOptions, deleteOptionsMessage } from '@berth/api';
+import { type DeleteOptions, deleteOptionsMessage, type Kind, resources } from '@berth/api';
 import {
   type BodyKind,
   type DeleteRequest,
   deleteRequestOf,
   type Query,
   queryFlag,
-  queryInteger,
+  queryInt64,
   queryText,
   readValue,
 } from '@berth/registry';
@@ -19,12 +19,21 @@ const optionsKind: BodyKind<DeleteOptions> = {
   message: deleteOptionsMessage,
 };
 
+/** Kubernetes keeps the pods of these by default, because their API versions are older than its garbage collector. */
+const orphaningKinds: readonly Kind[] = [resources.jobs, resources.replicationControllers];
+const orphanWarning =
+  'child pods are preserved by default when jobs are deleted; set propagationPolicy=Background to remove them or set propagationPolicy=Orphan to suppress this warning';
+
 /** How to delete, from the body when there is one, else from the query. */
 export function deleteOptions(call: ApiCall): { readonly request: DeleteRequest; readonly dryRun: readonly string[] } {
   const value =
     bodyBytes(call).length > 0 ? withoutVersion(parsedBody(call, optionsKind).value) : fromQuery(call.query);
   const options = readValue(optionsKind, value, { fieldValidation: 'Ignore' });
-  return { request: deleteRequestOf(options), dryRun: options.dryRun ?? [] };
+  const request = deleteRequestOf(options);
+  const dryRun = options.dryRun ?? [];
+  if (request.propagation !== undefined || !orphaningKinds.includes(call.kind)) return { request, dryRun };
+  if (call.kind.resource === resources.jobs.resource) call.warn(orphanWarning);
+  return { request: { ...request, defaultPropagation: 'Orphan' }, dryRun };
 }
 
 /** Clients send delete options under the version of whatever they delete. */
@@ -35,7 +44,7 @@ function withoutVersion(value: unknown): unknown {
 }
 
 function fromQuery(query: Query): DeleteOptions {
-  const gracePeriodSeconds = queryInteger(query, 'gracePeriodSeconds');
+  const gracePeriodSeconds = queryInt64(query, 'gracePeriodSeconds');
   const orphanDependents = queryFlag(query, 'orphanDependents');
   const propagationPolicy = queryText(query, 'propagationPolicy');
   return {

@@ -6,6 +6,21 @@ import { jsonBytes } from './answer.ts';
 import { discoveryDocuments } from './discovery-documents.ts';
 import { parseAccept } from './media-type.ts';
 
+const fixedPaths = [
+  '/.well-known/openid-configuration',
+  '/api',
+  '/apis',
+  '/healthz',
+  '/livez',
+  '/metrics',
+  '/metrics/slis',
+  '/openapi/v2',
+  '/openapi/v3',
+  '/openid/v1/jwks',
+  '/readyz',
+  '/version',
+];
+
 /** Which kinds there are, and where. Short-lived on purpose: nothing of it may be cached beyond the client's own rules. */
 export function discoveryRoutes(
   app: FastifyInstance,
@@ -22,6 +37,12 @@ export function discoveryRoutes(
     return json(reply.header('vary', 'Accept'), documents().aggregated(name, version), contentType);
   };
 
+  app.get('/', (_request, reply) => {
+    const versions = [...kinds.all, ...(extensions?.all ?? [])].flatMap(({ group, version }) =>
+      group === '' ? [`/api/${version}`] : [`/apis/${group}`, `/apis/${group}/${version}`],
+    );
+    return json(reply, { paths: [...new Set([...fixedPaths, ...versions])].sort() });
+  });
   app.get(
     '/api',
     root('api', () => documents().apiVersions(serverAddress)),

@@ -1,11 +1,62 @@
+import { componentStatus, encodeObject, notFound, routeNotFound } from '@berth/api';
+import { decodeStored, parseListOptions, selectionOf } from '@berth/registry';
+import { type KeyValue, revision } from '@berth/store';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { Answer } from './answer.ts';
+import type { ApiCall } from './api-call.ts';
+import { listAnswer, objectAnswer } from './object-answer.ts';
 import type { HealthCheck, Readiness } from './readiness.ts';
 
 /** Answered to everybody: probes carry no credentials. `?verbose` lists the checks, `?exclude=NAME` leaves some out. */
 export function healthRoutes(app: FastifyInstance, readiness: Readiness): void {
-  app.get('/livez', (request, reply) => answer('livez', readiness.live(), request, reply));
-  app.get('/readyz', (request, reply) => answer('readyz', readiness.ready(), request, reply));
-  app.get('/healthz', (request, reply) => answer('healthz', readiness.live(), request, reply));
+  for (const [path, checksNow] of Object.entries(probes(readiness))) {
+    app.get(`/${path}`, (request, reply) => answer(path, checksNow(), request, reply));
+    app.get<{ Params: { check: string } }>(`/${path}/:check`, (request, reply) => {
+      const { check } = request.params;
+      // Probes made for Kubernetes ask for the store by this name.
+      const found = check === 'etcd' ? [storeCheck(readiness)] : checksNow().filter(({ name }) => name === check);
+      if (found.length === 0) throw routeNotFound();
+      return answer(path, found, request, reply);
+    });
+  }
+}
+
+function probes(readiness: Readiness): Readonly<Record<string, () => readonly HealthCheck[]>> {
+  const ping = { name: 'ping', ok: true };
+  const live = (): readonly HealthCheck[] => [ping, ...readiness.live()];
+  return { livez: live, readyz: () => [ping, ...readiness.ready()], healthz: live };
+}
+
+function storeCheck(readiness: Readiness): HealthCheck {
+  return { ok: true, ...readiness.ready().find(({ name }) => name === 'store-has-leader'), name: 'etcd' };
+}
+
+/** `/metrics/slis`: the same checks for Prometheus. It needs a permission. */
+export function healthMetricsRoute(app: FastifyInstance, readiness: Readiness): void {
+  app.get('/metrics/slis', (_request, reply) => {
+    const series = Object.entries(probes(readiness)).flatMap(([type, checksNow]) =>
+      checksNow().map(({ name, ok }) => `kubernetes_healthcheck{name="${name}",type="${type}"} ${Number(ok)}\n`),
+    );
+    const head = '# HELP kubernetes_healthcheck Whether a health check passes.\n# TYPE kubernetes_healthcheck gauge\n';
+    return reply.type('text/plain; version=0.0.4; charset=utf-8').send(head + series.join(''));
+  });
+}
+
+/** `kubectl get componentstatuses`. The scheduler and the controllers run on the leader of the store, so all three share one check. */
+export async function componentStatuses(call: ApiCall): Promise<Answer> {
+  const { ok } = storeCheck(call.server.readiness);
+  const health = ok ? { status: 'True', message: 'ok' } : { status: 'False', error: 'this server knows no leader' };
+  const { apiVersion, kind, plural } = componentStatus;
+  const { name } = call.path;
+  const { selects } = selectionOf(call.kind, parseListOptions(call.query));
+  const items = ['controller-manager', 'etcd-0', 'scheduler']
+    .filter((each) => each === (name ?? each))
+    .map((each) => ({ apiVersion, kind, metadata: { name: each }, conditions: [{ type: 'Healthy', ...health }] }))
+    .map((status) => ({ value: encodeObject(componentStatus, status), modRevision: revision(0) }) as KeyValue)
+    .filter((item) => selects?.(decodeStored(item)) ?? true);
+  if (name === undefined) return listAnswer(call, { revision: revision(0), items });
+  if (items[0] === undefined) throw notFound({ group: '', resource: plural }, name);
+  return objectAnswer(call, items[0]);
 }
 
 function answer(
@@ -16,7 +67,7 @@ function answer(
 ): FastifyReply {
   const query = request.query as Readonly<Record<string, string | string[] | undefined>>;
   const excluded = new Set([query['exclude'] ?? []].flat());
-  const counted: HealthCheck[] = [{ name: 'ping', ok: true }, ...checks].filter((check) => !excluded.has(check.name));
+  const counted = checks.filter((check) => !excluded.has(check.name));
   const failed = counted.some((check) => !check.ok);
   reply.header('content-type', 'text/plain; charset=utf-8').header('x-content-type-options', 'nosniff');
   if (!failed && query['verbose'] === undefined) return reply.code(200).send('ok');

@@ -1,11 +1,15 @@
 import { constants } from 'node:crypto';
-import type { Http2SecureServer, Http2Server, ServerHttp2Session } from 'node:http2';
+import type { Http2SecureServer, Http2Server, Http2ServerRequest, ServerHttp2Session } from 'node:http2';
 import { aeadCipherSuites } from '@berth/wire';
-import { type FastifyInstance, fastify, LogController } from 'fastify';
+import type { Timers } from '@berth/world';
+import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify, LogController } from 'fastify';
+import { stateOf } from './request-state.ts';
 import type { ApiServerOptions, ServerLimits, TlsOptions } from './server-options.ts';
 
-/** A connection that says nothing may stay, half a request may not. */
+/** A connection that says nothing may stay, half a request may not: this is the time for the headers, and again for the body. */
 const requestTimeoutMs = 60_000;
+/** The URL and all headers together, as in Kubernetes. More is answered with 431. */
+const headerBytesMax = 1024 * 1024;
 /** Longer than the 90 s of Go's clients: a write that is sent just as the server closes is lost, and not sent again. */
 const keepAliveMs = 120_000;
 /** Peers that vanished without a word are found by TCP. */
@@ -13,13 +17,58 @@ const tcpKeepAliveMs = 30_000;
 
 /** The HTTP framework, set up for the API, without routes. */
 export function listeningApp(options: ApiServerOptions, limits: ServerLimits): FastifyInstance {
+  const app = createApp(options, limits);
+  // With HTTP/2 offered, Node reads these from the server for its HTTP/1 connections.
+  Object.assign(app.server, { headersTimeout: requestTimeoutMs, requestTimeout: 0, maxHeaderSize: headerBytesMax });
+  app.addHook('onRequest', (request, reply, done) => {
+    // An empty type means none, which the framework would answer with 415.
+    if (request.headers['content-type'] === '') delete request.headers['content-type'];
+    limitBodyTime(request, reply, options.world.timers);
+    done();
+  });
+  return app;
+}
+
+/** Ends a request whose body is incomplete after the timeout. An upload through a proxy may take as long as its target keeps reading it. */
+function limitBodyTime(request: FastifyRequest, reply: FastifyReply, timers: Timers): void {
+  const { headers, raw } = request;
+  if (
+    (headers['content-length'] ?? '0') === '0' &&
+    headers['transfer-encoding'] === undefined &&
+    raw.httpVersionMajor === 1
+  )
+    return;
+  const timer = timers.every(requestTimeoutMs, () => {
+    const isAnswered = reply.raw.writableEnded;
+    if (!isAnswered && stateOf(request).target.path?.subresource === 'proxy') return;
+    timer[Symbol.dispose]();
+    if (raw.complete || (raw as unknown as Partial<Http2ServerRequest>).stream?.endAfterHeaders === true) return;
+    if (reply.raw.headersSent) raw.destroy();
+    else
+      reply
+        .hijack()
+        .raw.writeHead(408, { 'content-length': 0 })
+        .end(() => raw.destroy());
+  });
+  const stop = (): void => {
+    timer[Symbol.dispose]();
+    socket.off('close', stop);
+  };
+  // After its answer, a request is no longer told when the connection closes.
+  const { socket } = raw;
+  raw.once('end', stop).once('close', stop);
+  if (raw.httpVersionMajor === 1) socket.once('close', stop);
+}
+
+function createApp(options: ApiServerOptions, limits: ServerLimits): FastifyInstance {
   const { tls, log, world } = options;
   const common = {
     loggerInstance: log,
     logController: new LogController({ disableRequestLogging: true }),
     bodyLimit: limits.bodyBytes,
     forceCloseConnections: true,
-    requestTimeout: requestTimeoutMs,
+    // Node's limit would also cut uploads through a proxy; see `limitBodyTime`.
+    requestTimeout: 0,
     keepAliveTimeout: keepAliveMs,
     exposeHeadRoutes: false,
     genReqId: () => world.random.uuid(),
@@ -35,7 +84,11 @@ export function listeningApp(options: ApiServerOptions, limits: ServerLimits): F
     keepAliveInitialDelay: tcpKeepAliveMs,
   } as const;
   if (tls.http2 !== true) return fastify({ ...common, https }) as unknown as FastifyInstance;
-  return fastify({ ...common, http2: true, https: { ...https, allowHTTP1: true } }) as unknown as FastifyInstance;
+  return fastify({
+    ...common,
+    http2: true,
+    https: { ...https, allowHTTP1: true, settings: { maxHeaderListSize: headerBytesMax } },
+  }) as unknown as FastifyInstance;
 }
 
 export function secureContext({ key, cert, ca }: TlsOptions): {

@@ -1,4 +1,14 @@
-import { ApiError, badRequest, FaultList, invalid, type Kind, type ObjectMeta, parseExactJson } from '@berth/api';
+import {
+  ApiError,
+  badRequest,
+  encodeObject,
+  FaultList,
+  formatTime,
+  invalid,
+  type Kind,
+  type ObjectMeta,
+  resources,
+} from '@berth/api';
 import {
   type ChangedPart,
   type ObjectName,
@@ -6,19 +16,20 @@ import {
   queryFlag,
   type StoredBytes,
   type WriteContext,
+  type Written,
 } from '@berth/registry';
 import type { Consistency } from '@berth/store';
 import { withoutIssuedToken } from '../security/account-secrets.ts';
 import { type Answer, successAnswer } from './answer.ts';
 import { type ApiCall, nameOf } from './api-call.ts';
 import { deleteOptions } from './delete-options.ts';
-import { applierOf, refuseForce } from './field-manager.ts';
+import { refuseForce } from './field-manager.ts';
 import { changeHistory, objectCauses } from './history-handlers.ts';
 import { momentOf, optionsAt } from './moment-query.ts';
 import { listAnswer, objectAnswer } from './object-answer.ts';
-import { isApply, patchOf } from './patch-body.ts';
+import { applyOf, isApply, patchOf } from './patch-body.ts';
 import { getConsistency, readConsistency } from './read-consistency.ts';
-import { parsedBody, textOf } from './request-body.ts';
+import { parsedBody } from './request-body.ts';
 import { permit } from './request-hooks.ts';
 import { stateOf } from './request-state.ts';
 import { writeContext } from './write-context.ts';
@@ -67,7 +78,7 @@ export function updateObject(part: SentPart) {
     const { value, ...text } = parsedBody(call, kind);
     const context = { ...writeContext(call), ...text };
     try {
-      const wantsVersion = kind.isCustom === true && part === 'object';
+      const wantsVersion = kind.isCustom === true ? part === 'object' : conditionalKinds.includes(kind);
       const make = (): unknown => (wantsVersion ? versioned(kind, nameOf(call), value) : value);
       const { written } = await server.registry.modify(kind, objectNameOf(call), part, make, context);
       return objectAnswer(call, written);
@@ -79,7 +90,29 @@ export function updateObject(part: SentPart) {
   };
 }
 
-/** Who replaces a custom resource has to say which one: its fields may have been made up by others since. */
+/** The built-in kinds that Kubernetes does not replace unconditionally. */
+const conditionalKinds: readonly Kind[] = [
+  resources.apiServices,
+  resources.clusterTrustBundles,
+  resources.csiDrivers,
+  resources.csiNodes,
+  resources.csiStorageCapacities,
+  resources.customResourceDefinitions,
+  resources.leases,
+  resources.mutatingAdmissionPolicies,
+  resources.mutatingAdmissionPolicyBindings,
+  resources.mutatingWebhookConfigurations,
+  resources.podCertificateRequests,
+  resources.podDisruptionBudgets,
+  resources.runtimeClasses,
+  resources.storageVersionMigrations,
+  resources.validatingAdmissionPolicies,
+  resources.validatingAdmissionPolicyBindings,
+  resources.validatingWebhookConfigurations,
+  resources.volumeAttachments,
+];
+
+/** For kinds whose PUT must name the version that it replaces. */
 function versioned(kind: Kind, name: string, sent: unknown): unknown {
   const { resourceVersion = '' } = (sent as { readonly metadata?: ObjectMeta } | null)?.metadata ?? {};
   if (resourceVersion !== '' && resourceVersion !== '0') return sent;
@@ -122,16 +155,14 @@ export function patchObject(part: SentPart) {
 /** Server-side apply: the body is all that its manager wants of the object. */
 async function applyPatch(call: ApiCall, part: SentPart): Promise<Answer> {
   const { kind, server } = call;
-  const { fieldManager: _, ...context } = writeContext(call);
-  const { json, repeatedKeys } = textOf(call, 'yaml');
-  const patch = { ...applierOf(call), value: parseExactJson(json) };
+  const { context, patch } = applyOf(call);
   const name = objectNameOf(call);
   const { written, isNew } = await server.registry.apply(
     kind,
     name,
     part,
     { ...patch, permitCreation: () => permitCreation(call) },
-    { ...context, repeatedKeys },
+    context,
   );
   return isNew ? createdAnswer(call, written) : objectAnswer(call, written);
 }
@@ -140,10 +171,25 @@ async function applyPatch(call: ApiCall, part: SentPart): Promise<Answer> {
 export async function deleteObject(call: ApiCall): Promise<Answer> {
   const { request, dryRun } = deleteOptions(call);
   const outcome = await call.server.registry.delete(call.kind, objectNameOf(call), request, writeContext(call, dryRun));
-  if (outcome.kind !== 'deleted' || call.kind.deletionShowsObject === true) return objectAnswer(call, outcome.written);
+  if (outcome.kind !== 'deleted') return objectAnswer(call, outcome.written);
+  if (call.kind.deletionShowsObject === true) return objectAnswer(call, asDeleted(call, outcome.written));
   const { group, plural } = call.kind;
   const { uid } = outcome.written.object().metadata;
   return successAnswer(200, { name: nameOf(call), ...(group === '' ? {} : { group }), kind: plural, uid });
+}
+
+/** Kubernetes marks a pod for deletion even when it removes it at once, and the answer shows that. */
+function asDeleted({ kind, server }: ApiCall, written: Written): StoredBytes {
+  const object = written.object();
+  const { deletionGracePeriodSeconds, deletionTimestamp, generation } = object.metadata;
+  if (kind.ending?.graceSeconds === undefined || deletionGracePeriodSeconds === 0) return written;
+  const metadata = {
+    ...object.metadata,
+    deletionTimestamp: formatTime(server.world.clock.wallMs()),
+    deletionGracePeriodSeconds: 0,
+    ...(generation === undefined || deletionTimestamp !== undefined ? {} : { generation: generation + 1 }),
+  };
+  return { value: encodeObject(kind, { ...object, metadata }), modRevision: written.modRevision };
 }
 
 /** Deletes what is selected, one by one, and answers what was there. */

@@ -1,9 +1,11 @@
-import { patchMediaTypes, unsupportedMediaType } from '@berth/api';
-import type { ObjectPatch, PatchType } from '@berth/registry';
+import { parseExactJson, patchMediaTypes, unsupportedMediaType } from '@berth/api';
+import type { ApplyPatch, ObjectPatch, PatchType, WriteContext } from '@berth/registry';
 import type { ApiCall } from './api-call.ts';
+import { applierOf } from './field-manager.ts';
 import { parseJson } from './json-text.ts';
 import { parseMediaType } from './media-type.ts';
 import { type ParsedBody, textOf } from './request-body.ts';
+import { writeContext } from './write-context.ts';
 
 const typeByContent: Readonly<Record<string, PatchType>> = {
   'application/json-patch+json': 'json',
@@ -26,4 +28,11 @@ export function patchOf(call: ApiCall): ObjectPatch & Pick<ParsedBody, 'repeated
   if (type === undefined) throw unsupportedMediaType(served);
   const { json, repeatedKeys } = textOf(call, 'json');
   return { type, value: parseJson(json, 'error decoding patch'), repeatedKeys };
+}
+
+/** The body of a server-side apply, with its manager. The apply itself records the owners, so the context names none. */
+export function applyOf(call: ApiCall): { readonly patch: ApplyPatch; readonly context: WriteContext } {
+  const { fieldManager: _, ...context } = writeContext(call);
+  const { json, repeatedKeys } = textOf(call, 'yaml');
+  return { patch: { ...applierOf(call), value: parseExactJson(json) }, context: { ...context, repeatedKeys } };
 }

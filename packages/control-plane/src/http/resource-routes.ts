@@ -1,15 +1,16 @@
-import { type Kind, methodNotAllowed, notFound, routeNotFound, type Verb } from '@berth/api';
+import { componentStatus, type Kind, methodNotAllowed, notFound, routeNotFound, type Verb } from '@berth/api';
 import type { Query } from '@berth/registry';
 import { isStorableName } from '@berth/registry';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { podPortForward } from '../streams/port-forward-handler.ts';
 import { podAttach, podExec } from '../streams/program-handlers.ts';
 import type { Answer } from './answer.ts';
-import type { ApiCall } from './api-call.ts';
+import { type ApiCall, formOf } from './api-call.ts';
 import { bindNamed, bindPosted } from './binding-handlers.ts';
 import { send } from './error-answer.ts';
 import { evict } from './eviction-handler.ts';
 import { finalize } from './finalize-handler.ts';
+import { componentStatuses } from './health-routes.ts';
 import {
   createObject,
   deleteCollection,
@@ -20,6 +21,7 @@ import {
   updateObject,
 } from './object-handlers.ts';
 import { podLog } from './pod-log.ts';
+import { inAcceptedEncoding } from './protobuf-answer.ts';
 import { ReadScope } from './read-scope.ts';
 import { receiveBody } from './received-body.ts';
 import { isLarge, largeText } from './request-body.ts';
@@ -96,11 +98,16 @@ export function resourceRoutes(app: FastifyInstance, server: ServerParts): void 
       warn: (message) => warnings.add(message),
     };
     if (call.kind.deprecated !== undefined) call.warn(call.kind.deprecated);
-    const answer = await handlerFor(call, target.attributes.verb)(call);
-    send(reply, answer);
+    const { verb } = target.attributes;
+    if (request.method === 'HEAD')
+      throw methodNotAllowed({ group: call.kind.group, resource: call.kind.plural }, 'HEAD');
+    const handler = handlerFor(call, verb);
+    // Before anything is changed: 406 must not come after a write.
+    if (request.method !== 'GET' && target.kind !== 'longRunning') formOf(call);
+    send(reply, inAcceptedEncoding(call, await handler(call)));
     return reply;
   };
-  const method = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'];
+  const method = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE'];
   app.route({ method, url: '/api/:version/*', handler: serve });
   app.route({ method, url: '/apis/:group/:version/*', handler: serve });
 }
@@ -137,7 +144,8 @@ function handlerFor({ kind, path }: ApiCall, verb: string): Handler {
   const { subresource } = path;
   if (subresource === undefined) {
     const review = verb === 'create' ? reviewHandlers[kind.resource] : undefined;
-    const handler = review ?? (path.name === undefined ? collection : object)[verb];
+    const own = kind.resource === componentStatus.resource ? componentStatuses : review;
+    const handler = own ?? (path.name === undefined ? collection : object)[verb];
     const placeless = verb === 'create' && kind.namespaced && path.namespace === undefined;
     if (placeless && kind.isCustom === true) throw routeNotFound();
     const allowed = kind.verbs.includes(verb as Verb) && !placeless;

@@ -11,6 +11,7 @@ export interface ServerParts
     | 'authorize'
     | 'rulesOf'
     | 'judgeToken'
+    | 'readiness'
     | 'registry'
     | 'store'
     | 'cache'

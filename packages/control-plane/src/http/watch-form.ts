@@ -9,6 +9,8 @@ import { partialOf, rowOf, tableOf } from './object-table.ts';
 /** How a watch is written: its changes, its bookmarks, its end by an error. One JSON document per line. */
 export interface WatchForm extends EventForm {
   bookmark(revision: number, annotations?: Readonly<Record<string, string>>): Buffer;
+  /** An ERROR event with a Status, after which the watch ends. */
+  error(status: unknown): Buffer;
 }
 
 export function watchForm(kind: Kind, form: AnswerForm, included: IncludeObject, world: World): WatchForm {
@@ -24,8 +26,7 @@ export function watchForm(kind: Kind, form: AnswerForm, included: IncludeObject,
   }
 }
 
-/** An ERROR event with a Status, after which the watch ends. */
-export function errorLine(status: unknown): Buffer {
+function errorLine(status: unknown): Buffer {
   return line('ERROR', status);
 }
 
@@ -40,6 +41,7 @@ const opening = {
 function objectForm({ kind, apiVersion }: Kind): WatchForm {
   return {
     key: 'object',
+    error: errorLine,
     encode: ({ type, bytes }) => framed(opening[type], bytes, lineEnd),
     bookmark: (revision, annotations) => bookmarkLine({ kind, apiVersion }, revision, annotations),
   };
@@ -49,6 +51,7 @@ function metadataForm(version: MetaVersion): WatchForm {
   const head = { kind: 'PartialObjectMetadata', apiVersion: `meta.k8s.io/${version}` };
   return {
     key: `metadata ${version}`,
+    error: errorLine,
     encode: (transition) => line(transition.type, partialOf(transition.object(), version)),
     bookmark: (revision, annotations) => bookmarkLine(head, revision, annotations),
   };
@@ -64,6 +67,7 @@ function tableForm(kind: Kind, version: MetaVersion, included: IncludeObject, wo
   };
   return {
     key: `table ${version} ${included}`,
+    error: errorLine,
     encode,
     bookmark: (revision, annotations) =>
       line('BOOKMARK', tableOf(kind, version, bookmarkMetadata(revision, annotations), [])),

@@ -11,8 +11,10 @@ import { openResponse } from '../streams/open-response.ts';
 import type { Answer } from './answer.ts';
 import { contentTypes } from './answer-form.ts';
 import { type ApiCall, formOf, includedObject } from './api-call.ts';
+import { acceptAsJson, protobufWatchForm, protobufWatchType } from './protobuf-answer.ts';
 import { readConsistency } from './read-consistency.ts';
 import { lingerMs, type StreamedResponse } from './response-stream.ts';
+import { upgradeOf } from './upgrade.ts';
 import { type WatchForm, watchForm } from './watch-form.ts';
 import { startWatch, type WatchStart } from './watch-start.ts';
 import { WatchStream } from './watch-stream.ts';
@@ -31,9 +33,15 @@ export async function watchObjects(call: ApiCall): Promise<Answer> {
   // A watch that begins with a state has not asked for the past.
   const limit = from.resumes ? await scope.limitAfter(from.revision) : undefined;
   const start = { ...from, initial: await showAll(kind, initial), hiddenUpTo: limit?.revision ?? 0 };
-  const contentType = contentTypes[form.encoding];
-  const response = await openResponse(call, { contentType, protocols: 'any', messages: 'text' });
-  const lines = watchForm(kind, form, includedObject(query), server.world);
+  const isProtobuf = acceptAsJson(call) !== undefined;
+  const contentType = isProtobuf ? protobufWatchType : contentTypes[form.encoding];
+  const response = await openResponse(call, {
+    contentType,
+    protocols: 'any',
+    messages: isProtobuf ? 'binary' : 'text',
+  });
+  const json = watchForm(kind, form, includedObject(query), server.world);
+  const lines = isProtobuf ? protobufWatchForm(kind, json, { framed: upgradeOf(request.raw) === undefined }) : json;
   await followUntilEnd(call, response, lines, selection, options, start).catch((error: unknown) => {
     request.log.error({ err: error }, 'a watch failed');
     response.abort();

@@ -3,7 +3,7 @@ import { HistoryGoneError, type Selects, transitionOf } from '@berth/registry';
 import type { Revision, StoreEvent, WatchEnd, WatchSink } from '@berth/store';
 import type { EventEncodings } from './event-encoding.ts';
 import type { StreamedResponse } from './response-stream.ts';
-import { errorLine, type WatchForm } from './watch-form.ts';
+import type { WatchForm } from './watch-form.ts';
 
 export interface WatchStreamOptions {
   readonly response: StreamedResponse;
@@ -64,7 +64,7 @@ export class WatchStream implements WatchSink {
 
   end(reason: WatchEnd): void {
     const error = this.#isExpired ? expired() : refusalOf(reason);
-    if (error !== undefined) this.#options.response.offer(errorLine(error.status));
+    if (error !== undefined) this.#options.response.offer(this.#options.form.error(error.status));
     this.#options.onEnd(this.#isExpired ? { kind: 'closed' } : reason);
   }
 }

@@ -3,10 +3,12 @@ import { realWorld } from '@berth/world';
 import { pino } from 'pino';
 import { Registry as MetricsRegistry } from 'prom-client';
 import { expect } from 'vitest';
+import { conversionWebhook } from '../../src/custom-resources/conversion-webhook.ts';
 import { serveDefinitions } from '../../src/custom-resources/served-definitions.ts';
 import { duringReigns } from '../../src/loops/leader-reigns.ts';
 import { loopMetrics } from '../../src/loops/loop-metrics.ts';
 import { startControllers } from '../../src/loops/start-controllers.ts';
+import type { WebhookReach } from '../../src/webhooks/webhook-client.ts';
 import { openServer, type Reply, type ServerFixture } from '../http/server-fixture.ts';
 
 export const definitions = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
@@ -21,7 +23,8 @@ export async function openDefinitionServer(): Promise<DefinitionServer> {
   const server = await openServer();
   const log = pino({ level: 'silent' });
   const { kinds } = server.registry.typed;
-  const serving = serveDefinitions({ cache: server.cache, kinds, log });
+  const converter = conversionWebhook.bind(undefined, { world: realWorld } as WebhookReach);
+  const serving = serveDefinitions({ cache: server.cache, kinds, log, converter });
   const loops = duringReigns(server.store, (fence) =>
     startControllers({
       registry: server.registry.typed,

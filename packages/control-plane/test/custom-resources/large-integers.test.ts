@@ -1,7 +1,7 @@
 import { resources } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { protobufBody } from '../../src/http/protobuf-writer.ts';
 import { openGuardedCluster } from '../admission/guarded-cluster.ts';
-import { protobufBody } from '../http/protobuf-writer.ts';
 import { openServer } from '../http/server-fixture.ts';
 import { type DefinitionServer, definitions, openDefinitionServer } from './definition-server.ts';
 

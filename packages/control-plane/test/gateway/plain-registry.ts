@@ -130,6 +130,7 @@ export function plainRegistry(store: Store): PlainRegistry {
     patch: unused,
     deleteAll: unused,
     scale: unused,
+    applyScale: unused,
     bind: unused,
     evict: unused,
     confirmConnection: unused,

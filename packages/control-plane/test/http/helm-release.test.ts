@@ -1,6 +1,6 @@
 import { type Kind, kindOfObject } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type MadeKind, protobufBody } from './protobuf-writer.ts';
+import { type MadeKind, protobufBody } from '../../src/http/protobuf-writer.ts';
 import { openServer, type Reply, type ServerFixture } from './server-fixture.ts';
 import { type Address, openWatch, told } from './watch-client.ts';
 

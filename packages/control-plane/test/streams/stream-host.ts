@@ -8,9 +8,9 @@ export interface StreamHost extends AsyncDisposable {
 }
 
 /** A server over TLS with the pod `box` on a node that runs commands here. */
-export async function openStreamHost(): Promise<StreamHost> {
+export async function openStreamHost(options: Parameters<typeof openTlsServer>[0] = {}): Promise<StreamHost> {
   const node = new LocalNode();
-  const server = await openTlsServer({ openStream: node.openStream });
+  const server = await openTlsServer({ openStream: node.openStream, ...options });
   const { registry, call } = server.server;
   await addNode(registry);
   const made = await registry.create('pods', 'default', pod('box'), admin);

@@ -6,15 +6,25 @@ import {
   compactRules,
   defaultClusterRoleBindings,
   defaultClusterRoles,
+  defaultRoleBindings,
+  defaultRoles,
   type Kind,
   missingRules,
   resources,
   type Stored,
 } from '@berth/api';
-import type { Controller, Plan, Write } from '../controller.ts';
+import type { Controller, Plan, View, Write } from '../controller.ts';
+import { keyOf, objectKey } from '../object-key.ts';
 import { sameValue } from '../sameness.ts';
 
-const { clusterRoleBindings, clusterRoles } = resources;
+const { clusterRoleBindings, clusterRoles, namespaces, roleBindings, roles } = resources;
+
+const defaults = [
+  defaultsOf(clusterRoles, defaultClusterRoles, completedRole),
+  defaultsOf(clusterRoleBindings, defaultClusterRoleBindings, completedBinding),
+  defaultsOf(roles, defaultRoles, completedRole),
+  defaultsOf(roleBindings, defaultRoleBindings, completedBinding),
+];
 
 /**
  * Makes the roles and bindings that every cluster has, and gives back what somebody took from them. What was added to them stays. An annotation
@@ -22,25 +32,33 @@ const { clusterRoleBindings, clusterRoles } = resources;
  */
 export const defaultRolesController: Controller = {
   name: 'default-roles',
-  watches: [watch(clusterRoles, defaultClusterRoles), watch(clusterRoleBindings, defaultClusterRoleBindings)],
-  standingKeys: [clusterRoles.resource, clusterRoleBindings.resource],
-  reconcile(view, key): Plan {
-    if (key === clusterRoles.resource) {
-      const present = view.of(clusterRoles);
-      return { writes: defaultClusterRoles.flatMap((role) => writes(clusterRoles, role, present, completedRole)) };
-    }
-    const present = view.of(clusterRoleBindings);
-    return {
-      writes: defaultClusterRoleBindings.flatMap((binding) =>
-        writes(clusterRoleBindings, binding, present, completedBinding),
-      ),
-    };
-  },
+  watches: [
+    ...defaults.map(({ watch }) => watch),
+    {
+      resource: namespaces.resource,
+      keys: ({ metadata }) => (metadata.name === 'kube-system' ? [roles.resource, roleBindings.resource] : []),
+    },
+  ],
+  standingKeys: defaults.map(({ watch }) => watch.resource),
+  reconcile: (view, key): Plan => ({
+    writes: defaults.find(({ watch }) => watch.resource === key)?.writes(view) ?? [],
+  }),
 };
 
-function watch<T extends ApiObject>({ resource }: Kind<T>, defaults: readonly T[]): Controller['watches'][number] {
-  const names = new Set(defaults.map(({ metadata }) => metadata.name));
-  return { resource, keys: ({ metadata }) => (names.has(metadata.name) ? [resource] : []) };
+function defaultsOf<T extends ApiObject>(
+  kind: Kind<T>,
+  wanted: readonly T[],
+  completed: (found: Stored<T>, wanted: T) => Stored<T> | undefined,
+): { readonly watch: Controller['watches'][number]; writes(view: View): readonly Write[] } {
+  const { namespaced, resource } = kind;
+  const names = new Set(wanted.map(({ metadata }) => metadata.name));
+  return {
+    watch: { resource, keys: ({ metadata }) => (names.has(metadata.name) ? [resource] : []) },
+    writes: (view) =>
+      namespaced && view.of(namespaces).get('kube-system') === undefined
+        ? []
+        : wanted.flatMap((object) => writes(kind, object, view.of(kind), completed)),
+  };
 }
 
 function writes<T extends ApiObject>(
@@ -49,13 +67,13 @@ function writes<T extends ApiObject>(
   present: { get(name: string): Stored<T> | undefined },
   completed: (found: Stored<T>, wanted: T) => Stored<T> | undefined,
 ): readonly Write[] {
-  const found = present.get(wanted.metadata.name ?? '');
+  const found = present.get(keyOf(wanted.metadata.namespace, wanted.metadata.name ?? ''));
   if (found === undefined) return [{ kind: 'create', resource, object: wanted }];
-  const { annotations, deletionTimestamp, labels, name, uid } = found.metadata;
+  const { annotations, deletionTimestamp, labels, uid } = found.metadata;
   if (deletionTimestamp !== undefined || annotations?.[autoupdateAnnotation] === 'false') return [];
   const next = completed(found, wanted);
   // The role of a binding cannot be changed: it is made anew.
-  if (next === undefined) return [{ kind: 'delete', resource, key: name, uid }];
+  if (next === undefined) return [{ kind: 'delete', resource, key: objectKey(found), uid }];
   const metadata = {
     ...found.metadata,
     annotations: { ...wanted.metadata.annotations, ...annotations },

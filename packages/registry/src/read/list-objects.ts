@@ -10,6 +10,7 @@ import {
 } from '@berth/store';
 import { nextKey } from '../stored/resource-key.ts';
 import { decodeStored } from '../stored/stored-object.ts';
+import { showAll } from '../versions/shown-objects.ts';
 import { type ContinuePoint, decodeContinue, encodeContinue } from './continue-token.ts';
 import type { ListOptions } from './list-options.ts';
 import type { Selection } from './object-selection.ts';
@@ -89,7 +90,7 @@ function exactly(revision: Revision): ReadPlan {
 
 async function readPage(
   store: Store,
-  { range, selects }: Selection,
+  { range, selects, convertedTo }: Selection,
   limit: number | undefined,
   point: ContinuePoint | undefined,
   plan: ReadPlan,
@@ -103,7 +104,15 @@ async function readPage(
     if (!more || last === undefined) return { revision, items: kvs };
     return { revision, items: kvs, continue: tokenAfter(range, last, revision), remaining: count - kvs.length };
   }
-  return searchPage(store, range, rest, selects, limit ?? Number.POSITIVE_INFINITY, plan, tokenAfter);
+  const convert = async (kvs: readonly KeyValue[]): Promise<readonly KeyValue[]> =>
+    convertedTo === undefined ? kvs : await showAll(convertedTo, kvs);
+  return searchPage(store, range, rest, { selects, convert }, limit ?? Number.POSITIVE_INFINITY, plan, tokenAfter);
+}
+
+interface Search {
+  readonly selects: NonNullable<Selection['selects']>;
+  /** The objects as the selector sees them, in their order. */
+  convert(kvs: readonly KeyValue[]): Promise<readonly KeyValue[]>;
 }
 
 /** Reads on until enough objects match; all steps see the state of the first. */
@@ -111,7 +120,7 @@ async function searchPage(
   store: Store,
   range: KeyRange,
   rest: KeyRange,
-  selects: NonNullable<Selection['selects']>,
+  { selects, convert }: Search,
   limit: number,
   plan: ReadPlan,
   tokenAfter: TokenAfter,
@@ -121,8 +130,9 @@ async function searchPage(
   let step = await readKeys(store, rest, keysPerStep, plan);
   const { revision } = step;
   for (;;) {
+    const seen = await convert(step.kvs);
     for (const [index, kv] of step.kvs.entries()) {
-      if (!selects(decodeStored(kv))) continue;
+      if (!selects(decodeStored(seen[index] ?? kv))) continue;
       items.push(kv);
       if (items.length < limit) continue;
       const ended = index === step.kvs.length - 1 && !step.more;

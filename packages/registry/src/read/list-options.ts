@@ -1,4 +1,4 @@
-import { badRequest, FaultList, invalid } from '@berth/api';
+import { badRequest, FaultList, type Int64, int64Of, invalid } from '@berth/api';
 import { type Revision, revision } from '@berth/store';
 
 type VersionMatch = 'Exact' | 'NotOlderThan';
@@ -23,26 +23,33 @@ export interface WatchOptions extends ListOptions {
 
 export type Query = Readonly<Record<string, string | readonly string[] | undefined>>;
 
-/** The last value of a repeated parameter; the empty text counts as absent, as with Kubernetes. */
+/** The first value of a repeated parameter; the empty text counts as absent, as with Kubernetes. */
 export function queryText(query: Query, name: string): string | undefined {
   const value = query[name];
-  const last = typeof value === 'string' ? value : value?.at(-1);
-  return last === undefined || last === '' ? undefined : last;
+  const first = typeof value === 'string' ? value : value?.[0];
+  return first === '' ? undefined : first;
 }
 
 /** `true`, `1` and the bare name mean yes; `false`, `0` and absence no. */
 export function queryFlag(query: Query, name: string): boolean | undefined {
   const value = query[name];
   if (value === undefined) return undefined;
-  const text = (typeof value === 'string' ? value : (value.at(-1) ?? '')).toLowerCase();
+  const text = (typeof value === 'string' ? value : (value[0] ?? '')).toLowerCase();
   return text !== 'false' && text !== '0';
 }
 
-export function queryInteger(query: Query, name: string): number | undefined {
+export function queryInt64(query: Query, name: string): Int64 | undefined {
   const text = queryText(query, name);
   if (text === undefined) return undefined;
-  if (!/^-?[0-9]{1,15}$/.test(text)) throw badRequest(`${name}: must be a whole number, got ${JSON.stringify(text)}`);
-  return Number(text);
+  if (!/^[-+]?[0-9]{1,19}$/.test(text) || BigInt.asIntN(64, BigInt(text)) !== BigInt(text))
+    throw badRequest(`${name}: must be a whole number, got ${JSON.stringify(text)}`);
+  return int64Of(BigInt(text));
+}
+
+/** For counts and durations, where a value beyond 2^53 means the same as 2^53. */
+export function queryInteger(query: Query, name: string): number | undefined {
+  const value = queryInt64(query, name);
+  return typeof value === 'bigint' ? Math.sign(Number(value)) * Number.MAX_SAFE_INTEGER : value;
 }
 
 export function parseListOptions(query: Query): ListOptions {
@@ -103,7 +110,7 @@ function readListOptions(query: Query): ListOptions {
   return {
     ...(labelSelector === undefined ? {} : { labelSelector }),
     ...(fieldSelector === undefined ? {} : { fieldSelector }),
-    ...(limit === undefined || limit <= 0 ? {} : { limit }),
+    ...(limit === undefined || limit <= 0 ? {} : { limit: Math.min(limit, 2 ** 31 - 1) }),
     ...(token === undefined ? {} : { continue: token }),
     ...(version === undefined ? {} : { resourceVersion: version }),
     ...(match === undefined ? {} : { resourceVersionMatch: match as VersionMatch }),

@@ -24,6 +24,8 @@ export interface Selection {
   readonly selects?: (object: StoredObject) => boolean;
   /** Whether the reader may see the state at a past revision. If not, it is answered like a compacted one. Default: yes. */
   isReadableAt?(at: Revision): Promise<boolean>;
+  /** Present when objects must be converted to this kind by a webhook before `selects` sees them. */
+  readonly convertedTo?: Kind;
 }
 
 export interface SelectionRequest {
@@ -43,7 +45,12 @@ export function selectionOf(kind: Kind, request: SelectionRequest): Selection {
   const namespace = request.namespace ?? (kind.namespaced ? wanted(fields, 'metadata.namespace') : undefined);
   const range = narrowed(kind, namespace, wanted(fields, 'metadata.name'));
   const selects = predicate(kind, labels, fields);
-  return selects === undefined ? { range } : { range, selects };
+  if (selects === undefined) return { range };
+  // A webhook may change labels and fields, but not the name or namespace.
+  const needsContent = labels.length > 0 || fields.some(({ field }) => Object.hasOwn(kind.selectableFields, field));
+  return needsContent && kind.conversion?.ask !== undefined
+    ? { range, selects, convertedTo: kind }
+    : { range, selects };
 }
 
 /** A name in the query makes one key of the whole kind: watches of single objects are what informers and kubectl do most. */

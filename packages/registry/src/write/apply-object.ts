@@ -48,7 +48,7 @@ export async function applyToObject<T extends ApiObject>(
 ): Promise<AppliedObject<T>> {
   const applied = checkedBody(kind, name, patch.value);
   const merge = (fields: Fields, current: StoredObject | undefined): unknown =>
-    merged(parts, kind, part, { ...patch, value: fields }, current);
+    mergeApplied(parts, kind, part, { ...patch, value: fields }, current);
   for (;;) {
     try {
       const make = (current: ApiObject): unknown => merge(applied, current as StoredObject);
@@ -58,7 +58,8 @@ export async function applyToObject<T extends ApiObject>(
       if (!isReason(error, 'NotFound') || part !== 'object') throw error;
     }
     await patch.permitCreation?.();
-    const { uid, resourceVersion: _, ...metadata } = applied['metadata'] as Fields;
+    const { uid, resourceVersion: _, ...metadata } = (applied['metadata'] ?? {}) as Fields;
+    if (metadata['name'] === undefined) throw otherName(name.name, undefined);
     if (uid !== undefined) throw preconditionFailed(groupResource(kind), name.name, 'UID', String(uid), '');
     const value = merge({ ...applied, metadata }, undefined);
     try {
@@ -81,10 +82,7 @@ function checkedBody(kind: Kind, { name }: ObjectName, value: unknown): Fields {
   const metadata = (body['metadata'] ?? {}) as Fields;
   for (const field of ['apiVersion', 'kind'])
     if ((body[field] ?? '') === '') throw badRequest(`an applied object must say its ${field}`);
-  if (metadata['name'] !== name)
-    throw badRequest(
-      `an applied object must have the name on the URL (${name}), got ${JSON.stringify(metadata['name'])}`,
-    );
+  if ((metadata['name'] ?? name) !== name) throw otherName(name, metadata['name']);
   if ((metadata['managedFields'] ?? undefined) !== undefined)
     throw badRequest('metadata.managedFields must be nil: the server keeps them');
   return body;
@@ -100,10 +98,11 @@ function checkCustomFields(kind: Kind, name: string, body: Fields): void {
   if (nulls.length > 0) throw invalid(kind, name, nulls);
 }
 
-function merged(
+/** What an apply makes of the present object, with its managedFields. Throws 409 for conflicts. */
+export function mergeApplied(
   { world }: WriteParts,
   kind: Kind,
-  part: ChangedPart,
+  part: ChangedPart | 'scale',
   { value, manager, force }: ApplyPatch,
   current: StoredObject | undefined,
 ): unknown {
@@ -129,4 +128,8 @@ function merged(
 
 function isReason(error: unknown, reason: ApiError['reason']): boolean {
   return error instanceof ApiError && error.reason === reason;
+}
+
+function otherName(name: string, found: unknown): ApiError {
+  return badRequest(`an applied object must have the name on the URL (${name}), got ${JSON.stringify(found ?? '')}`);
 }

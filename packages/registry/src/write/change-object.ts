@@ -53,7 +53,8 @@ export function changeObject<T extends ApiObject>(parts: WriteParts, change: Obj
     context,
     async decide(kv, companions) {
       if (kv === undefined) throw notFound(groupResource(change.kind), name.name);
-      const before = decodeStored<T>(kv);
+      // A custom resource may have been stored in an earlier version; the draft is in the present one.
+      const before = decodeStored<T>(await showOne(kind, kv));
       const shown = decodeStored<T>(await showOne(change.kind, kv));
       const value = change.make(shown);
       if (value === undefined) return { kind: 'keep' };
@@ -126,7 +127,7 @@ async function changeWhole(
     admission.release(kind, before, companions);
     return { kind: 'delete', last: encodeObject(kind, draft) };
   }
-  if (isUnchanged(draft, before)) return { kind: 'keep' };
+  if (isUnchanged(draft, decodeStored(stored))) return { kind: 'keep' };
   await admission.admit(draft, request);
   await parts.steps.next(context.sentBytes);
   // Who changes a label or an annotation has not written the rest.
@@ -152,7 +153,7 @@ async function changeSpecPart(
     return draft;
   };
   const draft = await hearing.changed(await goOver(sent), stored, goOver);
-  if (isUnchanged(draft, before)) return { kind: 'keep' };
+  if (isUnchanged(draft, decodeStored(stored))) return { kind: 'keep' };
   noteOwners(parts, kind, draft, before, context);
   refuse(kind, draft, validateSpecPart(kind, part, draft, before));
   await hearing.confirm(draft, stored);
@@ -179,7 +180,7 @@ async function changeStatus(
   const draft = await hearing.changed(await goOver(sent), stored, goOver);
   if (part !== 'status') draft.metadata.managedFields = sent.metadata.managedFields ?? [];
   noteOwners(parts, kind, draft, before, context);
-  if (isUnchanged(draft, before)) return { kind: 'keep' };
+  if (isUnchanged(draft, decodeStored(stored))) return { kind: 'keep' };
   refuse(kind, draft, validateStatusUpdate(kind, draft, before));
   await hearing.confirm(draft, stored);
   await admission.admit(draft, request);
@@ -195,11 +196,14 @@ function keepLabels({ metadata }: ObjectDraft, { metadata: { labels } }: StoredO
 export function checkPreconditions(
   kind: Kind,
   { name, namespace }: ObjectName,
-  { metadata }: ObjectDraft,
+  { metadata }: ApiObject,
   before: StoredObject,
-  { isPatched }: Pick<WriteContext, 'isPatched'> = {},
+  { fieldValidation, isPatched }: Pick<WriteContext, 'fieldValidation' | 'isPatched'> = {},
 ): void {
   const resource = groupResource(kind);
+  // Only the requests of clients have a mode of field validation.
+  if (metadata.name === undefined && fieldValidation !== undefined)
+    throw badRequest(`the name of the object (${name} based on URL) was undeterminable: name must be provided`);
   if ((metadata.name ?? name) !== name)
     throw badRequest(`the name of the object (${metadata.name}) does not match the name on the URL (${name})`);
   if (kind.namespaced && (metadata.namespace ?? namespace) !== namespace)
@@ -210,7 +214,8 @@ export function checkPreconditions(
     if (isPatched === true) throw invalid(kind, name, fixedUid(metadata.uid));
     throw preconditionFailed(resource, name, 'UID', metadata.uid, before.metadata.uid);
   }
-  if (metadata.resourceVersion !== undefined && metadata.resourceVersion !== before.metadata.resourceVersion)
+  const { resourceVersion = '0' } = metadata;
+  if (resourceVersion !== '0' && resourceVersion !== before.metadata.resourceVersion)
     throw objectModified(resource, name);
 }
 

@@ -11,6 +11,7 @@ import {
 } from '@berth/api';
 import type { DeleteRequest, ObjectName, Outcome, StoredObject, WriteContext } from '../registry.ts';
 import { decodeStored } from '../stored/stored-object.ts';
+import { showOne } from '../versions/shown-objects.ts';
 import { guardedWrite } from './guarded-write.ts';
 import { Hearing } from './hearing.ts';
 import { draftFrom, type ObjectDraft, storing } from './object-draft.ts';
@@ -56,7 +57,7 @@ export function deleteObject<T extends ApiObject>(
       await admission.permit(admitted);
       await hearing.confirmDeletion(kv);
       const graceSeconds = kind.ending?.graceSeconds?.(before, request.gracePeriodSeconds) ?? 0;
-      const finalizers = finalizersFor(before.metadata.finalizers ?? [], request.propagation);
+      const finalizers = finalizersFor(before.metadata.finalizers ?? [], request);
       const draft = draftFrom(before);
       await admission.admit(draft, admitted);
       if (finalizers.length === 0) delete draft.metadata.finalizers;
@@ -69,7 +70,10 @@ export function deleteObject<T extends ApiObject>(
       mark(kind, draft, before, graceSeconds, nowMs);
       if (before.metadata.deletionTimestamp === undefined)
         kind.ending?.mark?.(draft, { disruption: request.disruption, now: formatTime(nowMs) });
-      return deepEqual(draft, before) ? { kind: 'keep' } : storing(kind, draft);
+      if (deepEqual(draft, before)) return { kind: 'keep' };
+      if (before.apiVersion === kind.apiVersion) return storing(kind, draft);
+      // It was stored in an earlier version, and is written in the present one.
+      return storing(kind, decodeStored(await showOne(kind, { ...kv, value: Buffer.from(JSON.stringify(draft)) })));
     },
   });
 }
@@ -97,9 +101,11 @@ function mark(
 }
 
 /** The policy chooses between the two finalizers of the garbage collector; without one, what is there stays. */
-function finalizersFor(present: readonly string[], propagation: DeleteRequest['propagation']): readonly string[] {
-  if (propagation === undefined) return present;
+function finalizersFor(present: readonly string[], request: DeleteRequest): readonly string[] {
   const others = present.filter((finalizer) => finalizer !== foregroundFinalizer && finalizer !== orphanFinalizer);
+  const propagation =
+    request.propagation ?? (others.length === present.length ? request.defaultPropagation : undefined);
+  if (propagation === undefined) return present;
   switch (propagation) {
     case 'Background':
       return others;

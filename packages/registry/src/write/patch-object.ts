@@ -26,8 +26,15 @@ export function applyPatch(message: Message<object>, { type, value }: ObjectPatc
         return applyJsonPatch(document, value);
       case 'merge':
         return applyMergePatch(document, value);
-      case 'strategic':
-        return applyStrategicMergePatch(message, document as Readonly<Record<string, unknown>>, value);
+      case 'strategic': {
+        const fields = document as Readonly<Record<string, unknown>>;
+        // Kubernetes ignores the type that such a patch names: Ansible sends a Deployment to its scale.
+        return {
+          ...applyStrategicMergePatch(message, fields, value),
+          kind: fields['kind'],
+          apiVersion: fields['apiVersion'],
+        };
+      }
       default:
         return type satisfies never;
     }

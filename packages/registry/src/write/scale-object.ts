@@ -5,8 +5,6 @@ import {
   type Kind,
   mergeTypeOf,
   notFound,
-  objectModified,
-  preconditionFailed,
   printLabelRequirements,
   replicaSelector,
   type Scale,
@@ -16,9 +14,10 @@ import {
 } from '@berth/api';
 import type { ObjectName, StoredObject, WriteContext } from '../registry.ts';
 import { decodeStored } from '../stored/stored-object.ts';
-import { type BodyKind, readValue } from '../versions/body-kind.ts';
+import { type BodyKind, readValue, type Strictness } from '../versions/body-kind.ts';
 import { showOne } from '../versions/shown-objects.ts';
-import { changeObject } from './change-object.ts';
+import { type ApplyPatch, mergeApplied } from './apply-object.ts';
+import { changeObject, checkPreconditions } from './change-object.ts';
 import { groupResource, type WriteParts } from './write-parts.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -82,11 +81,48 @@ function withValue(object: object, [name, ...rest]: readonly string[], value: un
 }
 
 /** Sets the number of replicas to what `change` makes of the present scale. */
-export async function changeScale<T extends ApiObject>(
+export function changeScale<T extends ApiObject>(
   parts: WriteParts,
   kind: Kind<T>,
   name: ObjectName,
   change: (current: Scale) => Scale,
+  context: WriteContext,
+): Promise<Scale> {
+  return writeScale(
+    parts,
+    kind,
+    name,
+    (current) => scaled(kind, name, change(scaleOf(kind, current)), current, context),
+    context,
+  );
+}
+
+/** Applies the number of replicas alone to the workload, so that its owners are those of the workload's own field. */
+export function applyScale(
+  parts: WriteParts,
+  kind: Kind,
+  name: ObjectName,
+  patch: ApplyPatch,
+  context: WriteContext,
+): Promise<Scale> {
+  const scale = readValue(scaleKind, patch.value, context);
+  const place = (kind.scale ?? usualPlaces).specReplicas;
+  // Decoding drops a zero, which is a value to own like any other.
+  const replicas = valueAt(patch.value as object, usualPlaces.specReplicas) ?? undefined;
+  const value = replicas === undefined ? {} : withValue({}, place, replicas);
+  const make = (current: StoredObject): object => {
+    checkScale(kind, name, scale, current, {});
+    const merged = mergeApplied(parts, kind, 'scale', { ...patch, value }, current) as object;
+    return withValue(merged, place, numberAt(merged, place));
+  };
+  return writeScale(parts, kind, name, make, context);
+}
+
+async function writeScale<T extends ApiObject>(
+  parts: WriteParts,
+  kind: Kind<T>,
+  name: ObjectName,
+  make: (current: Stored<T> & StoredObject) => object,
   context: WriteContext,
 ): Promise<Scale> {
   const outcome = await changeObject(parts, {
@@ -99,25 +135,28 @@ export async function changeScale<T extends ApiObject>(
       kind: scaleName,
       mergeType: mergeTypeOf(scaleMessage),
       of: scaleOf,
-      into: (version, object, changed) => scaled(version, name, readValue(scaleKind, changed, {}), object),
+      into: (version, object, changed) => scaled(version, name, readValue(scaleKind, changed, {}), object, {}),
     },
-    make: (current) => scaled(kind, name, change(scaleOf(kind, current)), current),
+    make,
   });
   if (outcome.kind === 'deleted') throw notFound(groupResource(kind), name.name);
   return scaleOf(kind, decodeStored<T>(await showOne(kind, outcome.written)));
 }
 
-function scaled(kind: Kind, name: ObjectName, scale: Scale, current: StoredObject): object {
-  checkScale(kind, name, scale, current);
+function scaled(kind: Kind, name: ObjectName, scale: Scale, current: StoredObject, context: Strictness): object {
+  checkScale(kind, name, scale, current, context);
   return withValue(current, (kind.scale ?? usualPlaces).specReplicas, scale.spec.replicas ?? 0);
 }
 
-function checkScale(kind: Kind, { name }: ObjectName, { metadata, spec }: Scale, current: StoredObject): void {
-  const resource = groupResource(kind);
-  if (metadata.uid !== undefined && metadata.uid !== current.metadata.uid)
-    throw preconditionFailed(resource, name, 'UID', metadata.uid, current.metadata.uid);
-  if (metadata.resourceVersion !== undefined && metadata.resourceVersion !== current.metadata.resourceVersion)
-    throw objectModified(resource, name);
+function checkScale(
+  kind: Kind,
+  place: ObjectName,
+  scale: Scale,
+  current: StoredObject,
+  { fieldValidation }: Strictness,
+): void {
+  const [{ name }, { spec }] = [place, scale];
+  checkPreconditions(kind, place, scale, current, fieldValidation === undefined ? {} : { fieldValidation });
   const faults = new FaultList();
   if ((spec.replicas ?? 0) < 0)
     faults.within('spec', () => faults.invalid('replicas', spec.replicas, 'must be greater than or equal to 0'));

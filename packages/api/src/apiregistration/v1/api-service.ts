@@ -128,7 +128,8 @@ export const apiService: Kind<APIService> = kind({
   message: apiServiceMessage,
   verbs: allVerbs,
   subresources: [statusSubresource],
-  nameFault: checkDnsSubdomain,
+  // That of the core group ends with its dot.
+  nameFault: (name) => (name === 'v1.' ? undefined : checkDnsSubdomain(name)),
   specChanged: specDiffers,
   checkCreate: check,
   checkUpdate: (object, _old, faults) => check(object, faults),

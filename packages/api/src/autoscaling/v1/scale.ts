@@ -1,4 +1,6 @@
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
+import { type Kind, kind } from '../../kind/kind.ts';
+import { ageColumn, nameColumn, numberColumn } from '../../kind/table-column.ts';
 import type { LabelSelector } from '../../meta/v1/label-selector.ts';
 import { filled } from '../../schema/field.ts';
 import { int32, nested, text } from '../../schema/field-builder.ts';
@@ -58,3 +60,26 @@ export function replicaSelector({
   if (kind !== 'ReplicationController' || selector === undefined) return labelSelectorTerms(selector);
   return labelSelectorTerms({ matchLabels: selector as Readonly<Record<string, string>> });
 }
+
+/** Shows a Scale in the forms of other objects, such as a table. It has no path of its own. */
+export const scaleResource: Kind<Scale> = kind({
+  group: 'autoscaling',
+  version: 'v1',
+  kind: 'Scale',
+  plural: 'scales',
+  singular: 'scale',
+  shortNames: [],
+  categories: [],
+  namespaced: true,
+  message: scaleMessage,
+  verbs: [],
+  subresources: [],
+  nameFault: () => undefined,
+  columns: [
+    nameColumn,
+    numberColumn('Desired', 'The desired number of replicas.', ({ spec }) => spec.replicas ?? 0),
+    numberColumn('Available', 'The observed number of replicas.', ({ status }) => status?.replicas ?? 0),
+    ageColumn,
+  ],
+  selectableFields: {},
+});

@@ -1,4 +1,5 @@
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
+import { type Kind, kind } from '../../kind/kind.ts';
 import { required } from '../../schema/field.ts';
 import { nested } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
@@ -17,4 +18,22 @@ export const bindingMessage: Message<Binding> = message({
     target: required(nested(2, 'The node.', objectReference)),
   },
   check: checkBinding,
+});
+
+/** `POST …/bindings`, as discovery lists it. Nothing is stored. */
+export const bindingResource: Kind<Binding> = kind({
+  group: '',
+  version: 'v1',
+  kind: 'Binding',
+  plural: 'bindings',
+  singular: 'binding',
+  shortNames: [],
+  categories: [],
+  namespaced: true,
+  message: bindingMessage,
+  verbs: ['create'],
+  subresources: [],
+  nameFault: () => undefined,
+  columns: [],
+  selectableFields: {},
 });

@@ -86,6 +86,7 @@ export const limitRange: Kind<LimitRange> = kind({
   namespaced: true,
   message: limitRangeMessage,
   verbs: allVerbs,
+  createdByUpdate: true,
   subresources: [],
   nameFault: checkDnsSubdomain,
   fill: ({ spec }) => {

@@ -98,6 +98,8 @@ export const pod: Kind<Pod> = kind({
   specParts: { ephemeralcontainers: debugContainers, resize: podResize },
   columns: podColumns,
   selectableFields: {
+    // The name that `spec.nodeName` once had.
+    'spec.host': ({ spec }) => spec.nodeName,
     'spec.hostNetwork': ({ spec }) => String(spec.hostNetwork === true),
     'spec.nodeName': ({ spec }) => spec.nodeName,
     'spec.restartPolicy': ({ spec }) => spec.restartPolicy,
@@ -106,6 +108,8 @@ export const pod: Kind<Pod> = kind({
     'status.nominatedNodeName': ({ status }) => status?.nominatedNodeName,
     'status.phase': ({ status }) => status?.phase,
     'status.podIP': ({ status }) => status?.podIP,
+    // Kubernetes accepts this field and gives it no value.
+    'status.podIPs': () => '',
   },
 });
 

@@ -36,7 +36,6 @@ export const deleteOptionsMessage: Message<DeleteOptions> = message({
     ...typeFields,
     gracePeriodSeconds: int64(1, "Time to end in; 0 means at once, absent means the kind's own.", {
       keepZero: true,
-      min: 0,
     }),
     preconditions: nested(2, 'What must be so, else the deletion is refused with a conflict.', preconditions),
     orphanDependents: flag(3, 'Old form of propagationPolicy: true is Orphan, false is Background.', {

@@ -67,6 +67,7 @@ export const runtimeClass: Kind<RuntimeClass> = kind({
   namespaced: false,
   message: runtimeClassMessage,
   verbs: allVerbs,
+  createdByUpdate: true,
   subresources: [],
   nameFault: checkDnsSubdomain,
   columns: [

@@ -43,6 +43,7 @@ export const clusterRoleBinding: Kind<ClusterRoleBinding> = kind({
   namespaced: false,
   message: clusterRoleBindingMessage,
   verbs: allVerbs,
+  createdByUpdate: true,
   subresources: [],
   nameFault: checkPathSegment,
   checkCreate: ({ roleRef }, faults) => {

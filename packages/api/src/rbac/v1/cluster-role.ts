@@ -51,6 +51,7 @@ export const clusterRole: Kind<ClusterRole> = kind({
   namespaced: false,
   message: clusterRoleMessage,
   verbs: allVerbs,
+  createdByUpdate: true,
   subresources: [],
   nameFault: checkPathSegment,
   columns: [nameColumn, createdColumn],

@@ -34,6 +34,7 @@ export const roleBinding: Kind<RoleBinding> = kind({
   namespaced: true,
   message: roleBindingMessage,
   verbs: allVerbs,
+  createdByUpdate: true,
   subresources: [],
   nameFault: checkPathSegment,
   checkCreate: ({ roleRef }, faults) => {

@@ -42,6 +42,7 @@ export const role: Kind<Role> = kind({
   namespaced: true,
   message: roleMessage,
   verbs: allVerbs,
+  createdByUpdate: true,
   subresources: [],
   nameFault: checkPathSegment,
   checkCreate: checkNamespacedRules,

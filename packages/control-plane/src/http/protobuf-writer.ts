@@ -1,4 +1,4 @@
-import type { Kind } from '@berth/api';
+import type { Int64, Kind } from '@berth/api';
 
 type Message = Pick<Kind['message'], 'fieldList'>;
 type NamedField = Message['fieldList'][number];
@@ -7,10 +7,14 @@ export type MadeKind = Pick<Kind, 'apiVersion' | 'kind'> & { readonly message: M
 
 const magic = Buffer.from('k8s\0');
 
-/** An object as the clients in Go send it: `k8s`, a zero byte, and an envelope with its kind. */
+/** An object in Kubernetes' protobuf encoding: `k8s`, a zero byte, and an envelope with its kind. */
 export function protobufBody(kind: MadeKind, value: object): Buffer {
+  return inEnvelope(kind, encoded(kind.message, value));
+}
+
+export function inEnvelope(kind: Pick<Kind, 'apiVersion' | 'kind'>, fields: Buffer): Buffer {
   const type = Buffer.concat([field(1, Buffer.from(kind.apiVersion)), field(2, Buffer.from(kind.kind))]);
-  return Buffer.concat([magic, field(1, type), field(2, encoded(kind.message, value))]);
+  return Buffer.concat([magic, field(1, type), field(2, fields)]);
 }
 
 /** A field of text, bytes or a message. */
@@ -19,7 +23,7 @@ export function field(number: number, bytes: Uint8Array): Buffer {
 }
 
 /** Negative numbers are two-complement. */
-function varint(value: number): Buffer {
+function varint(value: Int64): Buffer {
   const bytes: number[] = [];
   for (let left = BigInt.asUintN(64, BigInt(value)); ; left >>= 7n) {
     if (left < 128n) return Buffer.from([...bytes, Number(left)]);
@@ -27,15 +31,18 @@ function varint(value: number): Buffer {
   }
 }
 
-function integer(number: number, value: number): Buffer {
+function integer(number: number, value: Int64): Buffer {
   return Buffer.concat([varint(number * 8), varint(value)]);
 }
 
-function encoded({ fieldList }: Message, value: object): Buffer {
+/** The fields of a message, without an envelope. */
+export function encoded({ fieldList }: Message, value: object): Buffer {
   const fields = value as Readonly<Record<string, unknown>>;
   const placed = fieldList.flatMap((known): readonly PlacedBytes[] => {
     const given = fields[known.name];
-    return given === undefined ? [] : [{ within: known.embeddedIn ?? [], bytes: fieldsOf(known, given) }];
+    return given === undefined || given === null || known.number === 0
+      ? []
+      : [{ within: known.embeddedIn ?? [], bytes: fieldsOf(known, given) }];
   });
   return assembled(placed);
 }
@@ -72,7 +79,7 @@ function fieldOf(number: number, type: NamedField['type'], value: unknown): Buff
     case 'message':
       return field(number, encoded(type.message, value as object));
     case 'integer':
-      return integer(number, value as number);
+      return integer(number, value as Int64);
     case 'boolean':
       return integer(number, value === true ? 1 : 0);
     case 'text':
