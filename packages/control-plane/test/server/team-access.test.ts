@@ -240,6 +240,7 @@ describe('a team with the role admin in its namespace', () => {
         "GET /apis/x 404",
         "GET /apis/x/x 404",
         "GET /berth/v1/ca 200",
+        "GET /berth/v1/health 200",
         "GET /berth/v1/history 200",
         "GET /berth/v1/session 200",
         "GET /berth/v1/streams/x 401",
