@@ -31,18 +31,35 @@ Maintainer: Berth
 Section: admin
 Priority: optional
 Depends: libc6 (>= 2.28), libstdc++6, nftables, iproute2, conntrack, iptables, util-linux
-Recommends: docker.io | docker-ce | moby-engine, chrony | systemd-timesyncd
+Recommends: docker.io | docker-ce | moby-engine, chrony | systemd-timesyncd | time-daemon
 Description: ${description}
  One program for servers, nodes and people. Make a service of it with
  "berth server install" or "berth agent install".
 `;
 
-const whereSystemdRuns = '[ -d /run/systemd/system ] || exit 0';
+const whereSystemdRuns = '[ -d "$DPKG_ROOT/run/systemd/system" ] || exit 0';
+const settings = `$DPKG_ROOT${machineFolders.settings}`;
+/** Left by a removal, so that the next installation enables what was enabled, and nothing else. */
+const wasEnabled = `${settings}/$unit.was-enabled`;
 const units = serviceRoles.map(unitName).join(' ');
 /** Containers run on while an agent is replaced; servers are upgraded one machine after the other. */
 const scripts = {
-  postinst: `${whereSystemdRuns}\nsystemctl daemon-reload\n[ "$1" != configure ] || [ -z "$2" ] || systemctl try-restart ${units}`,
-  prerm: `${whereSystemdRuns}\n[ "$1" != remove ] || systemctl disable --now ${units}`,
+  postinst: `${whereSystemdRuns}
+systemctl daemon-reload
+[ "$1" = configure ] || exit 0
+[ -z "$2" ] || systemctl try-restart ${units}
+for unit in ${units}; do
+  [ -e "${wasEnabled}" ] || continue
+  systemctl enable "$unit"
+  systemctl start "$unit" || echo "berth: $unit did not start: see journalctl -u $unit" >&2
+  rm "${wasEnabled}"
+done`,
+  prerm: `${whereSystemdRuns}
+[ "$1" = remove ] || exit 0
+for unit in ${units}; do
+  if [ -d "${settings}" ] && systemctl is-enabled --quiet "$unit"; then touch "${wasEnabled}"; fi
+done
+systemctl disable --now ${units}`,
   // Data stays: volumes of others may be mounted below it. "berth uninstall" removes it while there still is a berth.
   postrm: `rm -rf ${home}/node_modules\n[ "$1" != purge ] || rm -rf ${machineFolders.settings}\n${whereSystemdRuns}\nsystemctl daemon-reload`,
 };

@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -25,6 +25,25 @@ test('the package says what it is and what it needs', async () => {
   expect(name).toBe('berth\n');
   for (const needed of ['nftables', 'iproute2', 'conntrack', 'iptables']) expect(depends).toContain(needed);
   expect(recommends).toContain('docker.io | docker-ce');
+  // Without this alternative, apt replaces a time server that is installed already.
+  expect(recommends).toContain('| time-daemon');
+});
+
+test('a service that was enabled when the package was removed runs again after the next installation', async () => {
+  const machine = join(folder, 'machine');
+  const scripts = join(folder, 'control');
+  for (const path of ['run/systemd/system', 'etc/berth', 'bin']) mkdirSync(join(machine, path), { recursive: true });
+  const systemctl = '#!/bin/sh\n[ "$1" != is-enabled ] || exec test "$3" = berth-agent.service\necho "$@"\n';
+  writeFileSync(join(machine, 'bin/systemctl'), systemctl, { mode: 0o755 });
+  await run('dpkg-deb', ['--control', file, scripts]);
+  const env = { DPKG_ROOT: machine, PATH: `${machine}/bin:${process.env['PATH']}` };
+  await run(join(scripts, 'prerm'), ['remove'], { env });
+  const install = () => run(join(scripts, 'postinst'), ['configure', '0.1.0'], { env });
+  expect((await install()).match(/^(enable|start) .*/gm)).toEqual([
+    'enable berth-agent.service',
+    'start berth-agent.service',
+  ]);
+  expect(await install()).not.toContain('enable');
 });
 
 test('its command runs with what came along', async () => {

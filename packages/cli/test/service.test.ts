@@ -46,6 +46,9 @@ test('a server becomes a service, says the next step, lets another one join, and
   const { code, out } = await installed(machine, 'server', flags);
   expect(out).toMatch(/✓ berth-server\.service starts [\s\S]*✓ server-1 is ready /);
   expect(code).toBe(0);
+  expect(readFileSync(join(machine.units, 'berth-server.service.d/data-dir.conf'), 'utf8')).toContain(
+    `RequiresMountsFor=${machine.folder}/server-1/store`,
+  );
   const url = /berth server install --join (\S+) --token-file/.exec(out)?.[1] ?? '';
   expect(url).toBe(`https://${flags[4]?.split('=')[1]}`);
 
@@ -71,7 +74,8 @@ test('a server becomes a service, says the next step, lets another one join, and
   expect(await uninstall(second.view(), terminal, realWorld, { yes: true })).toBe(0);
   expect(terminal.take().out.at(-1)).toContain('on another server, berth member remove server-2');
   expect(readdirSync(second.units)).toEqual([]);
-  for (const gone of [second.settings, join(second.folder, 'server-2')]) expect(existsSync(gone)).toBe(false);
+  for (const gone of [second.settings, join(second.folder, 'server-2'), join(second.folder, 'server-2.marker')])
+    expect(existsSync(gone)).toBe(false);
   expect(await uninstall(second.view(), terminal, realWorld, {})).toBe(1);
 });
 

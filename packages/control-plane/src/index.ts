@@ -1,8 +1,12 @@
+export { storedSettings } from './cluster/stored-settings.ts';
 export type { ServerEnvironment } from './composition/server-ground.ts';
+export { setAsideDifferingHome } from './composition/server-home.ts';
+export { markerFileOf } from './composition/server-marker.ts';
 export { type OpenServerStore, type ServerStore, storeFolder } from './composition/server-store.ts';
 export { type ListenAddress, UsageError } from './flag-reader.ts';
 export { giveUpSecretKeys, missingSecretKeys } from './secrets/restored-secrets.ts';
 export { adminKubeconfigPath } from './security/admin-kubeconfig.ts';
+export { releaseServerNames } from './security/identity-records.ts';
 export { type JoinClusterOptions, JoinError, type Joined, joinCluster } from './security/join-client.ts';
 export { printKubeconfig } from './security/kubeconfig.ts';
 export { createCertificateRequest, generateKeyPair } from './security/x509.ts';

@@ -46,6 +46,8 @@ export interface SnapshotSchedule {
 export interface ServerOptions {
   readonly name: string;
   readonly dataDir: string;
+  /** See `markerFileOf`. Absent: none is read or written. */
+  readonly markerFile?: string;
   readonly listen: ListenAddress;
   readonly gatewayListen: ListenAddress;
   readonly peerListen: ListenAddress;

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { keepCompiledCode } from '@berth/world';
 import { hasServerHome } from './composition/server-home.ts';
+import { markerFileOf, markerVariable } from './composition/server-marker.ts';
 import { UsageError } from './flag-reader.ts';
 import { JoinError } from './security/join-client.ts';
 import { type Server, startServer } from './server.ts';
@@ -20,7 +21,8 @@ export async function runServer(argv: readonly string[]): Promise<void> {
   }
   try {
     const readFile = (path: string): string => readFileSync(path, 'utf8');
-    await serveUntilStopped(parseServerOptions(argv, { readFile, hasJoined: hasServerHome }));
+    const options = parseServerOptions(argv, { readFile, hasJoined: hasServerHome });
+    await serveUntilStopped({ ...options, markerFile: process.env[markerVariable] || markerFileOf(options.dataDir) });
   } catch (error) {
     process.stderr.write(`berth server: ${sentence(error)}\n`);
     process.exitCode = error instanceof UsageError ? 2 : 1;

@@ -6,6 +6,8 @@ import { openConfiguredStore } from './composition/configured-store.ts';
 import { startLeaderLoops } from './composition/leader-loops.ts';
 import { openApi } from './composition/server-api.ts';
 import { openGround, type ServerEnvironment, type ServerGround } from './composition/server-ground.ts';
+import { checkAgainstStore } from './composition/server-home.ts';
+import { writeMarker } from './composition/server-marker.ts';
 import { openNodes } from './composition/server-nodes.ts';
 import type { ServerReadiness } from './composition/server-readiness.ts';
 import { openState, type ServerState } from './composition/server-state.ts';
@@ -35,11 +37,15 @@ export async function startServer(options: ServerOptions, environment: ServerEnv
   await using starting = new AsyncDisposableStack();
   const ground = await openGround(options, environment, starting);
   const state = await openState(ground, environment.openStore ?? openConfiguredStore, starting);
+  await checkAgainstStore(ground.home, state.store);
+  await writeMarker(ground, state.store.clusterId);
   const metrics = await openMetrics(ground, state.readiness, starting);
   const nodes = await openNodes(ground, state, starting);
   const { api, extensions } = await openApi(ground, state, nodes, starting);
   await api.listen(options.listen.host, options.listen.port);
-  starting.use(announceServer({ ...ground, store: state.store, record: ownRecord(ground) }));
+  starting.use(
+    announceServer({ ...ground, store: state.store, record: ownRecord(ground), settings: ground.home.settings }),
+  );
   starting.use(startSnapshotSchedule(ground, state.group, nodes.monitor));
   starting.use(startLeaderLoops(ground, state, nodes, extensions));
   starting.defer(() => state.abdicate());
@@ -47,6 +53,8 @@ export async function startServer(options: ServerOptions, environment: ServerEnv
   const kubeconfig = await openKubeconfig(ground, state, url);
   starting.use(kubeconfig);
   starting.use(ground.trust.onChange(() => kubeconfig.follow()));
+  // A clock that was corrected has made both certificates due.
+  starting.use(ground.certificate.onChange(() => void kubeconfig.follow()));
 
   const closing = new AbortController();
   const running = starting.move();

@@ -1,12 +1,17 @@
 import { createHash, createPublicKey, X509Certificate } from 'node:crypto';
-import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { renew, renewalTimeMs } from '../src/identity/certificate-renewal.ts';
+import {
+  keepCertificateFresh,
+  type RenewalOptions,
+  renew,
+  renewalTimeMs,
+} from '../src/identity/certificate-renewal.ts';
 import { certificateRequest, newPrivateKey } from '../src/identity/certificate-request.ts';
 import { findIdentity, removalWith } from '../src/identity/find-identity.ts';
 import { joinCluster } from '../src/identity/join-cluster.ts';
@@ -20,7 +25,7 @@ let folder: string;
 let server: Server;
 let authority: TestAuthority;
 const asked: string[] = [];
-let refusal: { readonly code: number; readonly message: string } | undefined;
+let refusal: { readonly code: number; readonly message: string; readonly path?: string } | undefined;
 
 /** The part of a server that lets nodes in. */
 beforeEach(async () => {
@@ -43,7 +48,7 @@ beforeEach(async () => {
       asked.push(`${request.method} ${request.url}`);
       const body = chunks.length === 0 ? {} : JSON.parse(Buffer.concat(chunks).toString());
       if (request.url === '/berth/v1/ca') return response.end(JSON.stringify({ caCertificate: authority.certificate }));
-      if (refusal !== undefined) {
+      if (refusal !== undefined && (refusal.path ?? request.url) === request.url) {
         response.writeHead(refusal.code);
         return response.end(JSON.stringify({ kind: 'Status', message: refusal.message }));
       }
@@ -194,4 +199,54 @@ test('a node that was removed joins anew with another token, and not with the on
   expect(joined).not.toBe(before.privateKey);
   expect(await started()).toBe(joined);
   expect(await files.loadRemoval()).toBeUndefined();
+});
+
+/** Runs the renewal of a node whose clock is so many days ahead until its first pause, and resolves to its identity before and after. */
+async function renewalUntilPause(days: number, more: Partial<RenewalOptions> = {}) {
+  const before = await join1(token());
+  let current = before;
+  const stop = new AbortController();
+  const clock = { ...realWorld.clock, wallMs: () => Date.now() + days * 86_400_000 };
+  const timers = { ...realWorld.timers, sleep: async () => stop.abort() };
+  await keepCertificateFresh({
+    identity: () => current,
+    onRenewed(renewed) {
+      current = renewed;
+      if (asked.length > 10) stop.abort();
+    },
+    servers: () => [url(), 'https://127.0.0.1:1'],
+    onServers: () => undefined,
+    authoritiesChanged: () => new Promise(() => undefined),
+    files: new IdentityFiles(folder),
+    world: { ...realWorld, clock, timers },
+    log: silentLog,
+    signal: stop.signal,
+    ...more,
+  });
+  return { before, after: current };
+}
+
+test.each([65, -400])(
+  'a node whose clock differs by %d days from its certificate renews once, then pauses',
+  async (days) => {
+    await renewalUntilPause(days);
+    expect(asked.filter((request) => request.endsWith('/renew'))).toHaveLength(1);
+  },
+);
+
+test('a certificate that expired too long ago is replaced with a token and the old key', async () => {
+  refusal = { code: 401, message: 'join again with a new token', path: '/berth/v1/certificates/renew' };
+  const { after, before } = await renewalUntilPause(200, { token: token() });
+  expect(after.certificate).not.toBe(before.certificate);
+  expect(after.privateKey).toBe(before.privateKey);
+  expect(await new IdentityFiles(folder).load()).toEqual(after);
+});
+
+test('a damaged identity is named; a damaged joining key or removal record does not stop the agent', async () => {
+  await join1(token());
+  const files = new IdentityFiles(folder);
+  for (const name of ['identity.json', 'joining.key', 'removed.json'])
+    writeFileSync(join(folder, 'identity', name), name === 'identity.json' ? '{}' : '');
+  await expect(files.load()).rejects.toThrow(`${folder}/identity/identity.json is damaged`);
+  expect([await files.loadJoiningKey(), await files.loadRemoval()]).toEqual([undefined, {}]);
 });

@@ -74,7 +74,7 @@ export async function startBerth(
       connection[Symbol.dispose]();
       admin[Symbol.dispose]();
       await ended(program);
-      rmSync(dataDir, { recursive: true, force: true });
+      for (const path of [dataDir, `${dataDir}.marker`]) rmSync(path, { recursive: true, force: true });
     },
   };
 }

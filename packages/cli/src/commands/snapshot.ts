@@ -1,7 +1,14 @@
 import { existsSync } from 'node:fs';
 import { readFile, rename } from 'node:fs/promises';
 import { join } from 'node:path';
-import { giveUpSecretKeys, missingSecretKeys, storeFolder } from '@berth/control-plane';
+import {
+  giveUpSecretKeys,
+  missingSecretKeys,
+  releaseServerNames,
+  setAsideDifferingHome,
+  storedSettings,
+  storeFolder,
+} from '@berth/control-plane';
 import {
   inspectSnapshot,
   restoreSnapshot,
@@ -86,8 +93,19 @@ export async function restore(terminal: Terminal, world: World, file: string, fl
     snapshot: file,
     dataDirectory: folder,
     member: { ...addresses, name },
+    amend: (values) => releaseServerNames(name, values),
   });
   terminal.line(`restored at revision ${revision}; start it: berth server --name ${name} --data-dir ${flags.dataDir}`);
+  const stored = storedSettings(valuesIn);
+  const formerSettings = await setAsideDifferingHome(flags.dataDir, stored);
+  if (formerSettings !== undefined)
+    terminal.line(
+      `the server will use the networks and the domain of the snapshot; its former ones are in ${formerSettings}`,
+    );
+  if (stored.settings.podCidr === undefined && (await nameOf(flags.dataDir)) === undefined)
+    terminal.line(
+      'this snapshot is of an earlier version: if the old cluster had its own --pod-cidr or --cluster-domain, add them to that command',
+    );
   const missing = await missingSecretKeys(flags.dataDir, valuesIn);
   if (missing.length > 0 && flags.withoutSecrets === true) {
     await giveUpSecretKeys(flags.dataDir, missing);

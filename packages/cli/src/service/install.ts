@@ -43,6 +43,7 @@ const agentMetrics = '127.0.0.1:6446';
 /** What one role needs of a machine, and how one sees that it runs. */
 interface Service {
   readonly name: string;
+  readonly dataDir: string;
   readonly flags: readonly string[];
   readonly token: string | undefined;
   readonly checks: readonly Check[];
@@ -90,6 +91,7 @@ export async function install(
   if (service.token !== undefined) stored.push('--token-file', files.writeToken(role, service.token));
   files.writeUnit(role, machine.program);
   files.writeFlags(role, stored);
+  files.writeMountDependency(role, service.dataDir);
   await steps.run(`${unitName(role)} starts`, () => manager.start(role));
   await steps.run(`${service.name} is ready`, () =>
     waitFor(world, { what: `${service.name} becomes ready`, timeoutMs: startTimeoutMs }, async () =>
@@ -120,6 +122,7 @@ function serverService(given: readonly string[], world: World, isRunning: boolea
   ];
   return {
     name,
+    dataDir,
     flags: withName(withoutToken(given), name),
     token: join?.token,
     // A server whose disk was emptied joins its cluster, or says that it cannot: without these flags it would found another one.
@@ -166,6 +169,7 @@ function agentService(given: readonly string[], world: World, isRunning: boolean
   const [host = '', port = ''] = metricsListen.split(/:(?=\d+$)/);
   return {
     name,
+    dataDir,
     flags: withoutToken(flags),
     token,
     // Others could join with it.

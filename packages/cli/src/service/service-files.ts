@@ -1,5 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
+import { removeEmptyFolder } from '../dev/empty-folder.ts';
 
 export type ServiceRole = 'server' | 'agent';
 export const serviceRoles: readonly ServiceRole[] = ['server', 'agent'];
@@ -52,6 +53,7 @@ export function unitText(role: ServiceRole, program: string, settings: string = 
     '[Unit]',
     `Description=Berth ${role}`,
     ...unit,
+    `RequiresMountsFor=${mountsOf(role, `/var/lib/berth/${role}`)}`,
     `ConditionPathExists=${flags}`,
     '# Whoever waits for others tries for as long as it takes.',
     'StartLimitIntervalSec=0',
@@ -59,6 +61,7 @@ export function unitText(role: ServiceRole, program: string, settings: string = 
     '[Service]',
     'Type=exec',
     `EnvironmentFile=${flags}`,
+    ...(role === 'server' ? [`Environment=BERTH_MARKER_FILE=${markerPath(settings)}`] : []),
     `ExecStart=${program} ${role} $BERTH_FLAGS`,
     'Restart=always',
     'RestartSec=1',
@@ -71,6 +74,15 @@ export function unitText(role: ServiceRole, program: string, settings: string = 
     'WantedBy=multi-user.target',
     '',
   ].join('\n');
+}
+
+/** The service waits for the disks of this path and of the directories above it, also for those that `nofail` lets the boot skip. */
+function mountsOf(role: ServiceRole, dataDir: string): string {
+  return resolve('/', dataDir, role === 'server' ? 'store' : 'volumes');
+}
+
+function markerPath(settings: string): string {
+  return join(settings, 'server.marker');
 }
 
 const head = (role: ServiceRole): string =>
@@ -121,13 +133,27 @@ export class ServiceFiles {
     writeFileSync(join(this.#folders.units, unitName(role)), unitText(role, program, this.#folders.settings));
   }
 
+  /** Makes the service wait for the disk of its data directory. It is a drop-in because the unit is the same on all machines. */
+  writeMountDependency(role: ServiceRole, dataDir: string): void {
+    const path = this.#dropInPath(role);
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, `[Unit]\nRequiresMountsFor=${mountsOf(role, dataDir).replaceAll('%', '%%')}\n`);
+  }
+
   /** Removes everything of a service, and the folder of settings with the last one. */
   remove(role: ServiceRole): void {
     rmSync(join(this.#folders.units, unitName(role)), { force: true });
+    rmSync(this.#dropInPath(role), { force: true });
+    removeEmptyFolder(dirname(this.#dropInPath(role)));
+    if (role === 'server') rmSync(markerPath(this.#folders.settings), { force: true });
     this.removeToken(role);
     rmSync(this.#flagsPath(role), { force: true });
     if (!serviceRoles.some((each) => existsSync(this.#flagsPath(each))))
       rmSync(this.#folders.settings, { recursive: true, force: true });
+  }
+
+  #dropInPath(role: ServiceRole): string {
+    return join(this.#folders.units, `${unitName(role)}.d`, 'data-dir.conf');
   }
 
   #flagsPath(role: ServiceRole): string {

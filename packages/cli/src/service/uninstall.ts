@@ -1,5 +1,5 @@
 import { existsSync, rmSync } from 'node:fs';
-import { parseServerOptions } from '@berth/control-plane';
+import { markerFileOf, parseServerOptions } from '@berth/control-plane';
 import { cleanup, parseAgentOptions } from '@berth/node-agent';
 import type { World } from '@berth/world';
 import { removeEmptyFolder } from '../dev/empty-folder.ts';
@@ -59,7 +59,9 @@ export async function uninstall(
     await steps.run(`${unitName(role)} ends`, () => manager.stop(role));
     if (role === 'agent') await steps.run('pods, networks and mounts go', () => cleanup({ nodeName: name, dataDir }));
     files.remove(role);
-    if (!keepData) rmSync(dataDir, { recursive: true, force: true });
+    if (keepData) continue;
+    rmSync(dataDir, { recursive: true, force: true });
+    if (role === 'server') rmSync(markerFileOf(dataDir), { force: true });
   }
   await manager.reload();
   for (const folder of ['/var/lib/berth', '/run/berth']) removeEmptyFolder(folder);

@@ -71,7 +71,8 @@ export class RpcDoor implements Disposable {
     const { ledger } = this.#options;
     const decide = (): void => {
       const settle = (): void => answer(caller === undefined ? undefined : this.#refusalOf(caller), caller);
-      const isKnown = caller === undefined || ledger.standing(caller.identity, caller.keyHash).kind === 'good';
+      const isKnown =
+        caller === undefined || ledger.standing(caller.identity, caller.keyHash, caller.issuedMs).kind === 'good';
       if (isKnown) settle();
       else void ledger.readNewest().then(settle);
     };
@@ -83,10 +84,10 @@ export class RpcDoor implements Disposable {
       });
   }
 
-  #refusalOf({ certificate, identity, keyHash }: RpcCaller): Refusal | undefined {
+  #refusalOf({ certificate, identity, issuedMs, keyHash }: RpcCaller): Refusal | undefined {
     if (!this.#options.trust.vouchesFor(certificate))
       return { code: status.UNAVAILABLE, details: 'the CA of this certificate has ended: come back with a newer one' };
-    const standing = this.#options.ledger.standing(identity, keyHash);
+    const standing = this.#options.ledger.standing(identity, keyHash, issuedMs);
     if (standing.kind === 'good') return undefined;
     const { message: details, struckOut } = standing;
     this.#options.log.warn({ caller: `${identity.kind} ${identity.name}` }, `refused: ${details}`);

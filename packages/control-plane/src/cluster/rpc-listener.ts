@@ -19,7 +19,10 @@ export interface RpcListenerOptions {
   readonly requestPodCertificate: handleUnaryCall<agentV1.PodKeyProof, agentV1.RequestedPodCertificate>;
   readonly issueServingCertificate: handleUnaryCall<agentV1.ServingCertificateRequest, agentV1.ServingCertificate>;
   readonly reviewKubeletRequest: handleUnaryCall<agentV1.KubeletRequest, agentV1.KubeletRequestReview>;
-  readonly servers: Pick<ServerService, 'reportSessions' | 'locateNode' | 'askNode' | 'shareUsage' | 'relayTunnel'>;
+  readonly servers: Pick<
+    ServerService,
+    'reportSessions' | 'locateNode' | 'readClock' | 'askNode' | 'shareUsage' | 'relayTunnel'
+  >;
   readonly checkHealth: handleUnaryCall<serverV1.CheckHealthRequest, serverV1.CheckHealthResponse>;
   readonly world: World;
 }
@@ -54,6 +57,7 @@ export async function openRpcListener(options: RpcListenerOptions): Promise<RpcL
   });
   server.addService(serverV1.ServerServiceService, {
     reportSessions: door.stream(servers.reportSessions),
+    readClock: door.unary(servers.readClock),
     locateNode: door.unary(servers.locateNode),
     askNode: door.unary(servers.askNode),
     shareUsage: door.unary(servers.shareUsage),

@@ -1,6 +1,8 @@
 import { type KeyValue, prefixRange, type Store } from '@berth/store';
 import type { World } from '@berth/world';
 import type { Logger } from 'pino';
+import type { ClusterSettings } from '../security/join-messages.ts';
+import { settingsKey } from './stored-settings.ts';
 
 const prefix = '/berth/servers/';
 
@@ -21,20 +23,23 @@ export interface ServerRecordOptions {
   readonly world: World;
   readonly log: Logger;
   readonly record: ServerRecord;
+  /** Recorded too, unless the store has them already. */
+  readonly settings: ClusterSettings;
 }
 
 const retryMs = 1_000;
 
 /** Writes the record of a server that starts, as soon as there is a quorum. */
-export function announceServer({ log, record, store, world }: ServerRecordOptions): AsyncDisposable {
+export function announceServer({ log, record, settings, store, world }: ServerRecordOptions): AsyncDisposable {
   const closing = new AbortController();
   const announced = (async () => {
-    const value = Buffer.from(JSON.stringify(record));
+    const own = { kind: 'put', key: prefix + record.name, value: Buffer.from(JSON.stringify(record)) } as const;
     while (!closing.signal.aborted) {
       try {
         await store.txn({
-          compare: [],
-          success: [{ kind: 'put', key: prefix + record.name, value }],
+          compare: [{ key: settingsKey, target: 'version', is: '=', version: 0 }],
+          success: [own, { kind: 'put', key: settingsKey, value: Buffer.from(JSON.stringify(settings)) }],
+          failure: [own],
           cause: `server:${record.name}`,
         });
         return;

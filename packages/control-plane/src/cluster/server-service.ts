@@ -1,7 +1,13 @@
 import type { Store } from '@berth/store';
 import { agentV1, type serverV1 } from '@berth/wire';
 import type { World } from '@berth/world';
-import { type ServerDuplexStream, type ServerUnaryCall, type sendUnaryData, status } from '@grpc/grpc-js';
+import {
+  type handleUnaryCall,
+  type ServerDuplexStream,
+  type ServerUnaryCall,
+  type sendUnaryData,
+  status,
+} from '@grpc/grpc-js';
 import type { AgentGateway } from '../gateway/agent-gateway.ts';
 import { callerOf, endWithStatus } from '../gateway/rpc-caller.ts';
 import type { UsageDirectory } from '../usage/usage-directory.ts';
@@ -116,6 +122,12 @@ export class ServerService implements Disposable {
     for (const { nodeName, usage } of call.request.nodes)
       this.#options.usage.put(nodeName, agentV1.NodeUsage.decode(usage));
     answer(null, {});
+  };
+
+  /** The gRPC handler `ReadClock`. */
+  readonly readClock: handleUnaryCall<serverV1.ReadClockRequest, serverV1.ClockReading> = (call, answer) => {
+    if (serverNameOf(call) === undefined) answer({ code: status.PERMISSION_DENIED, details: 'for servers only' });
+    else answer(null, { wallMs: this.#options.world.clock.wallMs() });
   };
 
   /** The gRPC handler `RelayTunnel`. */

@@ -9,7 +9,7 @@ import { type LoopMetrics, loopMetrics } from '../loops/loop-metrics.ts';
 import { createMetrics } from '../metrics/process-metrics.ts';
 import { ClusterTrust } from '../security/cluster-trust.ts';
 import { serverNames } from '../security/join-service.ts';
-import { openServerCertificate, type ServerCertificate } from '../security/server-certificate.ts';
+import { isNotYetValid, openServerCertificate, type ServerCertificate } from '../security/server-certificate.ts';
 import type { ServerOptions } from '../server-options.ts';
 import { commonServerNames } from './cluster-admission.ts';
 import { openServerHome, pkiFolder, type ServerHome } from './server-home.ts';
@@ -56,9 +56,22 @@ export async function openGround(
     options.join === undefined
       ? undefined
       : serverJoining({ ...options.join, dataDir, addresses, alternativeNames: ownNames, world, log });
-  const home = await openServerHome({ world, dataDir, name, settings, join });
+  const home = await openServerHome({
+    world,
+    dataDir,
+    name,
+    settings,
+    join,
+    log,
+    markerFile: options.markerFile,
+    hasExternalStore: options.store.kind === 'etcd',
+  });
   const trust = await ClusterTrust.open(world, pkiFolder(dataDir), home.authority);
   log.info({ origin: home.origin, caHash: trust.shown.hash }, 'identity opened');
+  if (isNotYetValid(trust.shown.certificate, world.clock.wallMs()))
+    log.error(
+      'the certificate of the CA is not valid yet, so no client trusts this server: check the clock of this machine',
+    );
   const certificate = starting.use(
     await openServerCertificate({
       world,
@@ -70,6 +83,7 @@ export async function openGround(
       alternativeNames: serverNames(name, ownNames, commonServerNames(home.settings)),
       report({ kind, detail }) {
         if (kind === 'renewed') log.info({ detail }, 'certificate renewed');
+        else if (kind === 'repaired') log.warn({ detail }, 'a damaged file was replaced');
         else log.error({ err: detail }, 'the certificate could not be renewed');
       },
     }),

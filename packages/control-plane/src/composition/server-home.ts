@@ -1,19 +1,33 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { containsAddress, type Ipv4Range, parseIpv4Range } from '@berth/registry';
+import { readStoppedMember, type Store } from '@berth/store';
 import { messageOf, type World } from '@berth/world';
+import type { Logger } from 'pino';
+import {
+  differingSetting,
+  parsed,
+  type StoredSettings,
+  settingFlags,
+  settingNames,
+  settingsKey,
+  storedSettings,
+} from '../cluster/stored-settings.ts';
 import { writeKeyRing } from '../secrets/key-ring.ts';
 import {
   type CertificateAuthority,
   certificateAuthority,
   createCertificateAuthority,
 } from '../security/certificate-authority.ts';
+import { readIssuer } from '../security/cluster-trust.ts';
 import { nameFault } from '../security/identity.ts';
 import type { Joined } from '../security/join-client.ts';
 import type { ClusterSettings, Membership } from '../security/join-messages.ts';
-import { readFileIfPresent, writeSecretFile } from '../security/secret-file.ts';
+import { readFileIfPresent, setAside, unlessUnreadable, writeSecretFile } from '../security/secret-file.ts';
 import { serverCertificatePath, serverKeyPath } from '../security/server-certificate.ts';
 import { generateKeyPair, type KeyPairPem, keyPairOf } from '../security/x509.ts';
+import { refuseIfMarked } from './server-marker.ts';
+import { storeFolder } from './server-store.ts';
 
 /** What a server knows about itself and its cluster before it has a store; lies in the data directory. */
 export interface ServerHome {
@@ -52,6 +66,10 @@ export interface ServerHomeOptions {
   readonly settings: Partial<ClusterSettings>;
   /** How to join, when the data directory is empty and the server was told to. */
   readonly join?: ((keys: KeyPairPem) => Promise<Joined>) | undefined;
+  readonly markerFile?: string | undefined;
+  /** The store is etcd, not a part of the data directory. */
+  readonly hasExternalStore?: boolean;
+  readonly log?: Pick<Logger, 'warn'>;
 }
 
 const defaultSettings: ClusterSettings = {
@@ -62,14 +80,62 @@ const defaultSettings: ClusterSettings = {
 
 /**
  * Finds the identity of this server, or makes it: by joining a cluster, or by founding one. The file that says so is written
- * last, so that a crash in between leaves a directory that starts afresh.
+ * last, so that a crash in between leaves a directory that starts afresh. Where that file is missing or damaged beside a store, as after a restore, it is
+ * made from the store.
  */
 export async function openServerHome(options: ServerHomeOptions): Promise<ServerHome> {
-  const text = await readFileIfPresent(homePath(options.dataDir));
-  if (text !== undefined) return await reopen(options, JSON.parse(text) as HomeFile);
+  const { dataDir, log, world } = options;
+  const path = homePath(dataDir);
+  const text = await readFileIfPresent(path);
+  const file = text === undefined ? undefined : parseHomeFile(text);
+  if (file !== undefined) return await reopen(options, file);
   const fault = nameFault(options.name);
   if (fault !== undefined) throw new Error(`--name: ${fault}`);
-  return options.join === undefined ? await foundCluster(options) : await joinExisting(options, options.join);
+  const stored = await readStoppedMember(world, storeFolder(dataDir), storedSettings);
+  const hasAuthority = existsSync(keyPath(dataDir));
+  if (text !== undefined) {
+    if (stored === undefined || !hasAuthority)
+      throw new Error(
+        `${path} is damaged: restore it from a backup, or delete it and start the server with the flags of its first start`,
+      );
+    log?.warn({ file: path, keptAs: await setAside(path) }, 'a damaged file is made anew from the store');
+  }
+  if (options.join !== undefined && (stored === undefined || !hasAuthority))
+    return await joinExisting(options, options.join);
+  const hasCluster = options.hasExternalStore === true ? hasAuthority : stored !== undefined;
+  if (!hasCluster) await refuseIfMarked(options.markerFile, dataDir);
+  return await foundCluster(options, stored);
+}
+
+/** Undefined when the text is damaged. */
+function parseHomeFile(text: string): HomeFile | undefined {
+  const file = unlessUnreadable(() => JSON.parse(text) as Partial<HomeFile> | null);
+  if (typeof file?.version !== 'number') return undefined;
+  const isWhole =
+    typeof file.name === 'string' && settingNames.every((name) => typeof file.settings?.[name] === 'string');
+  return isWhole || file.version !== 1 ? (file as HomeFile) : undefined;
+}
+
+/** Throws when the store belongs to a cluster with other networks or another domain than this server has. */
+export async function checkAgainstStore({ dataDir, settings }: ServerHome, store: Pick<Store, 'range'>): Promise<void> {
+  const [kv] = (await store.range({ from: settingsKey, consistency: { kind: 'local' } })).kvs;
+  const stored = kv === undefined ? settings : parsed<ClusterSettings>(kv);
+  const field = differingSetting(settings, stored);
+  if (field === undefined) return;
+  const flags = settingNames.map((name) => `${settingFlags[name]} ${stored[name]}`).join(' ');
+  throw new Error(
+    `${homePath(dataDir)} has ${field} ${settings[field]}, but the store has ${stored[field]}: delete that file and start the server with ${flags}`,
+  );
+}
+
+/** After a restore: moves the file of a cluster with other settings out of the way, so that the next start takes them from the store. Resolves to its new path. */
+export async function setAsideDifferingHome(
+  dataDir: string,
+  { settings }: StoredSettings,
+): Promise<string | undefined> {
+  const file = parseHomeFile((await readFileIfPresent(homePath(dataDir))) ?? '');
+  if (file?.version !== 1 || differingSetting(file.settings, settings) === undefined) return undefined;
+  return await setAside(homePath(dataDir), 'replaced');
 }
 
 /** Whether a server has founded or joined a cluster with this data directory. */
@@ -85,39 +151,45 @@ async function reopen(options: ServerHomeOptions, file: HomeFile): Promise<Serve
     throw new Error(
       `${dataDir} belongs to server ${file.name}, not to ${name}: a server keeps its name and its data directory`,
     );
-  for (const field of ['podCidr', 'serviceCidr', 'clusterDomain'] as const)
-    if (settings[field] !== undefined && settings[field] !== file.settings[field])
-      throw new Error(
-        `${field} is ${file.settings[field]} since the cluster was made and cannot become ${settings[field]}`,
-      );
-  const [certificate, privateKey] = await Promise.all([
-    readFileIfPresent(certificatePath(dataDir)),
-    readFileIfPresent(keyPath(dataDir)),
-  ]);
-  if (certificate === undefined || privateKey === undefined)
+  refuseChange(file.settings, settings);
+  const authority = await keptAuthority(dataDir, world);
+  if (authority === undefined)
     throw new Error(
       `the certificate authority is missing in ${pkiFolder(dataDir)}: restore ca.crt and ca.key from a backup or another server`,
     );
-  return serverHome(dataDir, file, certificateAuthority(world, { certificate, privateKey }));
+  return serverHome(dataDir, file, authority);
 }
 
-async function foundCluster({ dataDir, name, settings: given, world }: ServerHomeOptions): Promise<ServerHome> {
-  const settings = { ...defaultSettings, ...given };
+function refuseChange(fixed: Partial<ClusterSettings>, given: Partial<ClusterSettings>): void {
+  const field = differingSetting(fixed, given);
+  if (field === undefined) return;
+  throw new Error(`${field} is ${fixed[field]} since the cluster was made and cannot become ${given[field]}`);
+}
+
+/** `stored` is what an existing store says; the server then only takes that store over. */
+async function foundCluster(
+  { dataDir, name, settings: given, world }: ServerHomeOptions,
+  stored: StoredSettings | undefined,
+): Promise<ServerHome> {
+  refuseChange(stored?.settings ?? {}, given);
+  const settings = { ...defaultSettings, ...given, ...stored?.settings };
+  const pods = rangeOf('--pod-cidr', settings.podCidr);
+  const outside = stored?.nodeCidrs.find((cidr) => !containsAddress(pods, parseIpv4Range(cidr).first));
+  if (outside !== undefined)
+    throw new Error(
+      `a node in the store has the pod network ${outside}, which is not within ${settings.podCidr}: start the server with the --pod-cidr of the cluster`,
+    );
   checkSettings(settings);
   const authority = (await keptAuthority(dataDir, world)) ?? (await createCertificateAuthority(world));
-  const file: HomeFile = { version: 1, name, origin: 'founded', settings, hasStore: false };
+  const file: HomeFile = { version: 1, name, origin: 'founded', settings, hasStore: stored !== undefined };
   await write(dataDir, file, authority);
   return serverHome(dataDir, file, authority);
 }
 
 /** A restored server is given the authority of the cluster it restores, so that everybody who trusted it goes on to. */
 async function keptAuthority(dataDir: string, world: World): Promise<CertificateAuthority | undefined> {
-  const [certificate, privateKey] = await Promise.all([
-    readFileIfPresent(certificatePath(dataDir)),
-    readFileIfPresent(keyPath(dataDir)),
-  ]);
-  if (certificate === undefined || privateKey === undefined) return undefined;
-  return certificateAuthority(world, { certificate, privateKey });
+  const issuer = await readIssuer(certificatePath(dataDir), keyPath(dataDir));
+  return issuer === undefined ? undefined : certificateAuthority(world, issuer);
 }
 
 /** They can never be changed, so they are looked at before anything is written. */
@@ -164,7 +236,8 @@ async function joinExisting(
 /** A second attempt after a crash must come with the key of the first: the name is claimed for it. */
 async function keptKeys(folder: string): Promise<KeyPairPem> {
   const kept = await readFileIfPresent(serverKeyPath(folder));
-  if (kept !== undefined) return keyPairOf(kept);
+  const pair = kept === undefined ? undefined : unlessUnreadable(() => keyPairOf(kept));
+  if (pair !== undefined) return pair;
   const keys = await generateKeyPair();
   await writeSecretFile(serverKeyPath(folder), keys.privateKey);
   return keys;

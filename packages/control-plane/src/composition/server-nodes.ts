@@ -1,9 +1,11 @@
 import { X509Certificate } from 'node:crypto';
 import { LeaderContact } from '../cluster/leader-contact.ts';
 import { logRouter } from '../cluster/log-router.ts';
+import { peerQuestions } from '../cluster/peer-questions.ts';
 import { RpcDoor } from '../cluster/rpc-door.ts';
 import { openRpcListener, type RpcListenerOptions } from '../cluster/rpc-listener.ts';
 import { ServerClients } from '../cluster/server-clients.ts';
+import { ServerClocks } from '../cluster/server-clocks.ts';
 import { hostAndPort, serverList } from '../cluster/server-list.ts';
 import { ServerService } from '../cluster/server-service.ts';
 import { SessionDirectory } from '../cluster/session-directory.ts';
@@ -33,6 +35,8 @@ export interface ServerNodes {
   readonly directory: SessionDirectory;
   /** What nodes and pods use, wherever their agents are connected. */
   readonly usage: UsageDirectory;
+  /** How far the clocks of the other servers are from this one's. */
+  readonly clocks: ServerClocks;
   readonly openTunnel: OpenTunnel;
   readonly openStream: OpenStream;
   /** Where agents connect for clients of this server. */
@@ -55,6 +59,11 @@ export async function openNodes(
     serverList(store, self)
       .filter(({ name }) => name !== self.name)
       .map(({ gatewayAddress }) => gatewayAddress);
+  const peers = () =>
+    serverList(store, self)
+      .filter(({ name }) => name !== self.name)
+      .map((peer) => peerQuestions(clients, world, peer));
+  const clocks = starting.use(new ServerClocks({ store, world, log, metrics, peers }));
   const usage = starting.use(new UsageDirectory(world));
   const sharing = starting.use(new UsageSharing({ clients, world, otherGateways: others }));
   const contact = starting.use(new LeaderContact({ store, cache, world }));
@@ -121,6 +130,7 @@ export async function openNodes(
   nodeStreams.begin(openStream);
   return {
     directory,
+    clocks,
     usage,
     exchange,
     monitor,

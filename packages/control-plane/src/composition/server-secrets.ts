@@ -1,6 +1,6 @@
 import type { MemberAddress, Store } from '@berth/store';
 import { serverList } from '../cluster/server-list.ts';
-import { KeyRing } from '../secrets/key-ring.ts';
+import { KeyRing, setAsideDamagedKeyRing } from '../secrets/key-ring.ts';
 import { KeyRotation } from '../secrets/key-rotation.ts';
 import { sealedStore } from '../secrets/sealed-store.ts';
 import { newSecretKey, secretKey } from '../secrets/sealed-value.ts';
@@ -23,6 +23,9 @@ export async function openSecrets(
   starting: AsyncDisposableStack,
 ): Promise<ServerSecrets> {
   const { home, log, options, world } = ground;
+  const keptAs = store.status().members.length > 1 ? await setAsideDamagedKeyRing(home.dataDir) : undefined;
+  if (keptAs !== undefined)
+    log.warn({ keptAs }, 'secret-keys.json is damaged: its keys are fetched from the other servers');
   const ring = await KeyRing.open(home.dataDir);
   if (home.origin === 'founded' && ring.writing === undefined && (await isEmpty(store))) {
     const key = newSecretKey(world.random);

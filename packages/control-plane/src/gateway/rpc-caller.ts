@@ -1,11 +1,13 @@
+import { X509Certificate } from 'node:crypto';
 import type { ServerDuplexStream, ServerUnaryCall, status } from '@grpc/grpc-js';
 import { type Identity, identityOf, requesterOf } from '../security/identity.ts';
-import { certifiedKeyHash } from '../security/x509.ts';
+import { certifiedKeyHash, issuedMsOf } from '../security/x509.ts';
 
 /** Who is at the other end of a call, as TLS has established it. */
 export interface RpcCaller {
   readonly identity: Identity;
   readonly keyHash: string;
+  readonly issuedMs: number;
   /** DER. */
   readonly certificate: Buffer;
 }
@@ -21,6 +23,7 @@ export function callerOf<In, Out>(call: AnyCall<In, Out>): RpcCaller | undefined
   return {
     identity,
     keyHash: certifiedKeyHash(certificate.raw),
+    issuedMs: issuedMsOf(new X509Certificate(certificate.raw)),
     certificate: certificate.raw,
   };
 }

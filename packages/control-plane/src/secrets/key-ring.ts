@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { readFileIfPresent, writeSecretFile } from '../security/secret-file.ts';
+import { readFileIfPresent, setAside, unlessUnreadable, writeSecretFile } from '../security/secret-file.ts';
 import { type SecretKey, secretKey } from './sealed-value.ts';
 
 /** How keys lie on a disk, and travel to a server that joins. */
@@ -26,9 +26,29 @@ export function writeKeyRing(dataDir: string, file: KeyRingFile): Promise<void> 
 export async function readKeyRing(dataDir: string): Promise<KeyRingFile> {
   const text = await readFileIfPresent(keyRingPath(dataDir));
   if (text === undefined) return noKeys;
-  const file = JSON.parse(text) as KeyRingFile;
+  const file = parseKeyRing(text);
+  if (file === undefined)
+    throw new Error(
+      `${keyRingPath(dataDir)} is damaged, and Secrets cannot be read without it: copy it from another server of the cluster, or from a backup`,
+    );
   if (file.version === 1) return file;
   throw new Error(`${keyRingPath(dataDir)} has version ${file.version}: it was written by a newer Berth`);
+}
+
+/** For a server that can fetch the keys from other servers. Resolves to where a damaged file is kept; undefined when it is not damaged. */
+export async function setAsideDamagedKeyRing(dataDir: string): Promise<string | undefined> {
+  const text = await readFileIfPresent(keyRingPath(dataDir));
+  return text === undefined || parseKeyRing(text) !== undefined ? undefined : await setAside(keyRingPath(dataDir));
+}
+
+/** Undefined when the text is damaged. */
+function parseKeyRing(text: string): KeyRingFile | undefined {
+  return unlessUnreadable(() => {
+    const file = JSON.parse(text) as KeyRingFile;
+    if (file.version !== 1) return typeof file.version === 'number' ? file : undefined;
+    // The id of a key is derived from it, so an altered key is noticed here.
+    return keysOf(file).has(file.writing ?? '') || file.writing === undefined ? file : undefined;
+  });
 }
 
 /** The keys that this server encrypts Secrets with. Every change is on disk before it counts. */

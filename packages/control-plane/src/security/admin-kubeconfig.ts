@@ -9,7 +9,7 @@ import { serversOwnAdmin } from './identity-records.ts';
 import { type IdentityRegistrar, untilWritten } from './identity-registrar.ts';
 import { printKubeconfig } from './kubeconfig.ts';
 import { readFileIfPresent, writeSecretFile } from './secret-file.ts';
-import { renewalDueMs } from './server-certificate.ts';
+import { isRenewalDue } from './server-certificate.ts';
 import { certifiedKeyHash, generateKeyPair, keyPairOf } from './x509.ts';
 
 export interface AdminKubeconfigOptions {
@@ -169,7 +169,7 @@ class KeptKubeconfig implements AdminKubeconfig {
     return (
       trusted === authority.trusted &&
       new X509Certificate(certificate).verify(new X509Certificate(authority.certificate).publicKey) &&
-      world.clock.wallMs() < renewalDueMs(certificate)
+      !isRenewalDue(certificate, world.clock.wallMs())
     );
   }
 }

@@ -9,7 +9,7 @@ import { type ClusterTrust, isSignedBy } from './cluster-trust.ts';
 import { type Identity, identityOf, requesterOf } from './identity.ts';
 import type { IdentityLedger } from './identity-ledger.ts';
 import type { PresentedCertificate } from './join-service.ts';
-import { certifiedKeyHash } from './x509.ts';
+import { certifiedKeyHash, issuedMsOf } from './x509.ts';
 
 /** Who a connection's client is. Reading a certificate costs as much as a small request, and none changes: there is no renegotiation. */
 interface Peer {
@@ -17,6 +17,7 @@ interface Peer {
   /** Undefined for a subject that no certificate of ours has. */
   readonly identity: Identity | undefined;
   readonly keyHash: string;
+  readonly issuedMs: number;
   readonly notAfterMs: number;
   /** In DER. */
   readonly certificate: Buffer;
@@ -106,9 +107,9 @@ async function bearerOf(authorization: string, judgeToken: JudgeToken): Promise<
   return verdict?.requester;
 }
 
-function refusalOf({ identity, keyHash }: Peer, ledger: IdentityLedger): string | undefined {
+function refusalOf({ identity, issuedMs, keyHash }: Peer, ledger: IdentityLedger): string | undefined {
   if (identity === undefined) return undefined;
-  const standing = ledger.standing(identity, keyHash);
+  const standing = ledger.standing(identity, keyHash, issuedMs);
   return standing.kind === 'good' ? undefined : standing.message;
 }
 
@@ -124,7 +125,14 @@ function peerOf(raw: Buffer | undefined): Peer | null {
   const requester = requesterOf(certificate.toLegacyObject());
   if (requester === undefined) return null;
   const notAfterMs = certificate.validToDate.getTime();
-  return { requester, identity: identityOf(requester), keyHash: certifiedKeyHash(raw), notAfterMs, certificate: raw };
+  return {
+    requester,
+    identity: identityOf(requester),
+    keyHash: certifiedKeyHash(raw),
+    issuedMs: issuedMsOf(certificate),
+    notAfterMs,
+    certificate: raw,
+  };
 }
 
 /**
@@ -139,5 +147,10 @@ export function presentedCertificate(socket: TLSSocket, authorities: string): Pr
   const requester = requesterOf(socket.getPeerCertificate());
   const identity = requester === undefined ? undefined : identityOf(requester);
   if (identity === undefined) return undefined;
-  return { identity, keyHash: certifiedKeyHash(raw), notAfterMs: certificate.validToDate.getTime() };
+  return {
+    identity,
+    keyHash: certifiedKeyHash(raw),
+    issuedMs: issuedMsOf(certificate),
+    notAfterMs: certificate.validToDate.getTime(),
+  };
 }

@@ -1,9 +1,9 @@
-import { X509Certificate } from 'node:crypto';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { World } from '@berth/world';
 import { type CertificateAuthority, certificateAuthority } from './certificate-authority.ts';
-import { readFileIfPresent, writeSecretFile } from './secret-file.ts';
+import { readFileIfPresent, unlessUnreadable, writeSecretFile } from './secret-file.ts';
 import type { Issuer } from './x509.ts';
 
 /**
@@ -37,11 +37,9 @@ export class ClusterTrust {
   /** `folder` holds `ca.crt` and `ca.key`, which are `present`, and what an unfinished replacement has left. */
   static async open(world: World, folder: string, present: Issuer): Promise<ClusterTrust> {
     const trust = new ClusterTrust(world, folder, present);
-    const [certificate, privateKey, phase] = await Promise.all(
-      ['next-ca.crt', 'next-ca.key', 'rotation'].map((name) => readFileIfPresent(join(folder, name))),
-    );
-    if (certificate === undefined || privateKey === undefined) return trust;
-    trust.#next = { certificate, privateKey };
+    trust.#next = await readIssuer(join(folder, 'next-ca.crt'), join(folder, 'next-ca.key'));
+    if (trust.#next === undefined) return trust;
+    const phase = await readFileIfPresent(join(folder, 'rotation'));
     if (phase === 'ended') await trust.#finish(trust.#next);
     else trust.#phase = openPhases.find((known) => known === phase);
     return trust;
@@ -126,6 +124,18 @@ export class ClusterTrust {
   #path(name: string): string {
     return join(this.#folder, name);
   }
+}
+
+/** The certificate and the key of an authority; undefined when a file is missing. Throws an error that names a damaged file. */
+export async function readIssuer(certificatePath: string, keyPath: string): Promise<Issuer | undefined> {
+  const [certificate, privateKey] = await Promise.all([certificatePath, keyPath].map(readFileIfPresent));
+  if (certificate === undefined || privateKey === undefined) return undefined;
+  const advice = 'copy it from another server of the cluster, or from a backup';
+  if (unlessUnreadable(() => new X509Certificate(certificate)) === undefined)
+    throw new Error(`${certificatePath} is damaged, it holds no certificate: ${advice}`);
+  if (unlessUnreadable(() => createPrivateKey(privateKey)) === undefined)
+    throw new Error(`${keyPath} is damaged, it holds no private key: ${advice}`);
+  return { certificate, privateKey };
 }
 
 /** `authorities`: one or several certificates, PEM. */

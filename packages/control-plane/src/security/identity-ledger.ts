@@ -15,7 +15,7 @@ import {
 /** Where doors ask. A door that lets in whom it has not asked about here is a fault. */
 export interface IdentityLedger {
   /** Whether a certificate is still good, as far as this server knows: see `caughtUp`. `key` is the hash of its public key. */
-  standing(identity: Identity, key: string): Standing;
+  standing(identity: Identity, key: string, issuedMs?: number): Standing;
   entry(identity: Identity): IdentityEntry;
   /** Whose key this was before it was struck out; undefined for any other. */
   struckOut(key: string): Identity | undefined;
@@ -91,8 +91,8 @@ export class StoredIdentities implements IdentityLedger, AsyncDisposable {
     }
   }
 
-  standing(identity: Identity, key: string): Standing {
-    return standingOf(identity, key, this.entry(identity));
+  standing(identity: Identity, key: string, issuedMs?: number): Standing {
+    return standingOf(identity, key, this.entry(identity), issuedMs);
   }
 
   entry(identity: Identity): IdentityEntry {

@@ -1,4 +1,4 @@
-import type { KeyValue, Operation } from '@berth/store';
+import { type KeyRange, type KeyValue, type Operation, prefixRange } from '@berth/store';
 import { adminIdentity, type Identity } from './identity.ts';
 
 /**
@@ -11,6 +11,8 @@ export interface IdentityRecord {
   readonly keys: readonly string[];
   /** Of the last join under this name, in milliseconds since the Unix epoch. */
   readonly joinedMs: number;
+  /** When the newest key was certified. Absent in records of earlier versions and before the first renewal: `joinedMs` counts then. */
+  readonly renewedMs?: number;
   /** Struck out: never good again, under whatever name. */
   readonly struckKeys?: readonly string[];
   /** No other keys than these; see `isOpen`. */
@@ -84,13 +86,15 @@ const identityKinds: readonly Identity['kind'][] = ['admin', 'node', 'server', '
 /**
  * **Whether a certificate is still good**: the one answer for every door. `key` is the hash of its public key. A name without any entry is
  * anybody's who is certified for it: certificates from before there were records, or from after a snapshot that was restored.
+ * A node's certificate that was issued (`issuedMs`) after everything on record is good too: the node has renewed since the restored snapshot.
  */
-export function standingOf(identity: Identity, key: string, { record, strike }: IdentityEntry): Standing {
+export function standingOf(identity: Identity, key: string, { record, strike }: IdentityEntry, issuedMs = 0): Standing {
   if (strike !== undefined) return { kind: 'refused', struckOut: true, message: struckSentence(identity, strike) };
   if (record === undefined || record.keys.includes(key)) return { kind: 'good' };
   if (record.struckKeys?.includes(key) === true)
     return { kind: 'refused', struckOut: true, message: struckKeySentence(identity) };
-  return isOpen(identity, record)
+  const isNewerThanRecord = identity.kind === 'node' && issuedMs > (record.renewedMs ?? record.joinedMs);
+  return isNewerThanRecord || isOpen(identity, record)
     ? { kind: 'good' }
     : { kind: 'refused', struckOut: false, message: otherKeySentence(identity) };
 }
@@ -131,6 +135,22 @@ export function struckKeySentence({ kind, name }: Identity): string {
 function otherKeySentence({ kind, name }: Identity): string {
   if (isPerson(kind)) return `${name} has a newer kubeconfig: this one is not good any more`;
   return `the name ${name} now belongs to another machine: join again with another name`;
+}
+
+/**
+ * Changes the records of servers in a restored state. The restored server may be on a new machine, with a new key, and the names of the others are free at
+ * once for the machines that join it.
+ */
+export function releaseServerNames(
+  restoredName: string,
+  valuesIn: (range: KeyRange) => readonly KeyValue[],
+): Operation[] {
+  const ownKey = recordKey({ kind: 'server', name: restoredName });
+  return valuesIn(prefixRange(recordKey({ kind: 'server', name: '' }))).map((kv): Operation => {
+    const record = { ...parseRecord(kv), joinedMs: 0 };
+    const { exact: _exact, ...open } = record;
+    return { kind: 'put', key: kv.key, value: encoded(kv.key === ownKey ? open : record) };
+  });
 }
 
 /** The kubeconfig that a server keeps in its data directory. No person can have such a name. */

@@ -32,7 +32,7 @@ export interface IdentityRegistrar {
   /** For a joining machine. `isPresent` tells whether the name is in use (its Node object or member exists). */
   claim(kind: MachineKind, name: string, key: string, isPresent: () => Promise<boolean>): Promise<ClaimOutcome>;
   /** `next` joins `key`, for a certificate that is renewed; changes nothing unless `key` is good. */
-  extend(identity: Identity, key: string, next: string): Promise<Standing>;
+  extend(identity: Identity, key: string, next: string, issuedMs?: number): Promise<Standing>;
   /** Writes down a key that this server has certified for itself or for an administrator, who may have been struck out before. */
   enter(identity: Identity, key: string, endsMs?: number): Promise<void>;
   /** From now on nobody may act under this name. False when it was so already. */
@@ -51,16 +51,19 @@ export function identityRegistrar(
         // The answer to an earlier, identical request was lost.
         if (strike === undefined && record?.keys.includes(key) === true) return { outcome: 'claimed' };
         const joinedMs = now();
-        const isFresh = record !== undefined && joinedMs - record.joinedMs < claimGraceMs;
+        const isFresh = record !== undefined && Math.abs(joinedMs - record.joinedMs) < claimGraceMs;
         if (strike === undefined && record !== undefined && (isFresh || (await isPresent())))
           return { outcome: 'taken' };
         return { outcome: 'claimed', next: successor({ record, strike }, { keys: [key], joinedMs, issuer: issuer() }) };
       }),
-    extend: (identity, key, next) =>
+    extend: (identity, key, next, issuedMs) =>
       decide<Standing>(store, identity, 'name:renew', async (entry) => {
-        const standing = standingOf(identity, key, entry);
+        const standing = standingOf(identity, key, entry, issuedMs);
         if (standing.kind === 'refused' || entry.record?.keys[0] === next) return { outcome: standing };
-        return { outcome: standing, next: { ...extended(entry.record, [next, key], now()), issuer: issuer() } };
+        return {
+          outcome: standing,
+          next: { ...extended(entry.record, [next, key], now()), issuer: issuer(), renewedMs: now() },
+        };
       }),
     enter: (identity, key, endsMs) =>
       decide<void>(store, identity, 'name:enter', async ({ record, strike }) => {

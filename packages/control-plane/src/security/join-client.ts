@@ -50,7 +50,7 @@ export async function joinCluster(options: JoinClusterOptions): Promise<Joined> 
     token: options.token.trim(),
     name,
     certificateRequest: await createCertificateRequest(keys, name),
-    ...(server === undefined ? {} : { server, readsEncryptedSecrets: true }),
+    ...(server === undefined ? {} : { server, readsEncryptedSecrets: true, readsRevisionGaps: true }),
   });
   const answer = await exchange(new URL('/berth/v1/join', base), {
     method: 'POST',

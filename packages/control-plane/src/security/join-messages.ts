@@ -21,6 +21,8 @@ export interface JoinRequest {
   readonly server?: ServerAddresses;
   /** Of a server that can read encrypted Secrets; earlier versions cannot. */
   readonly readsEncryptedSecrets?: true;
+  /** Of a server that can read a history in which a restore has skipped revisions. */
+  readonly readsRevisionGaps?: true;
 }
 
 export interface ServerEntry {
@@ -77,7 +79,8 @@ export function parseJoinRequest(body: unknown): Parsed<JoinRequest> {
   const server = parseServerAddresses(fields['server']);
   if ('fault' in server) return server;
   const reads = fields['readsEncryptedSecrets'] === true ? { readsEncryptedSecrets: true as const } : {};
-  return { value: { token, name, certificateRequest, server: server.value, ...reads } };
+  const gaps = fields['readsRevisionGaps'] === true ? { readsRevisionGaps: true as const } : {};
+  return { value: { token, name, certificateRequest, server: server.value, ...reads, ...gaps } };
 }
 
 export function parseRenewRequest(body: unknown): Parsed<string> {

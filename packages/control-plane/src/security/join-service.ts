@@ -41,6 +41,8 @@ export interface ClusterDirectory {
   servers(): readonly (ServerEntry & { readonly peerAddress: string })[];
   /** Makes a joining server a member of the consensus group; undefined when the store has none of its own (etcd). */
   addServer(name: string, addresses: ServerAddresses): Promise<Membership | undefined>;
+  /** Whether the kept history has revisions that a restore skipped. */
+  hasRevisionGap?(): boolean;
   /** Whether the name is in use: its Node object exists, or a member of the cluster has it. */
   isPresent(kind: MachineKind, name: string): Promise<boolean>;
 }
@@ -65,6 +67,7 @@ export interface PresentedCertificate {
   readonly identity: Identity;
   /** Of its public key. */
   readonly keyHash: string;
+  readonly issuedMs: number;
   readonly notAfterMs: number;
 }
 
@@ -102,7 +105,9 @@ export class JoinService {
       return refused('Forbidden', 'a user is given a new kubeconfig by an administrator: "berth user add"');
     const key = await requestedKey(certificateRequest);
     if (typeof key !== 'string') return key;
-    const standing = await registrar.extend(identity, presented.keyHash, publicKeyHash(key));
+    // A date in the future proves nothing about the order in which certificates were issued.
+    const issuedMs = presented.issuedMs <= clock.wallMs() ? presented.issuedMs : undefined;
+    const standing = await registrar.extend(identity, presented.keyHash, publicKeyHash(key), issuedMs);
     if (standing.kind === 'refused') return refused('Forbidden', standing.message);
     const certificate = await authority.issue(identity, key);
     return { kind: 'renewed', response: this.#renewResponse(certificate) };
@@ -116,7 +121,7 @@ export class JoinService {
       return refused('BadRequest', 'token: must look like "berth1.<role>.<id>.<secret>.<ca-hash>"');
     const verdict = await this.#options.tokens.verify(token);
     if (verdict.kind === 'refused') return refused('Unauthorized', verdict.message);
-    const misfit = roleMisfit(verdict.token, request) ?? this.#readingFault(request);
+    const misfit = roleMisfit(verdict.token, request) ?? this.#readingFault(request) ?? this.#gapFault(request);
     if (misfit !== undefined) return refused('Forbidden', misfit);
     const key = await requestedKey(request.certificateRequest);
     if (typeof key !== 'string') return key;
@@ -128,6 +133,12 @@ export class JoinService {
     const isEncrypting = this.#options.secretKeys().writing !== undefined;
     if (server === undefined || readsEncryptedSecrets === true || !isEncrypting) return undefined;
     return 'the Secrets of this cluster are encrypted, which this version of Berth cannot read: install the version of the other servers ("berth status" shows it)';
+  }
+
+  #gapFault({ readsRevisionGaps, server }: JoinRequest): string | undefined {
+    if (server === undefined || readsRevisionGaps === true || this.#options.cluster.hasRevisionGap?.() !== true)
+      return undefined;
+    return 'this cluster was restored or recovered recently, and this version of Berth cannot read its history: install the version of the other servers';
   }
 
   async #admit(request: JoinRequest, publicKeyPem: string): Promise<JoinOutcome> {

@@ -36,6 +36,21 @@ export async function readFileIfPresent(path: string): Promise<string | undefine
   }
 }
 
+/** Renames a file that is about to be replaced, so that an operator can still look at it. Resolves to its new path. */
+export async function setAside(path: string, suffix = 'damaged'): Promise<string> {
+  await rename(path, `${path}.${suffix}`);
+  return `${path}.${suffix}`;
+}
+
+/** What `parse` makes of the contents of a file; undefined when it throws. */
+export function unlessUnreadable<T>(parse: () => T): T | undefined {
+  try {
+    return parse();
+  } catch {
+    return undefined;
+  }
+}
+
 /** Makes the rename itself durable. */
 async function syncFolder(folder: string): Promise<void> {
   const handle = await open(folder, 'r');

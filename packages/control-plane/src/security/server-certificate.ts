@@ -1,9 +1,10 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
 import { join } from 'node:path';
 import type { World } from '@berth/world';
 import type { CertificateAuthority } from './certificate-authority.ts';
 import type { Identity } from './identity.ts';
-import { readFileIfPresent, writeSecretFile } from './secret-file.ts';
+import { readFileIfPresent, setAside, unlessUnreadable, writeSecretFile } from './secret-file.ts';
 import { generateKeyPair, keyPairOf } from './x509.ts';
 
 /** What a TLS endpoint needs, PEM. */
@@ -25,8 +26,8 @@ export interface ServerCertificateOptions {
   readonly authority: CertificateAuthority;
   readonly identity: Identity;
   readonly alternativeNames: readonly string[];
-  /** Told of every renewal, and of every one that failed. */
-  report(event: { readonly kind: 'renewed' | 'failed'; readonly detail: unknown }): void;
+  /** Told of every renewal, and of every one that failed, and of damaged files that were replaced. */
+  report(event: { readonly kind: 'renewed' | 'repaired' | 'failed'; readonly detail: unknown }): void;
 }
 
 export function serverKeyPath(folder: string): string {
@@ -54,13 +55,11 @@ export class ServerCertificate implements TlsSource, Disposable {
   readonly #listeners = new Set<(material: TlsMaterial) => void>();
   readonly #checks: Disposable;
   #current: TlsMaterial;
-  #dueMs: number;
   #renewing = false;
 
   constructor(options: ServerCertificateOptions, current: TlsMaterial) {
     this.#options = options;
     this.#current = current;
-    this.#dueMs = renewalDueMs(current.certificate);
     this.#checks = options.world.timers.every(renewalCheckMs, () => void this.renewIfDue());
   }
 
@@ -81,17 +80,15 @@ export class ServerCertificate implements TlsSource, Disposable {
     );
     if (!isOurs) this.#current = await issue(this.#options);
     else this.#current = { ...this.#current, caCertificate: authority.trusted };
-    this.#dueMs = renewalDueMs(this.#current.certificate);
     for (const listener of [...this.#listeners]) listener(this.#current);
   }
 
   /** Never rejects: a failure is reported and tried again at the next look. */
   async renewIfDue(): Promise<void> {
-    if (this.#renewing || this.#options.world.clock.wallMs() < this.#dueMs) return;
+    if (this.#renewing || !isRenewalDue(this.#current.certificate, this.#options.world.clock.wallMs())) return;
     this.#renewing = true;
     try {
       this.#current = await issue(this.#options);
-      this.#dueMs = renewalDueMs(this.#current.certificate);
       for (const listener of [...this.#listeners]) listener(this.#current);
       this.#options.report({
         kind: 'renewed',
@@ -110,11 +107,15 @@ export class ServerCertificate implements TlsSource, Disposable {
   }
 }
 
-/** When two thirds of a certificate's life are over, in milliseconds since the Unix epoch. */
-export function renewalDueMs(certificatePem: string): number {
+/** After two thirds of a certificate's life, and before its beginning: it was then issued by a clock that was ahead. */
+export function isRenewalDue(certificatePem: string, wallMs: number): boolean {
   const certificate = new X509Certificate(certificatePem);
   const notBefore = certificate.validFromDate.getTime();
-  return notBefore + ((certificate.validToDate.getTime() - notBefore) * 2) / 3;
+  return wallMs < notBefore || wallMs >= notBefore + ((certificate.validToDate.getTime() - notBefore) * 2) / 3;
+}
+
+export function isNotYetValid(certificatePem: string, wallMs: number): boolean {
+  return wallMs < new X509Certificate(certificatePem).validFromDate.getTime();
 }
 
 /** Whether a certificate found on disk can go on: of this authority, not due, and good for all names wanted now. */
@@ -122,23 +123,36 @@ function fits(material: TlsMaterial, options: ServerCertificateOptions): boolean
   const certificate = new X509Certificate(material.certificate);
   return (
     certificate.verify(new X509Certificate(options.authority.certificate).publicKey) &&
-    options.world.clock.wallMs() < renewalDueMs(material.certificate) &&
+    !isRenewalDue(material.certificate, options.world.clock.wallMs()) &&
     options.alternativeNames.every((name) => isNamed(certificate, name))
   );
 }
 
 function isNamed(certificate: X509Certificate, name: string): boolean {
-  return certificate.checkHost(name) !== undefined || certificate.checkIP(name) !== undefined;
+  // `checkIP` throws for a host name.
+  return (isIP(name) === 0 ? certificate.checkHost(name) : certificate.checkIP(name)) !== undefined;
 }
 
 async function load(options: ServerCertificateOptions): Promise<TlsMaterial | undefined> {
   const [certificate, privateKey] = await Promise.all([
-    readFileIfPresent(serverCertificatePath(options.folder)),
-    readFileIfPresent(serverKeyPath(options.folder)),
+    readUnlessDamaged(serverCertificatePath(options.folder), (pem) => new X509Certificate(pem), options),
+    readUnlessDamaged(serverKeyPath(options.folder), createPrivateKey, options),
   ]);
   if (certificate === undefined || privateKey === undefined) return undefined;
   const matches = new X509Certificate(certificate).checkPrivateKey(createPrivateKey(privateKey));
   return matches ? { caCertificate: options.authority.trusted, certificate, privateKey } : undefined;
+}
+
+/** A damaged file is set aside and counts as missing. */
+async function readUnlessDamaged(
+  path: string,
+  parse: (pem: string) => object,
+  { report }: ServerCertificateOptions,
+): Promise<string | undefined> {
+  const text = await readFileIfPresent(path);
+  if (text === undefined || unlessUnreadable(() => parse(text)) !== undefined) return text;
+  report({ kind: 'repaired', detail: { file: path, keptAs: await setAside(path) } });
+  return undefined;
 }
 
 /** The key stays for as long as it can be read: the cluster has it on record. */

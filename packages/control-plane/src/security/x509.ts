@@ -35,6 +35,14 @@ const rsaBitsMin = 2048;
 /** Before the present, so that a machine whose clock is a little behind accepts the certificate. */
 const backdateMs = 5 * 60_000;
 
+/** A clock that shows an earlier time than this is certainly wrong. */
+export const earliestPlausibleMs: number = Date.UTC(2025, 0, 1);
+
+/** When Berth issued a certificate, to the second, by the clock of the issuing server. */
+export function issuedMsOf({ validFromDate }: PresentedCertificate): number {
+  return validFromDate.getTime() + backdateMs;
+}
+
 export interface KeyPairPem {
   /** PKCS #8. */
   readonly privateKey: string;
@@ -85,8 +93,9 @@ export async function createAuthorityCertificate(
   const certificate = await X509CertificateGenerator.createSelfSigned({
     serialNumber: serialNumber(world),
     name: subject([], options.commonName),
-    notBefore: new Date(now - backdateMs),
-    notAfter: new Date(now + options.lifetimeMs),
+    // Unlike a leaf, it cannot be replaced quietly when the clock of the first start turns out to have been wrong.
+    notBefore: new Date(Math.min(now - backdateMs, earliestPlausibleMs)),
+    notAfter: new Date(Math.max(now, earliestPlausibleMs) + options.lifetimeMs),
     signingAlgorithm: signature,
     keys: { privateKey: await importPrivateKey(keys.privateKey), publicKey },
     extensions: [

@@ -111,3 +111,13 @@ test('a failure is reported and leaves the old file', async () => {
   expect(await reported).toMatchObject({ message: 'disk full' });
   expect(await text()).toBe(first);
 });
+
+test('a kubeconfig from a clock that was ahead is replaced', async () => {
+  const { options, world } = await clusterOptions();
+  world.advance(400 * 86_400_000);
+  await using kept = await keepAdminKubeconfig(options, unexpected);
+  const ahead = await text();
+  world.advance(-400 * 86_400_000);
+  await kept.follow();
+  expect(await text()).not.toBe(ahead);
+});

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { certificateAuthority, createCertificateAuthority } from '../../src/security/certificate-authority.ts';
+import { recordKey } from '../../src/security/identity-records.ts';
 import { type Joined, joinCluster } from '../../src/security/join-client.ts';
 import { openServerCertificate, type ServerCertificateOptions } from '../../src/security/server-certificate.ts';
 import { createCertificateRequest, generateKeyPair } from '../../src/security/x509.ts';
@@ -94,6 +95,28 @@ test('a machine whose name was given to another one cannot renew', async () => {
   expect(answer.body['message']).toContain('the name n1 now belongs to another machine');
 });
 
+test('a node that renewed after the restored snapshot is accepted, after each restore; a superseded key is not', async () => {
+  await using server = await startJoinServer();
+  const first = await joined(server, 'n1');
+  const key = recordKey({ kind: 'node', name: 'n1' });
+  const [saved] = (await server.store.range({ from: key, consistency: { kind: 'linearizable' } })).kvs;
+  const restore = () =>
+    server.store.txn({ compare: [], success: [{ kind: 'put', key, value: saved?.value ?? Buffer.alloc(0) }] });
+  const renewed = async (identity: Identity): Promise<Identity> => {
+    server.world.advance(60_000);
+    const keys = await generateKeyPair();
+    const { body, status } = await renew(server, identity, await createCertificateRequest(keys, 'n1'));
+    if (status !== 200) throw new Error(body['message']);
+    return { certificate: body['certificate'] ?? '', privateKey: keys.privateKey };
+  };
+  const second = await renewed(first);
+  await restore();
+  const third = await renewed(second);
+  await restore();
+  await renewed(await renewed(third));
+  await expect(renewed(second)).rejects.toThrow('belongs to another machine');
+});
+
 test.each(['no certificate', 'a certificate of another cluster', 'a forged authority'])('%s: 401', async (kind) => {
   await using server = await startJoinServer();
   const keys = await generateKeyPair();
@@ -177,10 +200,30 @@ test('a restart finds the certificate again, unless it is due or other names are
   };
   const first = await open();
   expect(await open()).toBe(first);
+  expect(new X509Certificate(await open(['s1', 'new.example'])).checkHost('new.example')).toBe('new.example');
   const renamed = await open(['s1', '10.0.0.9']);
   expect(new X509Certificate(renamed).checkIP('10.0.0.9')).toBe('10.0.0.9');
   world.advance(6 * 60_000);
   expect(await open(['s1', '10.0.0.9'])).not.toBe(renamed);
+});
+
+test('a server certificate from a clock that was ahead is replaced, at a start and while the server runs', async () => {
+  const { world, options } = await serverOptions();
+  const isValid = ({ current }: { readonly current: { readonly certificate: string } }) =>
+    new X509Certificate(current.certificate).validFromDate.getTime() < world.clock.wallMs();
+  world.advance(400 * dayMs);
+  using running = await openServerCertificate(options);
+  world.advance(-200 * dayMs);
+  using restarted = await openServerCertificate(options);
+  await running.renewIfDue();
+  expect([isValid(restarted), isValid(running)]).toEqual([true, true]);
+});
+
+test.each([400, -9000])('a CA that was made by a clock %d days off is valid today', async (days) => {
+  const world = shiftedWorld();
+  world.advance(days * dayMs);
+  const { validFromDate, validToDate } = new X509Certificate((await createCertificateAuthority(world)).certificate);
+  expect([validFromDate < new Date(), validToDate > new Date(Date.UTC(2034, 0, 1))]).toEqual([true, true]);
 });
 
 test('a crash between the key file and the certificate file leads to a new pair', async () => {

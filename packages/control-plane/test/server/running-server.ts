@@ -9,6 +9,7 @@ import { pipeline } from 'node:stream/promises';
 import { type MemoryStore, memoryStore } from '@berth/store';
 import { realWorld, type World } from '@berth/world';
 import { parse } from 'yaml';
+import { markerFileOf } from '../../src/composition/server-marker.ts';
 import type { OpenServerStore } from '../../src/composition/server-store.ts';
 import { type Server, startServer } from '../../src/server.ts';
 import { parseServerOptions } from '../../src/server-options.ts';
@@ -59,7 +60,12 @@ export function inMemory(): { readonly openStore: OpenServerStore; readonly stor
 
 export async function temporaryFolder(): Promise<AsyncDisposable & { readonly path: string }> {
   const path = await mkdtemp(join(tmpdir(), 'berth-server-'));
-  return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }) };
+  return {
+    path,
+    async [Symbol.asyncDispose]() {
+      for (const each of [path, markerFileOf(path)]) await rm(each, { recursive: true, force: true });
+    },
+  };
 }
 
 /** The fields that tests look at, of whatever kind the answer is. */

@@ -1,8 +1,12 @@
-import { mkdtemp, readFile, rm, stat } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { resources } from '@berth/api';
+import { storageKey } from '@berth/registry';
+import type { KeyRange, KeyValue } from '@berth/store';
 import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { storedSettings } from '../../src/cluster/stored-settings.ts';
 import { openServerHome, type ServerHomeOptions } from '../../src/composition/server-home.ts';
 import { createCertificateAuthority } from '../../src/security/certificate-authority.ts';
 import type { Joined } from '../../src/security/join-client.ts';
@@ -105,4 +109,25 @@ test.each([
 ])('a cluster is not made with $settings, and nothing is written', async ({ settings, message }) => {
   await expect(open({ settings })).rejects.toThrow(message);
   await expect(open()).resolves.toMatchObject({ settings: { podCidr: '10.244.0.0/16' } });
+});
+
+test.each(['server.json', 'pki/ca.crt', 'pki/ca.key'])(
+  'a damaged %s that cannot be repaired is named',
+  async (name) => {
+    await open();
+    await writeFile(join(dataDir, name), '');
+    await expect(open()).rejects.toThrow(`${join(dataDir, name)} is damaged`);
+  },
+);
+
+test('a store of an earlier version shows its service network and the pod networks of its nodes', () => {
+  const objects = {
+    '/registry/nodes/n1': { spec: { podCIDR: '10.50.1.0/24' } },
+    [storageKey(resources.serviceCidrs, { name: 'kubernetes' })]: { spec: { cidrs: ['10.60.0.0/16'] } },
+  };
+  const valuesIn = ({ from }: KeyRange) =>
+    Object.entries(objects)
+      .filter(([key]) => key.startsWith(from))
+      .map(([key, object]) => ({ key, value: Buffer.from(JSON.stringify(object)) }) as unknown as KeyValue);
+  expect(storedSettings(valuesIn)).toEqual({ settings: { serviceCidr: '10.60.0.0/16' }, nodeCidrs: ['10.50.1.0/24'] });
 });

@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { mkdir, readdir, rm } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { connect as connectSecurely } from 'node:tls';
@@ -99,4 +100,26 @@ test('a server says when it is ready, keeps what it acknowledged through SIGKILL
   expect(other.output()).toBe(
     'berth server: cannot start: podCidr is 10.244.0.0/16 since the cluster was made and cannot become 10.9.0.0/16\n',
   );
+});
+
+test('a server whose data directory has become empty founds no second cluster until its marker is deleted', async () => {
+  await using folder = await temporaryFolder();
+  const dataDir = `${folder.path}/data`;
+  const [api, gateway, peer] = await freePorts(3);
+  const flags = ['--name', 's1', '--data-dir', dataDir, '--listen', `127.0.0.1:${api}`, '--log-level', 'warn'];
+  flags.push('--gateway-listen', `127.0.0.1:${gateway}`, '--peer-listen', `127.0.0.1:${peer}`);
+  const outcome = async (): Promise<string> => {
+    const server = run(...flags);
+    const line = await server.ready().catch(({ message }: Error) => message);
+    server.process.kill('SIGKILL');
+    await server.end();
+    return line;
+  };
+  expect(await outcome()).toContain('s1 is ready');
+  await rm(dataDir, { recursive: true });
+  await mkdir(dataDir);
+  expect(await outcome()).toMatch(/cannot start: \S+ holds no cluster, but \S+data\.marker says .* mount it\./);
+  expect(await readdir(dataDir)).toEqual([]);
+  await rm(`${dataDir}.marker`);
+  expect(await outcome()).toContain('s1 is ready');
 });

@@ -3,14 +3,15 @@ import type { World } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';
 import { certificateRequest, newPrivateKey } from './certificate-request.ts';
-import { clusterRequest } from './cluster-request.ts';
+import { clusterRequest, JoinError } from './cluster-request.ts';
+import { joinAt } from './join-cluster.ts';
 import { type IdentityFiles, type KnownServer, type NodeIdentity, parseServers } from './node-identity.ts';
 import { serverFault } from './server-proof.ts';
 
 const retryMsMin = 60_000;
 const retryMsMax = 3_600_000;
-/** Timers cannot count further than about 24 days. */
-const napMsMax = 86_400_000;
+/** A clock that was set is noticed within this time. */
+const napMsMax = 60_000;
 /** Nodes that renew because of their authority do so over this time. */
 const spreadMs = 2_000;
 
@@ -24,6 +25,8 @@ export interface RenewalOptions {
   readonly onServers: (servers: readonly KnownServer[]) => void;
   /** Resolves when other authorities are trusted than when it was called. */
   readonly authoritiesChanged: () => Promise<void>;
+  /** The join token that the agent was started with. */
+  readonly token?: string | undefined;
   readonly files: IdentityFiles;
   readonly world: World;
   readonly log: Log;
@@ -36,24 +39,60 @@ export async function keepCertificateFresh(options: RenewalOptions): Promise<voi
   let pauseMs = 0;
   while (!signal.aborted) {
     const changed = options.authoritiesChanged();
-    const dueMs = pauseMs > 0 ? world.clock.wallMs() + pauseMs : renewalTimeMs(options.identity(), world);
     const nap = new AbortController();
     const isDue = await Promise.race([
-      sleepUntil(world, dueMs, AbortSignal.any([signal, nap.signal])).then(() => true),
+      sleepUntilDue(options, pauseMs, AbortSignal.any([signal, nap.signal])).then(() => true),
       changed.then(() => false),
     ]);
     nap.abort();
     if (signal.aborted) return;
-    if (!isDue) continue;
-    try {
-      await renew(options, options.servers());
+    if (!isDue) {
       pauseMs = 0;
+      continue;
+    }
+    const longerPauseMs = pauseMs === 0 ? retryMsMin : Math.min(pauseMs * 2, retryMsMax);
+    try {
+      await renewOrRejoin(options);
       log.info({}, 'certificate renewed');
+      pauseMs = isInFirstPart(options.identity(), world) ? 0 : longerPauseMs;
+      if (pauseMs > 0)
+        log.warn(
+          { againInMs: pauseMs },
+          "the new certificate is due already: this node's clock differs from the server's",
+        );
     } catch (error) {
-      pauseMs = pauseMs === 0 ? retryMsMin : Math.min(pauseMs * 2, retryMsMax);
+      pauseMs = longerPauseMs;
       log.warn({ error: messageOf(error), againInMs: pauseMs }, 'the certificate could not be renewed');
     }
   }
+}
+
+/** A certificate that expired too long ago is replaced by joining with the same key, so that the node keeps its name and its volumes. */
+async function renewOrRejoin(options: RenewalOptions): Promise<void> {
+  const { identity, token } = options;
+  try {
+    await renew(options, options.servers());
+  } catch (error) {
+    if (!(error instanceof JoinError) || error.status !== 401) throw error;
+    if (token === undefined)
+      throw new Error(`${error.message}. Restart the agent with --token or --token-file, and keep its data directory`, {
+        cause: error,
+      });
+    const { clusterId, nodeName, privateKey } = identity();
+    const joined = await atFirstServer(options.servers(), options.signal, (server) =>
+      joinAt(server, { nodeName, privateKey, token }),
+    );
+    if (joined.clusterId !== clusterId)
+      throw new Error(`the token is for cluster ${joined.clusterId}, but this node belongs to cluster ${clusterId}`);
+    await adopt(options, joined);
+  }
+}
+
+/** Whether this node's clock is within the first two thirds of the certificate's life. */
+function isInFirstPart({ certificate }: NodeIdentity, world: World): boolean {
+  const { validFromDate, validToDate } = new X509Certificate(certificate);
+  const ageMs = world.clock.wallMs() - validFromDate.getTime();
+  return ageMs >= 0 && ageMs < ((validToDate.getTime() - validFromDate.getTime()) * 2) / 3;
 }
 
 /**
@@ -73,56 +112,72 @@ export function renewalTimeMs(
   return validFromDate.getTime() + lifeMs * (2 / 3 + spread);
 }
 
+type RenewalMeans = Pick<RenewalOptions, 'identity' | 'files' | 'onRenewed' | 'onServers' | 'signal'>;
+
 /** With a new key, at the first of `servers` that answers. */
-export async function renew(
-  {
-    identity,
-    files,
-    onRenewed,
-    onServers,
-    signal,
-  }: Pick<RenewalOptions, 'identity' | 'files' | 'onRenewed' | 'onServers' | 'signal'>,
-  servers: readonly string[],
-): Promise<void> {
-  const current = identity();
+export async function renew(means: RenewalMeans, servers: readonly string[]): Promise<void> {
+  const { signal } = means;
+  const current = means.identity();
   const privateKey = newPrivateKey();
-  let failure: unknown;
-  for (const server of servers) {
-    try {
-      const answer = await clusterRequest({
-        server,
-        path: '/berth/v1/certificates/renew',
-        method: 'POST',
-        signal,
-        body: { certificateRequest: certificateRequest(privateKey, current.nodeName) },
-        trust: {
-          ca: current.caCertificate,
-          key: current.privateKey,
-          cert: current.certificate,
-          checkServerIdentity: (_host, certificate) => serverFault(certificate),
-        },
-      });
-      const { certificate, caCertificate } = answer;
-      if (typeof certificate !== 'string' || typeof caCertificate !== 'string')
-        throw new Error('the answer has no certificate');
-      const known = parseServers(answer['servers']);
-      const renewed = { ...current, privateKey, certificate, caCertificate, servers: known };
-      await files.save(renewed);
-      onRenewed(renewed);
-      onServers(known);
-      return;
-    } catch (error) {
-      if (signal.aborted) throw error;
-      failure = error;
-    }
-  }
-  throw failure ?? new Error('no server is known');
+  const renewed = await atFirstServer(servers, signal, async (server) => {
+    const answer = await clusterRequest({
+      server,
+      path: '/berth/v1/certificates/renew',
+      method: 'POST',
+      signal,
+      body: { certificateRequest: certificateRequest(privateKey, current.nodeName) },
+      trust: {
+        ca: current.caCertificate,
+        key: current.privateKey,
+        cert: current.certificate,
+        checkServerIdentity: (_host, certificate) => serverFault(certificate),
+      },
+    });
+    const { certificate, caCertificate } = answer;
+    if (typeof certificate !== 'string' || typeof caCertificate !== 'string')
+      throw new Error('the answer has no certificate');
+    return { ...current, privateKey, certificate, caCertificate, servers: parseServers(answer['servers']) };
+  });
+  await adopt(means, renewed);
 }
 
-async function sleepUntil(world: World, dueMs: number, signal: AbortSignal): Promise<void> {
+async function adopt({ files, onRenewed, onServers }: RenewalMeans, identity: NodeIdentity): Promise<void> {
+  await files.save(identity);
+  onRenewed(identity);
+  onServers(identity.servers);
+}
+
+/** When all servers fail, a refusal is reported rather than a server that could not be reached. */
+async function atFirstServer<T>(
+  servers: readonly string[],
+  signal: AbortSignal,
+  ask: (server: string) => Promise<T>,
+): Promise<T> {
+  const failures: unknown[] = [];
+  for (const server of servers) {
+    try {
+      return await ask(server);
+    } catch (error) {
+      if (signal.aborted) throw error;
+      failures.push(error);
+    }
+  }
+  throw (
+    failures.find((error) => error instanceof JoinError && !error.retry) ??
+    failures.at(-1) ??
+    new Error('no server is known')
+  );
+}
+
+/** A certificate that is not valid yet is due too: it was issued by a server whose clock was ahead. */
+async function sleepUntilDue({ identity, world }: RenewalOptions, pauseMs: number, signal: AbortSignal): Promise<void> {
+  const sleep = (delayMs: number) => world.timers.sleep(delayMs, signal).catch(() => undefined);
+  if (pauseMs > 0) await sleep(pauseMs);
+  const dueMs = renewalTimeMs(identity(), world);
+  const validFromMs = new X509Certificate(identity().certificate).validFromDate.getTime();
   while (!signal.aborted) {
-    const leftMs = dueMs - world.clock.wallMs();
-    if (leftMs <= 0) return;
-    await world.timers.sleep(Math.min(leftMs, napMsMax), signal).catch(() => undefined);
+    const nowMs = world.clock.wallMs();
+    if (nowMs >= dueMs || nowMs < validFromMs) return;
+    await sleep(Math.min(dueMs - nowMs, napMsMax));
   }
 }

@@ -5,11 +5,17 @@ import type { PeerCertificate } from 'node:tls';
 export class JoinError extends Error {
   /** True when the same request may succeed later: nobody answered, no quorum, too many attempts. */
   readonly retry: boolean;
+  /** The HTTP status, when a server has answered. */
+  readonly status: number | undefined;
 
-  constructor(message: string, options: { readonly retry: boolean; readonly cause?: unknown }) {
+  constructor(
+    message: string,
+    options: { readonly retry: boolean; readonly status?: number; readonly cause?: unknown },
+  ) {
     super(message, { cause: options.cause });
     this.name = 'JoinError';
     this.retry = options.retry;
+    this.status = options.status;
   }
 }
 
@@ -44,7 +50,7 @@ export async function clusterRequest(asked: ClusterRequest): Promise<Readonly<Re
   if (status === 200 && body !== undefined) return body;
   const message =
     typeof body?.['message'] === 'string' ? body['message'] : `${url.host} answered with status ${status}`;
-  throw new JoinError(message, { retry: status === 429 || status >= 500 });
+  throw new JoinError(message, { retry: status === 429 || status >= 500, status });
 }
 
 function serverUrl(text: string): URL {

@@ -27,22 +27,15 @@ export interface JoinOptions {
  */
 export async function joinCluster(options: JoinOptions): Promise<NodeIdentity> {
   const { nodeName, servers, files, world, log, signal } = options;
-  const token = parseJoinToken(options.token);
-  if (token === undefined) throw refusal('the join token must look like "berth1.agent.<id>.<secret>.<ca-hash>"');
-  if (token.role !== 'agent')
-    throw refusal('this token is for servers; a node joins with one made by `berth token create --role agent`');
+  const { token } = options;
+  caHashOf(token);
   if (servers.length === 0) throw refusal('the address of a server is missing: --server https://HOST:6443');
   const privateKey = (await files.loadJoiningKey()) ?? newPrivateKey();
   await files.saveJoiningKey(privateKey);
   for (let attempt = 0, pauseMs = retryMsMin; ; attempt += 1) {
     const server = servers[attempt % servers.length] ?? '';
     try {
-      const identity = await joinAt(server, {
-        nodeName,
-        token: options.token.trim(),
-        caHash: token.caHash,
-        privateKey,
-      });
+      const identity = await joinAt(server, { nodeName, token, privateKey });
       await files.save(identity);
       return identity;
     } catch (error) {
@@ -55,9 +48,19 @@ export async function joinCluster(options: JoinOptions): Promise<NodeIdentity> {
   }
 }
 
-async function joinAt(
+/** Throws when the text is no join token for a node. */
+function caHashOf(text: string): string {
+  const token = parseJoinToken(text);
+  if (token === undefined) throw refusal('the join token must look like "berth1.agent.<id>.<secret>.<ca-hash>"');
+  if (token.role !== 'agent')
+    throw refusal('this token is for servers; a node joins with one made by `berth token create --role agent`');
+  return token.caHash;
+}
+
+/** One attempt at one server; nothing is saved. */
+export async function joinAt(
   server: string,
-  { nodeName, token, caHash, privateKey }: { nodeName: string; token: string; caHash: string; privateKey: string },
+  { nodeName, token, privateKey }: { nodeName: string; token: string; privateKey: string },
 ): Promise<NodeIdentity> {
   // Nothing is trusted and nothing secret is sent yet: what comes back counts only if it has the token's hash.
   const first = await clusterRequest({
@@ -66,12 +69,12 @@ async function joinAt(
     method: 'GET',
     trust: { rejectUnauthorized: false },
   });
-  const ca = verifiedCa(server, first['caCertificate'], caHash);
+  const ca = verifiedCa(server, first['caCertificate'], caHashOf(token));
   const answer = await clusterRequest({
     server,
     path: '/berth/v1/join',
     method: 'POST',
-    body: { token, name: nodeName, certificateRequest: certificateRequest(privateKey, nodeName) },
+    body: { token: token.trim(), name: nodeName, certificateRequest: certificateRequest(privateKey, nodeName) },
     trust: { ca, checkServerIdentity: (_host, certificate) => serverFault(certificate) },
   });
   return { nodeName, privateKey, ...joinAnswer(answer) };

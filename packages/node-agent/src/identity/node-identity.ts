@@ -1,3 +1,4 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { chmod, mkdir, open, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -69,10 +70,16 @@ export class IdentityFiles {
     const text = await this.#read(identityFile);
     if (text === undefined) return undefined;
     try {
-      return JSON.parse(text) as NodeIdentity;
+      const identity = JSON.parse(text) as NodeIdentity;
+      if (!new X509Certificate(identity.certificate).checkPrivateKey(createPrivateKey(identity.privateKey)))
+        throw new Error('the key does not belong to the certificate');
+      return identity;
     } catch (error) {
       const path = join(this.#folder, identityFile);
-      throw new Error(`${path} is damaged; remove it and join again with a token`, { cause: error });
+      throw new Error(
+        `${path} is damaged: restore it from a backup. Or delete only this file, run "berth node remove" for this node, and start the agent with a new token`,
+        { cause: error },
+      );
     }
   }
 
@@ -91,7 +98,12 @@ export class IdentityFiles {
   /** Undefined as long as the identity is good, for all that is known. */
   async loadRemoval(): Promise<Removal | undefined> {
     const text = await this.#read(removalFile);
-    return text === undefined ? undefined : (JSON.parse(text) as Removal);
+    try {
+      return text === undefined ? undefined : ((JSON.parse(text) as Removal | null) ?? {});
+    } catch {
+      // A damaged file still says that the node was removed.
+      return {};
+    }
   }
 
   /** Undefined before the first; a damaged one counts as none, for joining has left another in the identity. */
@@ -115,8 +127,15 @@ export class IdentityFiles {
     await this.#write('joining.key', privateKey);
   }
 
-  loadJoiningKey(): Promise<string | undefined> {
-    return this.#read('joining.key');
+  /** A damaged key counts as none. */
+  async loadJoiningKey(): Promise<string | undefined> {
+    const text = await this.#read('joining.key');
+    try {
+      createPrivateKey(text ?? '');
+      return text;
+    } catch {
+      return undefined;
+    }
   }
 
   async #read(name: string): Promise<string | undefined> {

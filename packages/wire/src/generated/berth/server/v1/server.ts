@@ -50,6 +50,14 @@ export interface SessionReportAck {
   revision?: number | undefined;
 }
 
+export interface ReadClockRequest {
+}
+
+export interface ClockReading {
+  /** Milliseconds since the Unix epoch. */
+  wallMs: number;
+}
+
 export interface LocateNodeRequest {
   nodeName: string;
 }
@@ -289,6 +297,87 @@ export const SessionReportAck: MessageFns<SessionReportAck> = {
             }
 
             message.revision = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseReadClockRequest(): ReadClockRequest {
+  return {};
+}
+
+export const ReadClockRequest: MessageFns<ReadClockRequest> = {
+  encode(_: ReadClockRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReadClockRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReadClockRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseClockReading(): ClockReading {
+  return { wallMs: 0 };
+}
+
+export const ClockReading: MessageFns<ClockReading> = {
+  encode(message: ClockReading, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.wallMs !== 0) {
+      writer.uint32(8).uint64(message.wallMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ClockReading {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseClockReading();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.wallMs = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -881,6 +970,16 @@ export const ServerServiceService = {
     responseSerialize: (value: RelayFrame): Buffer => Buffer.from(RelayFrame.encode(value).finish()),
     responseDeserialize: (value: Buffer): RelayFrame => RelayFrame.decode(value),
   },
+  /** Any server to all others, every 2 s. A server of an earlier version answers UNIMPLEMENTED. */
+  readClock: {
+    path: "/berth.server.v1.ServerService/ReadClock" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ReadClockRequest): Buffer => Buffer.from(ReadClockRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ReadClockRequest => ReadClockRequest.decode(value),
+    responseSerialize: (value: ClockReading): Buffer => Buffer.from(ClockReading.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ClockReading => ClockReading.decode(value),
+  },
   /** Where a node's session is, as far as this server knows. */
   locateNode: {
     path: "/berth.server.v1.ServerService/LocateNode" as const,
@@ -940,6 +1039,8 @@ export interface ServerServiceServer extends UntypedServiceImplementation {
   reportSessions: handleBidiStreamingCall<SessionReport, SessionReportAck>;
   /** Any server to the one that holds an agent's session: run this request on the node and stream the result. */
   relayTunnel: handleBidiStreamingCall<RelayFrame, RelayFrame>;
+  /** Any server to all others, every 2 s. A server of an earlier version answers UNIMPLEMENTED. */
+  readClock: handleUnaryCall<ReadClockRequest, ClockReading>;
   /** Where a node's session is, as far as this server knows. */
   locateNode: handleUnaryCall<LocateNodeRequest, LocateNodeResponse>;
   /**
@@ -974,6 +1075,22 @@ export interface ServerServiceClient extends Client {
   relayTunnel(): ClientDuplexStream<RelayFrame, RelayFrame>;
   relayTunnel(options: Partial<CallOptions>): ClientDuplexStream<RelayFrame, RelayFrame>;
   relayTunnel(metadata: Metadata, options?: Partial<CallOptions>): ClientDuplexStream<RelayFrame, RelayFrame>;
+  /** Any server to all others, every 2 s. A server of an earlier version answers UNIMPLEMENTED. */
+  readClock(
+    request: ReadClockRequest,
+    callback: (error: ServiceError | null, response: ClockReading) => void,
+  ): ClientUnaryCall;
+  readClock(
+    request: ReadClockRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ClockReading) => void,
+  ): ClientUnaryCall;
+  readClock(
+    request: ReadClockRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ClockReading) => void,
+  ): ClientUnaryCall;
   /** Where a node's session is, as far as this server knows. */
   locateNode(
     request: LocateNodeRequest,

@@ -1,0 +1,39 @@
+import { spawnSync } from 'node:child_process';
+import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir, totalmem } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+
+// A copy of the launcher, beside a stand-in for Node.js that prints its arguments.
+const root = mkdtempSync(join(tmpdir(), 'berth-launcher-'));
+mkdirSync(join(root, 'node_modules/.bin'), { recursive: true });
+writeFileSync(join(root, 'node_modules/.bin/node'), '#!/bin/sh\necho "$@"\n', { mode: 0o755 });
+copyFileSync(new URL('../../../berth', import.meta.url), join(root, 'berth'));
+afterAll(() => rmSync(root, { recursive: true, force: true }));
+
+function launch(command: string, env: Readonly<Record<string, string>> = {}) {
+  const { status, stderr, stdout } = spawnSync('sh', [join(root, 'berth'), command], {
+    env: { PATH: process.env['PATH'], ...env },
+    encoding: 'utf8',
+  });
+  const mebibytes = /--max-old-space-size=(\d+)/.exec(stdout)?.[1];
+  return { status, stderr, heapMib: mebibytes === undefined ? undefined : Number(mebibytes) };
+}
+
+test.each(['server', 'agent'])('the heap of a %s is three quarters of the memory that it may use', (command) => {
+  const bytes = Math.min(totalmem(), process.constrainedMemory() || totalmem());
+  const { heapMib, stderr } = launch(command);
+  expect(stderr).toBe('');
+  expect(heapMib).toBeGreaterThan(0);
+  // A parent cgroup may have a lower limit, which Node.js does not report.
+  expect(heapMib).toBeLessThanOrEqual((bytes / 2 ** 20) * 0.75);
+});
+
+test('the size of the heap can be set, and a wrong value is refused', () => {
+  expect(launch('server', { BERTH_HEAP_MIB: '6000' }).heapMib).toBe(6000);
+  expect(launch('server', { NODE_OPTIONS: '--max-old-space-size=300' }).heapMib).toBeUndefined();
+  expect(launch('server', { BERTH_HEAP_MIB: '6G' })).toMatchObject({
+    status: 2,
+    stderr: 'berth: BERTH_HEAP_MIB must be a positive number of MiB, such as 4096, got "6G"\n',
+  });
+});

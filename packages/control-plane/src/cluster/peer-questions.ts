@@ -1,0 +1,25 @@
+import type { MemberAddress } from '@berth/store';
+import type { World } from '@berth/world';
+import { Metadata } from '@grpc/grpc-js';
+import type { ServerClients } from './server-clients.ts';
+import type { ClockPeer } from './server-clocks.ts';
+
+const clockMs = 2_000;
+
+/** What this server asks one other server. Neither question rejects: a server that is down, or of an earlier version, has nothing to say. */
+export function peerQuestions(
+  clients: Pick<ServerClients, 'to'>,
+  { clock }: Pick<World, 'clock'>,
+  { gatewayAddress, name }: Pick<MemberAddress, 'gatewayAddress' | 'name'>,
+): ClockPeer {
+  const within = (limitMs: number) => ({ deadline: clock.wallMs() + limitMs });
+  return {
+    name,
+    readClock: () =>
+      new Promise((resolve) =>
+        clients
+          .to(gatewayAddress)
+          .readClock({}, new Metadata(), within(clockMs), (_error, answer) => resolve(answer?.wallMs)),
+      ),
+  };
+}

@@ -1,0 +1,116 @@
+import { clockResetCause, type Store } from '@berth/store';
+import type { World } from '@berth/world';
+import type { Logger } from 'pino';
+import { Gauge, type Registry } from 'prom-client';
+import { earliestPlausibleMs } from '../security/x509.ts';
+import { clockSkewMsMax, offsetText } from './clock-skew.ts';
+
+/** Another server whose clock can be read. */
+export interface ClockPeer {
+  readonly name: string;
+  /** Resolves to its wall clock; undefined when it does not answer in time. */
+  readClock(): Promise<number | undefined>;
+}
+
+export interface ServerClocksOptions {
+  readonly store: Pick<Store, 'status' | 'history' | 'txn'>;
+  readonly world: World;
+  readonly log: Logger;
+  readonly metrics: Registry;
+  peers(): readonly ClockPeer[];
+}
+
+export interface ClockOffset {
+  /** Of the other server. */
+  readonly name: string;
+  /** Positive when its clock is ahead of this server's. */
+  readonly offsetMs: number;
+}
+
+const measureEveryMs = 2_000;
+/** An offset is exact to half the round trip, so slower answers are not used. */
+const roundTripMsMax = 2_000;
+/** Smaller differences pass by themselves soon enough. */
+const historyAheadMsMax = 60_000;
+
+/** Compares this server's clock with those of the other servers, and with the time of the store's history. */
+export class ServerClocks implements AsyncDisposable {
+  readonly #options: ServerClocksOptions;
+  readonly #timer: Disposable;
+  #offsets: readonly ClockOffset[] = [];
+  #round: Promise<void> | undefined;
+
+  constructor(options: ServerClocksOptions) {
+    this.#options = options;
+    const gauge: Gauge<'peer'> = new Gauge({
+      name: 'berth_server_clock_offset_seconds',
+      help: 'How far the clock of another server is ahead of this one; negative when it is behind.',
+      labelNames: ['peer'],
+      registers: [options.metrics],
+      collect: () => {
+        gauge.reset();
+        for (const { name, offsetMs } of this.#offsets) gauge.set({ peer: name }, offsetMs / 1_000);
+      },
+    });
+    this.#timer = options.world.timers.every(measureEveryMs, () => {
+      this.#round ??= this.#measure().finally(() => {
+        this.#round = undefined;
+      });
+    });
+  }
+
+  /** The servers whose clocks differed from this one's by 5 seconds or more when they were last read. Servers that do not answer are left out. */
+  skewedServers(): readonly ClockOffset[] {
+    return this.#offsets.filter(({ offsetMs }) => Math.abs(offsetMs) >= clockSkewMsMax);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#timer[Symbol.dispose]();
+    await this.#round;
+  }
+
+  async #measure(): Promise<void> {
+    const { log } = this.#options;
+    const peers = this.#options.peers();
+    const before = new Set(this.skewedServers().map(({ name }) => name));
+    this.#offsets = (await Promise.all(peers.map((peer) => this.#offsetOf(peer)))).flat();
+    const skewed = this.skewedServers();
+    for (const { name, offsetMs } of skewed.filter((each) => !before.has(each.name)))
+      log.warn(
+        { peer: name },
+        `the clock of server ${name} is ${offsetText(offsetMs)} this one: check the time service of both`,
+      );
+    const isConfirmed = skewed.length === 0 && 2 * (this.#offsets.length + 1) > peers.length + 1;
+    if (isConfirmed)
+      await this.#resetHistoryTime().catch((error: unknown) =>
+        log.debug({ err: error }, 'the time of the history was not checked'),
+      );
+  }
+
+  async #offsetOf(peer: ClockPeer): Promise<ClockOffset[]> {
+    const { clock } = this.#options.world;
+    const askedMs = clock.monotonicMs();
+    const wallMs = await peer.readClock();
+    const roundTripMs = clock.monotonicMs() - askedMs;
+    if (wallMs === undefined || roundTripMs > roundTripMsMax) return [];
+    return [{ name: peer.name, offsetMs: wallMs + roundTripMs / 2 - clock.wallMs() }];
+  }
+
+  /** The leader takes the history back from the future, where a clock that was ahead has left it. */
+  async #resetHistoryTime(): Promise<void> {
+    const { log, store, world } = this.#options;
+    const { leadership, revision } = store.status();
+    if (leadership.kind !== 'leader') return;
+    const [last] = (await store.history({ from: revision, limit: 1 })).transactions;
+    const nowMs = world.clock.wallMs();
+    if (last === undefined || last.wallMs < nowMs + historyAheadMsMax || nowMs < earliestPlausibleMs) return;
+    const from = new Date(last.wallMs).toISOString();
+    await store.txn({
+      compare: [],
+      success: [{ kind: 'put', key: '/berth/clock-reset', value: Buffer.from(JSON.stringify({ from })) }],
+      fence: leadership.fence,
+      cause: clockResetCause,
+    });
+    log.warn({ from }, 'the history was dated in the future: new changes are dated by the present again');
+  }
+}
