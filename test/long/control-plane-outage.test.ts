@@ -78,11 +78,19 @@ beforeAll(async () => {
   ])
     await kubectl.apply(object);
   await untilSettled(['web', 'single', 'db']);
+  // The option -T crashes Debian's static wget.
   const request =
-    'if answer=$(wget -q -T 10 -O - http://$target:8080/ 2>&1); then echo ok; else echo "$(date +%T) $target: $answer"; fi';
+    'if answer=$(busybox timeout 10 wget -q -O - http://$target:8080/ 2>&1); then echo ok; else echo "$(date +%T) $target: $answer"; fi';
   const requests = `while true; do for target in ${targets.join(' ')}; do ${request}; done; sleep 0.2; done`;
   await kubectl.apply(workload('DaemonSet', 'client', { command: endingOnRequest(requests) }));
   await untilSettled();
+  for (const node of nodes)
+    await until({
+      what: `every target answers the client on ${node}`,
+      withinMs: 30_000,
+      look: async () => (await requestsOf(node)).slice(-targets.length),
+      isSo: (lines) => lines.length === targets.length && lines.every((line) => line === 'ok'),
+    });
 });
 
 afterEach(async () => {
