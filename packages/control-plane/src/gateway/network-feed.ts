@@ -36,7 +36,7 @@ export class NetworkFeed implements Disposable {
     const isDnsSettings = resource === configMaps.resource && key === clusterDnsKey;
     const isShown =
       resource === pods.resource
-        ? isDisconnectedHost(before) !== isDisconnectedHost(after)
+        ? keepsHostName(before) !== keepsHostName(after)
         : shown.has(resource) || isDnsSettings;
     if (!isShown || this.#pending !== undefined || this.#table === undefined) return;
     if (resource === nodes.resource && sameRoute(before, after)) return;
@@ -57,7 +57,7 @@ export class NetworkFeed implements Disposable {
       services: this.#cache.of(services).list(),
       slices: this.#cache.of(endpointSlices).list(),
       nodes: this.#cache.of(nodes).list(),
-      isDisconnected: (key) => isDisconnectedHost(this.#cache.of(pods).get(key)),
+      keepsHostName: (key) => keepsHostName(this.#cache.of(pods).get(key)),
       dnsConfigMap: this.#cache.of(configMaps).get(clusterDnsKey),
     });
     const known = this.#table;
@@ -67,9 +67,12 @@ export class NetworkFeed implements Disposable {
   }
 }
 
-function isDisconnectedHost(object: unknown): boolean {
+/** A ready pod counts too: when its node returns, it is ready a moment before its EndpointSlice says so. */
+function keepsHostName(object: unknown): boolean {
   const pod = object as Stored<Pod> | undefined;
-  return pod?.spec.subdomain !== undefined && wasReadyWhenDisconnected(pod);
+  if (pod?.spec.subdomain === undefined) return false;
+  const isReady = pod.status?.conditions?.some(({ status, type }) => type === 'Ready' && status === 'True');
+  return isReady === true || wasReadyWhenDisconnected(pod);
 }
 
 /** Node objects change often, the way to their pods hardly ever. */

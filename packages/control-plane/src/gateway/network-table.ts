@@ -19,8 +19,8 @@ export interface NetworkState {
   readonly services: readonly Service[];
   readonly slices: readonly EndpointSlice[];
   readonly nodes: readonly Node[];
-  /** Whether a pod is unready only because its node has no contact with the servers. Default: none is. */
-  isDisconnected?(podKey: string): boolean;
+  /** Whether a pod is ready, or unready only because its node has no contact with the servers. Default: no. */
+  keepsHostName?(podKey: string): boolean;
   readonly dnsConfigMap?: ConfigMap | undefined;
 }
 
@@ -56,7 +56,7 @@ function withDisconnectedHosts(slice: EndpointSlice, state: NetworkState): Endpo
     conditions?.ready === false &&
     conditions.terminating !== true &&
     targetRef?.kind === 'Pod' &&
-    state.isDisconnected?.(`${slice.metadata.namespace}/${targetRef.name}`) === true;
+    state.keepsHostName?.(`${slice.metadata.namespace}/${targetRef.name}`) === true;
   if (slice.endpoints?.some(isKept) !== true) return slice;
   const endpoints = slice.endpoints.map((endpoint) =>
     isKept(endpoint) ? { ...endpoint, conditions: { ...endpoint.conditions, serving: true } } : endpoint,

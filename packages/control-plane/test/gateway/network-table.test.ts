@@ -92,7 +92,7 @@ describe('services', () => {
     const [entry] = table({
       services: [service('db', { clusterIP: 'None' })],
       slices: [slice('db-1', 'db', { endpoints })],
-      isDisconnected: (key) => key === 'default/db-0',
+      keepsHostName: (key) => key === 'default/db-0',
     }).services;
     expect(entry?.ports[0]?.endpoints).toMatchObject([
       { ready: false, serving: true },
