@@ -48,7 +48,7 @@ export { UnmergeableError } from './apply/item-identity.ts';
 export { type MergeType, mergeTypeOf } from './apply/merge-type.ts';
 export { managedFieldsAfterUpdate } from './apply/tracked-update.ts';
 export { fieldsBeside } from './apply/written-part.ts';
-export { monitorSeconds } from './apps/v1/auto-rollback.ts';
+export { autoRollbackAnnotation, monitorSeconds } from './apps/v1/auto-rollback.ts';
 export type * from './apps/v1/controller-revision.ts';
 export type * from './apps/v1/daemon-set.ts';
 export { templateGenerationAnnotation } from './apps/v1/daemon-set.ts';
@@ -128,11 +128,13 @@ export type { Lifecycle, LifecycleHandler, SleepAction } from './core/v1/contain
 export type * from './core/v1/container-probe.ts';
 export type { ContainerResizePolicy, ResourceClaim, ResourceRequirements } from './core/v1/container-resources.ts';
 export type * from './core/v1/container-status.ts';
+export { dependencyAnnotations, type StartDependency, startDependencies } from './core/v1/dependency-conditions.ts';
+export { dnsAliasesAnnotation, dnsAliasesOf, isDnsAlias } from './core/v1/dns-aliases.ts';
 export { endsWhenDone, endsWhenDoneKey, isDoneOnSuccess } from './core/v1/done-containers.ts';
 export type { EndpointAddress, EndpointPort, EndpointSubset, Endpoints } from './core/v1/endpoints.ts';
 export { endpoints } from './core/v1/endpoints.ts';
 export type * from './core/v1/engine-settings.ts';
-export { engineSettingsKey, engineSettingsOf } from './core/v1/engine-settings.ts';
+export { engineSettingsKey, engineSettingsOf, isAccountName } from './core/v1/engine-settings.ts';
 export type * from './core/v1/environment.ts';
 export type { EphemeralContainer } from './core/v1/ephemeral-container.ts';
 export type { Event, EventSeries, EventSource } from './core/v1/event.ts';
@@ -140,6 +142,21 @@ export { event } from './core/v1/event.ts';
 export type * from './core/v1/limit-range.ts';
 export type { Namespace, NamespaceCondition, NamespaceSpec, NamespaceStatus } from './core/v1/namespace.ts';
 export { namespace, namespaceFinalizer } from './core/v1/namespace.ts';
+export {
+  type ImageConfiguration,
+  type ImageHealthcheck,
+  type ImageInspection,
+  type ImageNode,
+  type InspectedImage,
+  imageDeclarations,
+  imageNamespace,
+  imageNodeOf,
+  isNamespaceImage,
+  type ListedImage,
+  namespaceImage,
+  nodeImages,
+  ownerTagPrefix,
+} from './core/v1/namespace-images.ts';
 export type { Node, NodeSpec } from './core/v1/node.ts';
 export { node } from './core/v1/node.ts';
 export type * from './core/v1/node-affinity.ts';
@@ -209,6 +226,13 @@ export { type Taint, type Toleration, tolerates } from './core/v1/taint.ts';
 export { hostnameLabel, regionLabel, zoneLabel } from './core/v1/topology-labels.ts';
 export type { TopologySpreadConstraint } from './core/v1/topology-spread.ts';
 export type { Volume, VolumeSource } from './core/v1/volume.ts';
+export {
+  isNfsOption,
+  nfsOptionsKey,
+  nfsOptionsOf,
+  volumeHandoverAnnotation,
+  volumeHandoversOf,
+} from './core/v1/volume-annotations.ts';
 export type {
   ClusterTrustBundleProjection,
   PodCertificateProjection,
@@ -219,6 +243,7 @@ export type * from './core/v1/volume-configuration.ts';
 export type { EmptyDirVolumeSource, HostPathVolumeSource } from './core/v1/volume-local.ts';
 export type { VolumeDevice, VolumeMount } from './core/v1/volume-mount.ts';
 export type * from './core/v1/volume-network.ts';
+export { type VolumePlacement, volumePlacementAnnotation, volumePlacementOf } from './core/v1/volume-placement.ts';
 export type * from './core/v1/volume-projected.ts';
 export { attachmentName, volumeReferences } from './core/v1/volume-references.ts';
 export { customForm } from './custom/custom-form.ts';

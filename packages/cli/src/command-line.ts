@@ -9,6 +9,7 @@ import type { CleanupFlags } from './commands/cleanup.ts';
 import { failureLine } from './commands/failure-line.ts';
 import { wholeNumber } from './commands/flag-values.ts';
 import { healthCommand } from './commands/health-command.ts';
+import { imageCommand } from './commands/image-command.ts';
 import { memberCommand } from './commands/member-command.ts';
 import { nodeCommand } from './commands/node-command.ts';
 import { type ObjectCommands, objectCommands } from './commands/object-commands.ts';
@@ -96,6 +97,7 @@ export async function berthCommand(terminal: Terminal): Promise<Command> {
   objectCommands(berth, commands);
   healthCommand(berth.command('health'), commands);
   stackCommand(berth.command('stack'), commands);
+  imageCommand(berth.command('image'), commands);
   berth
     .command('kubeconfig')
     .description('print the kubeconfig in use, for kubectl and other clients')

@@ -1,11 +1,12 @@
 import { type Dependency, serviceLabel, type Workload } from '@berth/compose';
 import { expect, test } from 'vitest';
-import { ApiFailure, type ApiRequest } from '../src/client/api-client.ts';
-import { withAppliedRecord } from '../src/commands/applied-record.ts';
+import type { ApiRequest } from '../src/client/api-client.ts';
 import { rollOut } from '../src/stack/rollout.ts';
 import type { StackPlace } from '../src/stack/stack-objects.ts';
 
+const rolledBack = { conditions: [{ type: 'RolledBack', status: 'True', message: 'Crash: revision 2 failed' }] };
 const statuses = {
+  gated: {},
   pending: {},
   running: {},
   ready: { ready: 1, replicas: 1, updatedReplicas: 1, availableReplicas: 1 },
@@ -16,6 +17,9 @@ const statuses = {
       { type: 'Progressing', reason: 'ProgressDeadlineExceeded' },
     ],
   },
+  'rolling back': rolledBack,
+  'rolled back': rolledBack,
+  'old one crashes': rolledBack,
 } as const;
 
 interface Script {
@@ -23,41 +27,44 @@ interface Script {
   readonly from: Readonly<Record<number, keyof typeof statuses>>;
   readonly kind?: 'Job';
   readonly waitsFor?: readonly Dependency[];
-  readonly isUndone?: boolean;
-  readonly ranBefore?: boolean;
+  readonly hasRollback?: boolean;
+  /** Default: 2, an update. */
+  readonly generation?: number;
 }
 
-function workloadOf(name: string, { kind }: Script, version: string) {
-  const type = kind === 'Job' ? { apiVersion: 'batch/v1', kind } : { apiVersion: 'apps/v1', kind: 'Deployment' };
-  return { ...type, metadata: { name, labels: { version } }, spec: {} };
+function workloadOf(name: string, { generation = 2, hasRollback, kind }: Script) {
+  const annotations = hasRollback === true ? { 'berth.dev/auto-rollback': '5s' } : {};
+  return { kind: kind ?? 'Deployment', metadata: { name, generation, annotations }, spec: { template: {} } };
 }
 
 function listedOf(name: string, script: Script, second: number): Readonly<Record<string, object>> {
   const state = Object.entries(script.from).findLast(([since]) => Number(since) <= second)?.[1] ?? 'pending';
-  const workload = workloadOf(name, script, 'old');
-  const recorded = script.ranBefore === true ? withAppliedRecord(workload, 'shop') : workload;
+  const hash = (value: string) => ({ labels: { [serviceLabel]: name, 'pod-template-hash': value } });
+  const crashed = { name, restartCount: 9, lastState: { terminated: { exitCode: 1 } } };
   return {
-    [script.kind === 'Job' ? 'jobs' : 'deployments']: { ...recorded, status: statuses[state] },
+    [script.kind === 'Job' ? 'jobs' : 'deployments']: {
+      ...workloadOf(name, script),
+      status: { observedGeneration: 2, ...statuses[state] },
+    },
+    replicasets: { metadata: hash('new'), spec: { template: {} } },
     pods: {
-      metadata: { labels: { [serviceLabel]: name } },
-      spec: { containers: [] },
-      status: { phase: state === 'pending' ? 'Pending' : 'Running' },
+      metadata: hash(statuses[state] === rolledBack ? 'old' : 'new'),
+      spec: { containers: [], schedulingGates: state === 'gated' ? [{ name: 'berth.dev/depends-on' }] : [] },
+      status: {
+        phase: state === 'pending' || state === 'gated' ? 'Pending' : 'Running',
+        conditions: [{ type: 'Ready', status: state === 'rolled back' ? 'True' : 'False' }],
+        containerStatuses: state === 'old one crashes' ? [crashed] : [],
+      },
     },
   };
 }
 
-/** Rolls a stack out on a scripted cluster with a clock of its own. Its time is over after 20 s. */
+/** Follows a stack on a scripted cluster with a clock of its own. Its time is over after 60 s. */
 async function rolledOut(scripts: Readonly<Record<string, Script>>) {
   let second = 0;
-  const written: string[] = [];
   const lines: string[] = [];
-  const json = async ({ body, method, path, query }: ApiRequest) => {
-    if (method === 'POST') {
-      const { labels, name } = (body as Workload).metadata;
-      written.push(`${labels?.['version']} ${name} at ${second}`);
-      return body;
-    }
-    if (query === undefined) throw new ApiFailure(404, 'NotFound', path);
+  const json = async ({ method = 'GET', path }: ApiRequest) => {
+    expect(method).toBe('GET');
     const plural = path.split('/').at(-1) ?? '';
     return { items: Object.entries(scripts).flatMap(([name, script]) => listedOf(name, script, second)[plural] ?? []) };
   };
@@ -66,36 +73,24 @@ async function rolledOut(scripts: Readonly<Record<string, Script>>) {
   };
   const world = { clock: { monotonicMs: () => second * 1000 }, timers: { sleep } };
   const terminal = { line: (text: string) => lines.push(text) };
-  const place = { client: { json }, terminal, world, stack: 'shop', namespace: 'shop' } as unknown as StackPlace;
+  const client = { json, text: async () => '' };
+  const place = { client, terminal, world, stack: 'shop', namespace: 'shop' } as unknown as StackPlace;
   const services = Object.entries(scripts).map(([name, script]) => ({
     name,
-    workload: workloadOf(name, script, 'new') as unknown as Workload,
+    workload: workloadOf(name, script) as unknown as Workload,
     waitsFor: script.waitsFor ?? [],
-    isUndone: script.isUndone ?? false,
   }));
-  const { ending } = await rollOut(place, services, { timeoutMs: 20_000 });
-  return { ending, second, written, lines };
+  const { ending } = await rollOut(place, services, { timeoutMs: 60_000 });
+  return { ending, second, lines };
 }
 
 const healthy = (service: string): Dependency => ({ service, condition: 'service_healthy', isRequired: true });
-const after = (...waitsFor: readonly Dependency[]): Script => ({ from: { 0: 'ready' }, waitsFor });
 const failing: Script = { from: { 1: 'failed' } };
-const undone: Script = { from: { 1: 'failed', 2: 'running', 4: 'ready' }, isUndone: true, ranBefore: true };
+const undone: Script = { from: { 1: 'failed', 3: 'rolling back', 4: 'rolled back' }, hasRollback: true };
 
-test.each([
-  ['service_started', 1],
-  ['service_healthy', 2],
-  ['service_completed_successfully', 3],
-] as const)('who waits for %s starts just then', async (condition, second) => {
-  const db: Script = { kind: 'Job', from: { 1: 'running', 2: 'ready', 3: 'done' } };
-  const { written } = await rolledOut({ db, web: after({ ...healthy('db'), condition }) });
-  expect(written).toEqual(['new db at 0', `new web at ${second}`]);
-});
-
-test('who waits for several starts after the last, and not for one without a pod of its own', async () => {
-  const web = after(healthy('db'), healthy('cache'), healthy('sidecar'));
-  const { lines, written } = await rolledOut({ db: { from: { 1: 'ready' } }, cache: { from: { 3: 'ready' } }, web });
-  expect(written.at(-1)).toBe('new web at 3');
+test('a service that waits says for whom, and not for one without a pod of its own', async () => {
+  const web: Script = { from: { 0: 'gated', 4: 'ready' }, waitsFor: ['db', 'cache', 'sidecar'].map(healthy) };
+  const { lines } = await rolledOut({ web, db: { from: { 1: 'ready' } }, cache: { from: { 3: 'ready' } } });
   expect(lines.filter((line) => line.includes('waits'))).toEqual([
     '… web: waits for db, cache',
     '… web: waits for cache',
@@ -106,18 +101,17 @@ test.each([
   ['failed', failing],
   ['undone', undone],
 ])(
-  'a service that is %s keeps back all that need it, through others too, but none that can do without',
+  'a service that is %s blocks all that need it, through others too, but none that can do without',
   async (ending, db) => {
-    const api = after({ ...healthy('db'), condition: 'service_started' });
     const result = await rolledOut({
       db,
-      api,
-      web: after(healthy('api')),
-      help: after({ ...healthy('db'), isRequired: false }),
+      api: { from: { 0: 'gated' }, waitsFor: [healthy('db')] },
+      web: { from: { 0: 'gated' }, waitsFor: [healthy('api')] },
+      help: { from: { 0: 'gated', 9: 'ready' }, waitsFor: [{ ...healthy('db'), isRequired: false }] },
     });
-    expect(result.ending).toBe(ending);
-    expect(result.written.filter((line) => line.startsWith('new'))).toEqual(['new db at 0', 'new help at 1']);
+    expect(result).toMatchObject({ ending, second: 9 });
     expect(result.lines).toContain('✗ web: not started: api failed');
+    expect(result.lines).toContain('✓ help: 1/1 ready');
   },
 );
 
@@ -132,21 +126,15 @@ test.each<[string, Script, string, number]>([
     9,
   ],
   ['a job that fails within them fails the stack', { kind: 'Job', from: { 1: 'ready', 5: 'failed' } }, 'failed', 5],
-  ['who never gets ready is late', { from: { 1: 'running' } }, 'late', 20.5],
-  ['who is ready at the last look is not', { from: { 20.5: 'ready' } }, 'ready', 20.5],
-  ['an update is not taken back unasked', { ...undone, isUndone: false }, 'failed', 1],
-  ['a first start has nothing to go back to', { ...undone, ranBefore: false }, 'failed', 1],
-  ['what ran before may fail too', { ...undone, ...failing }, 'failed', 2],
+  ['who never gets ready is late', { from: { 1: 'running' } }, 'late', 60.5],
+  ['who is ready at the last look is not', { from: { 60.5: 'ready' } }, 'ready', 60.5],
+  ['an update is rolled back when the earlier revision is ready again', undone, 'undone', 4],
+  ['no rollback is awaited unless the file asks for it', { ...undone, hasRollback: false }, 'failed', 1],
+  ['a first start has nothing to go back to', { ...undone, generation: 1 }, 'failed', 1],
+  ['a rollback that does not begin is not awaited for ever', { ...undone, ...failing }, 'failed', 36.5],
+  ['the earlier revision may fail too', { ...undone, from: { 1: 'rolling back', 2: 'old one crashes' } }, 'failed', 2],
 ])('%s', async (_, web, ending, second) => {
   expect(await rolledOut({ web })).toMatchObject({ ending, second });
-});
-
-test('an update is taken back by one write, and is undone when what ran before is ready', async () => {
-  expect(await rolledOut({ web: undone })).toMatchObject({
-    ending: 'undone',
-    second: 4,
-    written: ['new web at 0', 'old web at 1.5'],
-  });
 });
 
 test.each<[string, Script, Script, string]>([

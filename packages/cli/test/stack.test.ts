@@ -11,6 +11,7 @@ import { checkStackName, convertStack, readStack } from '../src/stack/stack-proj
 import { removeStack } from '../src/stack/stack-removal.ts';
 import { listStacks, showStack } from '../src/stack/stack-tables.ts';
 import { type ClusterFixture, openCluster, type Paper, paper } from './cluster-fixture.ts';
+import { type PodState, playNodes } from './played-nodes.ts';
 
 let cluster: ClusterFixture;
 let terminal: Paper;
@@ -39,55 +40,7 @@ async function deployed(stack: string, content: string, options: Partial<typeof 
   return { code, ...terminal.take() };
 }
 
-/** `done`: of a Job; `over`: of a Deployment whose container may end. */
-type PodState = 'well' | 'unwell' | 'done' | 'over' | 'crashing';
-
-/** Stands in for the nodes: as soon as there is a pod, its containers are as `stateOf` says. */
-function nodes(namespace: string, stateOf: (pod: Pod) => PodState): Disposable {
-  const look = async (): Promise<void> => {
-    const path = `/api/v1/namespaces/${namespace}/pods`;
-    const { items } = await cluster.client.json<{ items: Pod[] }>({ path });
-    for (const pod of items) {
-      // The scheduler, which knows of no node, may have had the last word.
-      const isPlaced = pod.status?.conditions?.some(({ status, type }) => type === 'PodScheduled' && status === 'True');
-      if (isPlaced === true) continue;
-      const body = { status: statusOf(pod, stateOf(pod)) };
-      const request = { method: 'PATCH', contentType: 'application/merge-patch+json', body } as const;
-      await cluster.client.json({ path: `${path}/${pod.metadata.name}/status`, ...request }).catch(() => undefined);
-    }
-  };
-  return realWorld.timers.every(50, () => void look().catch(() => undefined));
-}
-
-function statusOf(pod: Pod, state: PodState): Pod['status'] {
-  const isReady = state === 'well' || state === 'over';
-  const status = isReady ? 'True' : 'False';
-  const ended = { exitCode: state === 'crashing' ? 3 : 0, reason: 'Error' };
-  const containers = pod.spec.containers.map(({ image = '', name }) => ({
-    name,
-    image,
-    imageID: image,
-    ready: isReady,
-    restartCount: state === 'crashing' ? 9 : 0,
-    state: {
-      well: { running: {} },
-      unwell: { running: {} },
-      done: { terminated: ended },
-      over: { terminated: ended },
-      crashing: { waiting: { reason: 'CrashLoopBackOff' } },
-    }[state],
-    ...(state === 'crashing' && { lastState: { terminated: ended } }),
-  }));
-  return {
-    phase: state === 'done' ? 'Succeeded' : 'Running',
-    conditions: ['PodScheduled', 'Ready', 'ContainersReady'].map((type) => ({
-      type,
-      status: type === 'PodScheduled' ? 'True' : status,
-      lastTransitionTime: '2026-01-01T00:00:00Z',
-    })),
-    containerStatuses: containers,
-  };
-}
+const nodes = (namespace: string, stateOf: (pod: Pod) => PodState) => playNodes(cluster.client, namespace, stateOf);
 
 /** Resolves when a line of standard output begins so. */
 async function said(beginning: string): Promise<void> {
@@ -180,16 +133,15 @@ test('an image that was built counts as the same until it is built anew', async 
   expect(await changesOf(', read_only: true')).toContain('+            readOnlyRootFilesystem: true');
 });
 
-test('an update that fails is taken back where the file says so, and the exit code tells', async () => {
+test('an update that fails is rolled back where the file says so, and the exit code tells', async () => {
   const file = (image: string): string =>
     `services: {web: {image: "${image}", ${check}, deploy: {update_config: {failure_action: rollback}}}}`;
   using _nodes = nodes('careful', (pod) => (pod.spec.containers[0]?.image === 'bad' ? 'crashing' : 'well'));
   expect((await deployed('careful', file('good'))).code).toBe(0);
   const { code, err } = await deployed('careful', file('bad'));
-  expect([code, err.at(-1)]).toEqual([3, 'berth: the update failed and was taken back']);
-  const path = '/apis/apps/v1/namespaces/careful/deployments/web';
-  const live = await cluster.client.json<{ spec: { template: { spec: Pod['spec'] } } }>({ path });
-  expect(live.spec.template.spec.containers[0]?.image).toBe('good');
+  expect([code, err.at(-1)]).toEqual([3, 'berth: the update failed and was rolled back']);
+  const { items } = await cluster.client.json<{ items: Pod[] }>({ path: '/api/v1/namespaces/careful/pods' });
+  expect(items.map(({ spec }) => spec.containers[0]?.image)).toEqual(['good']);
 });
 
 test('a service that cannot start fails the stack, and nobody who needs it is started', async () => {

@@ -1,9 +1,13 @@
+export { anonymousVolumeAnnotation } from './convert/anonymous-volumes.ts';
+export { copyRoot } from './convert/bind-mounts.ts';
 export type { BuildPlan } from './convert/build-plan.ts';
+export { type ClusterFacts, type ImageFacts, imageFactsAnnotation } from './convert/cluster-facts.ts';
 export type { ExpectedObject } from './convert/expected-objects.ts';
 export { objectName, serviceLabel, stackLabel } from './convert/object-parts.ts';
-export { type Stack, type StackService, stackOf } from './convert/stack.ts';
+export { type ServiceImage, type Stack, type StackService, stackOf } from './convert/stack.ts';
+export type { DirectoryCopy, Handover } from './convert/stack-storage.ts';
 export type { Condition, Dependency } from './convert/start-order.ts';
-export type { Workload } from './convert/workloads.ts';
+export { type Workload, withPodAnnotations, withTemplate } from './convert/workloads.ts';
 export { type Problem, Problems, problemText } from './document/problems.ts';
 export { type KeyFact, keyRows } from './keys/key-facts.ts';
 export { configKeys, networkKeys, projectKeys, secretKeys, volumeKeys } from './keys/project-keys.ts';

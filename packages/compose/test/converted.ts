@@ -1,5 +1,13 @@
-import type { ApiObject } from '@berth/api';
-import { loadProject, Problems, type ProjectFiles, problemText, type Stack, stackOf } from '../src/index.ts';
+import { type ApiObject, type PersistentVolumeClaim, podTemplateHash } from '@berth/api';
+import {
+  type ClusterFacts,
+  loadProject,
+  Problems,
+  type ProjectFiles,
+  problemText,
+  type Stack,
+  stackOf,
+} from '../src/index.ts';
 
 export interface Converted {
   readonly stack: Stack;
@@ -15,6 +23,8 @@ export interface ConversionOptions {
   readonly profiles?: readonly string[];
   readonly envFiles?: readonly string[];
   readonly hasLocalNodes?: boolean;
+  /** Absent: as for `berth stack convert`. */
+  readonly cluster?: Partial<ClusterFacts>;
 }
 
 /** Converts files that are kept in a map: `compose.yaml` unless others are named. The stack is called shop, and stands in /srv/shop. */
@@ -23,11 +33,16 @@ export function convert(
   options: ConversionOptions = {},
 ): Converted {
   const texts = typeof content === 'string' ? { 'compose.yaml': content } : content;
+  const list = (path: string): readonly string[] =>
+    Object.keys(texts).flatMap((name) => (name.startsWith(`${path}/`) ? [name.slice(path.length + 1)] : []));
   const files: ProjectFiles = {
     read: (path) => (Object.hasOwn(texts, path) ? new TextEncoder().encode(texts[path]) : undefined),
-    kindOf: (path) => (Object.hasOwn(texts, path) ? 'file' : undefined),
-    list: (path) =>
-      Object.keys(texts).flatMap((name) => (name.startsWith(`${path}/`) ? [name.slice(path.length + 1)] : [])),
+    kindOf: (path) => (Object.hasOwn(texts, path) ? 'file' : list(path).length > 0 ? 'folder' : undefined),
+    list,
+    measure(path) {
+      const all = [texts[path] ?? '', ...list(path).map((name) => texts[`${path}/${name}`])].join('');
+      return { bytes: all.length, digest: podTemplateHash(all) };
+    },
   };
   return convertFiles(files, options);
 }
@@ -39,6 +54,7 @@ export function convertFiles(files: ProjectFiles, options: ConversionOptions = {
     files: names,
     environment: new Map(Object.entries(variables)),
     profiles,
+    directory: '/srv/shop',
     ...(envFiles && { envFiles }),
   };
   const project = loadProject(request, files, problems);
@@ -50,6 +66,15 @@ export function convertFiles(files: ProjectFiles, options: ConversionOptions = {
     problems,
     directory: '/srv/shop',
     hasLocalNodes,
+    ...(options.cluster && {
+      cluster: {
+        workloads: new Map(),
+        claims: new Map(),
+        images: new Map(),
+        outdatedNodes: new Set(),
+        ...options.cluster,
+      },
+    }),
   });
   const objects = [...stack.shared, ...stack.services.map(({ workload }) => workload)];
   return {
@@ -63,4 +88,19 @@ export function convertFiles(files: ProjectFiles, options: ConversionOptions = {
       return found as T;
     },
   };
+}
+
+/** The cluster after a conversion has been deployed: one pod of each workload runs on each of `nodes`, and the claims are bound. */
+export function deployed(
+  { stack }: Converted,
+  nodes: readonly string[] = ['n1'],
+): Pick<ClusterFacts, 'workloads' | 'claims'> {
+  const workloads = stack.services.map(({ workload }) => {
+    const { name = '' } = workload.metadata;
+    return [name, { workload, pods: nodes.map((node) => ({ name: `${name}-${node}`, node })) }] as const;
+  });
+  const claims = stack.shared
+    .filter((object): object is PersistentVolumeClaim => object.kind === 'PersistentVolumeClaim')
+    .map((claim) => [claim.metadata.name ?? '', { ...claim, spec: { ...claim.spec, volumeName: 'bound' } }] as const);
+  return { workloads: new Map(workloads), claims: new Map(claims) };
 }

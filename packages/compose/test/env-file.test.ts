@@ -55,11 +55,27 @@ test('a quoted value goes over several lines, on every system', () => {
 test.each([
   ['A=1\nB="never closed\n', 2, 'the quote before the value of B is never closed'],
   ['A=1\n\n=x', 3, 'wanted NAME=value, got "=x"'],
-  ['A="x" y', 1, 'behind the value of A stands " y"'],
+  ['A="x" y', 1, 'unexpected " y" after the value of A'],
 ])('%j is refused in line %i', (text, line, message) => {
   expect(() => read(text)).toThrow(expect.objectContaining({ line, message }));
 });
 
 test('raw files are taken as they are', () => {
   expect(Object.fromEntries(parseRawEnvFile('# no\nA="$B" # yes\nC\n'))).toEqual({ A: '"$B" # yes', C: undefined });
+});
+
+// But for the last row, these are the results of `docker compose config`.
+test.each([
+  ['A=#abc', '#abc'],
+  ['A= #f00', '#f00'],
+  ['A=x\t#c', 'x\t#c'],
+  ['A=a #b', 'a'],
+  ['A:value', 'value'],
+  ['A\u00a0=\u00a0v\u00a0', 'v'],
+  ['A="\\a\\0101\\q"', '\x07A\\q'],
+  ["A='a\\\\'", 'a\\\\'],
+  ['ÄÖ="1" A=b', 'b'],
+  ['A= # comment', ''],
+])('the value of %j is %j', (text, value) => {
+  expect(read(text)['A']).toBe(value);
 });

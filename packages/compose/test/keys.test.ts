@@ -126,7 +126,7 @@ test.each<[string, object, object]>([
     { subPath: 'part' },
     { persistentVolumeClaim: { claimName: 'data' } },
   ],
-  ['volumes: ["/m"]', {}, { emptyDir: {} }],
+  ['volumes: ["/m"]', {}, { persistentVolumeClaim: { claimName: expect.stringMatching(/^web-m-/) } }],
   ['volumes: ["./site:/m:ro"]', { readOnly: true }, { hostPath: { path: '/srv/shop/site' } }],
   ['volumes: ["/mnt:/m:rslave"]', { mountPropagation: 'HostToContainer' }, { hostPath: { path: '/mnt' } }],
   ['volumes: ["/mnt:/m:rprivate"]', {}, { hostPath: { path: '/mnt' } }],
@@ -139,7 +139,7 @@ test.each<[string, object, object]>([
   const pod = podOf(lines, 'volumes: {data: {}}');
   const name = pod?.volumes?.[0]?.name;
   expect(pod?.containers[0]?.volumeMounts).toEqual([{ name, mountPath: '/m', ...mount }]);
-  expect(pod?.volumes).toEqual([{ name, ...source }]);
+  expect(pod?.volumes?.filter((volume) => volume.name !== 'node')).toEqual([{ name, ...source }]);
 });
 
 describe.each([
@@ -179,7 +179,10 @@ test.each<[string, readonly string[]]>([
   ['sbom: true', ['--sbom=true']],
   ['args: [A=1, EMPTY=, SET, UNSET]', ['--build-arg=A=1', '--build-arg=EMPTY=', '--build-arg=SET=outside']],
   ['labels: {a: b}', ['--label=a=b']],
-  ['additional_contexts: {a: ./lib, b: "service:base"}', ['--build-context=a=lib', '--build-context=b=service:base']],
+  [
+    'additional_contexts: {a: ./lib, b: "docker-image://base"}',
+    ['--build-context=a=lib', '--build-context=b=docker-image://base'],
+  ],
   ['extra_hosts: ["a:192.0.2.1"]', ['--add-host=a:192.0.2.1']],
   ['ssh: [default, mine=/key]', ['--ssh=default', '--ssh=mine=/key']],
   ['cache_from: [b], cache_to: [c]', ['--cache-from=b', '--cache-to=c']],

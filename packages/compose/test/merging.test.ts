@@ -40,7 +40,7 @@ services:
     { name: 'EXTRA', value: '1' },
   ]);
   const { template } = both.find<Deployment>('Deployment', 'web').spec;
-  expect(template.spec?.volumes?.map(({ hostPath }) => hostPath?.path)).toEqual(['/srv/c', '/srv/b']);
+  expect(template.spec?.volumes?.flatMap(({ hostPath }) => hostPath?.path ?? [])).toEqual(['/srv/c', '/srv/b']);
   expect(template.spec?.dnsConfig?.nameservers).toEqual(['1.1.1.1', '9.9.9.9']);
   expect(both.find<Service>('Service', 'web-published').spec.ports?.map(({ port }) => port)).toEqual([8080, 8443]);
 });

@@ -49,8 +49,9 @@ function opened(workload: string | undefined, { shared }: Stack): readonly strin
 
 function sourceText(volume: Volume | undefined): string {
   if (volume?.hostPath !== undefined) return volume.hostPath.path.replace('/srv/shop/', './');
+  if (volume?.name.startsWith('anonymous-') === true) return 'an anonymous volume';
   if (volume?.persistentVolumeClaim !== undefined) return `volume ${volume.persistentVolumeClaim.claimName}`;
-  if (volume?.emptyDir !== undefined) return volume.emptyDir.medium === 'Memory' ? 'memory' : 'an anonymous volume';
+  if (volume?.emptyDir !== undefined) return 'memory';
   if (volume?.configMap !== undefined) return `config ${volume.configMap.name}`;
   return 'secrets';
 }

@@ -77,9 +77,9 @@ test.each([
     'services extend each other in a circle: a → b → a',
   ],
   [
-    'names of users',
-    'services: {web: {image: a, user: www-data}}',
-    'wanted numbers such as 1000 or 1000:1000, got "www-data"',
+    'a user with three parts',
+    'services: {web: {image: a, user: "a:b:c"}}',
+    'wanted USER or USER:GROUP, as names or numbers, got "a:b:c"',
   ],
   [
     'single devices of IPv6',
@@ -120,11 +120,9 @@ test('a missing file is named', () => {
   expect(convert({}, { files: ['stack.yaml'] }).refusals[0]).toBe('stack.yaml: there is no such file');
 });
 
-test('a name that others cannot use is told, also when it is nearly that of the service', () => {
-  const { warnings } = convert('services: {redis_cache: {image: a, container_name: Redis.Cache}}');
-  expect(warnings).toEqual([
-    expect.stringContaining('without effect: Redis.Cache cannot be a name within the cluster'),
-  ]);
+test('a name that others cannot use is reported', () => {
+  const { warnings } = convert('services: {redis_cache: {image: a, container_name: Redis Cache}}');
+  expect(warnings).toEqual([expect.stringContaining('without effect: Redis Cache is not a valid host name')]);
 });
 
 test('what changes nothing is a warning', () => {

@@ -219,7 +219,7 @@ secrets: {one: {environment: ONE}, two: {environment: ONE}}`,
   expect(sources.map(({ secret }) => secret?.items?.[0]?.path)).toEqual(['one', 'other']);
 });
 
-test('for nodes elsewhere files beside the compose file travel along; a folder that is written cannot', () => {
+test('for nodes elsewhere files beside the compose file are copied', () => {
   const files = {
     'compose.yaml': 'services: {web: {image: a, volumes: ["./site:/srv:ro", "./nginx.conf:/etc/nginx.conf:ro"]}}',
     'site/index.html': 'hello',
@@ -235,11 +235,6 @@ test('for nodes elsewhere files beside the compose file travel along; a folder t
     ['js/run.sh', 0o555],
   ]);
   expect(find<ConfigMap>('ConfigMap', conf?.configMap?.name ?? '').binaryData).toEqual({ '0-': btoa('events {}') });
-  const written = convert(
-    { ...files, 'compose.yaml': 'services: {web: {image: a, volumes: ["./site:/srv"]}}' },
-    { hasLocalNodes: false },
-  );
-  expect(written.refusals[0]).toContain('site is a folder of this machine, and nodes are others');
 });
 
 test('volumes are claims, unless they are something else', () => {

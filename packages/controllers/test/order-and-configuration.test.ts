@@ -13,8 +13,8 @@ beforeEach(() => {
 });
 
 describe('a pod that depends on others', () => {
-  function gated(dependsOn: string): void {
-    const annotations = { 'berth.dev/depends-on': dependsOn };
+  function gated(dependsOn: string, more: object = {}): void {
+    const annotations = { 'berth.dev/depends-on': dependsOn, ...more };
     cluster.create(
       'pods',
       pod('web', { metadata: { annotations }, spec: { schedulingGates: [{ name: 'berth.dev/depends-on' }] } }),
@@ -41,6 +41,44 @@ describe('a pod that depends on others', () => {
     loops.settle();
     expect(gates()).toEqual([]);
     expect(loops.leftUndone()).toEqual([]);
+  });
+
+  /** A Job with one pod; answers a function that changes the status of that pod. */
+  function addJob(): (status: object) => void {
+    cluster.create('jobs.batch', { metadata: { name: 'db', namespace: 'default' }, spec: {} });
+    const { uid } = cluster.at('jobs.batch', 'default/db').metadata;
+    const ownerReferences = [{ apiVersion: 'batch/v1', kind: 'Job', name: 'db', uid, controller: true }];
+    cluster.create('pods', pod('db-1', { metadata: { ownerReferences } }));
+    return (status) => {
+      cluster.editStatus('pods', 'default/db-1', status);
+      loops.settle();
+    };
+  }
+
+  test('with the condition started, gets a node as soon as a pod of the other runs', () => {
+    const report = addJob();
+    gated('job/db', { 'berth.dev/depends-on-conditions': 'job/db=started' });
+    expect(waits()).toEqual(['waits for what it depends on: job/db has no running pod']);
+    report({ phase: 'Running' });
+    expect(gates()).toEqual([]);
+  });
+
+  test('with the condition ready, does not wait for a Job to complete', () => {
+    const report = addJob();
+    gated('job/db', { 'berth.dev/depends-on-conditions': 'job/db=ready' });
+    report({ phase: 'Running' });
+    expect(gates()).toHaveLength(1);
+    cluster.editStatus('jobs.batch', 'default/db', { ready: 1 });
+    loops.settle();
+    expect(gates()).toEqual([]);
+  });
+
+  test('waits for an optional workload until that keeps failing, and not for one that is missing', () => {
+    const report = addJob();
+    gated('job/db, deployment/none', { 'berth.dev/depends-on-optional': 'job/db, deployment/none' });
+    expect(waits()).toEqual(['waits for what it depends on: job/db is not complete']);
+    report({ containerStatuses: [{ name: 'c', restartCount: 2 }] });
+    expect(gates()).toEqual([]);
   });
 });
 

@@ -89,7 +89,8 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
       .saveRemoval(removalWith(options.token))
       .catch((error: unknown) => log.error({ error: messageOf(error) }, 'the removal could not be written down'));
   const notReady = () => [...work.notReady(), ...(late.link?.notReady() ?? [])];
-  const pages = agentPages({ registry: metrics.registry, notReady, engine: machine.engine });
+  const images = { engine: machine.engine, provide: work.images.provide.bind(work.images) };
+  const pages = agentPages({ registry: metrics.registry, notReady, images });
   const link = starting.use(
     openServerLink({
       identity: () => member.current,

@@ -5,20 +5,19 @@ import { MachineComposer } from './container/machine-composer.ts';
 import { DeviceBook, type DeviceHolder } from './device/device-book.ts';
 import { ContainerProcesses } from './host/container-processes.ts';
 import { MachineGroups } from './host/machine-groups.ts';
-import { EngineImageProvider } from './image/image-provider.ts';
-import type { ImageUse } from './image/image-use.ts';
-import type { PrivateImages } from './image/private-images.ts';
+import { ownerOfPod } from './image/image-ownership.ts';
 import { defaultPodPidsMax } from './node/node-resources.ts';
 import type { NodeNetwork } from './node-network.ts';
 import type { NodeStorage } from './node-storage.ts';
 import type { NodeWorkOptions } from './node-work.ts';
 import type { ContainerTable } from './pod/container-table.ts';
-import type { EventSink, PodPorts } from './pod/pod-ports.ts';
+import type { EventSink, ImageProvider, PodPorts } from './pod/pod-ports.ts';
 import { StartLimiter } from './pod/start-limiter.ts';
 import type { HealthChecker } from './probe/health-check.ts';
 import { LifecycleHooks } from './probe/lifecycle-hooks.ts';
 import { ensureSandboxImage } from './sandbox/sandbox-image.ts';
 import type { MachinePodFiles } from './volume/pod-files.ts';
+import { handOver } from './volume/volume-seeds.ts';
 
 /** More starts at once than this per core only make each of them slower. */
 const startsPerCore = 2;
@@ -29,8 +28,7 @@ export interface OpenedParts {
   readonly network: NodeNetwork;
   readonly files: MachinePodFiles;
   readonly storage: NodeStorage;
-  readonly imageUse: ImageUse;
-  readonly privateImages: PrivateImages;
+  readonly images: ImageProvider;
   readonly events: EventSink;
   readonly checker: HealthChecker;
   readonly podOf: (uid: string) => DeviceHolder['pod'];
@@ -65,16 +63,8 @@ export function machinePodPorts(parts: NodeWorkOptions, opened: OpenedParts): Po
     groups: new MachineGroups(machine.commands, engineInfo.groupKeeper),
     devices: new DeviceBook({ inventory: devices, given: (uid) => devicesOfOthers(opened, uid) }),
     served: network.cluster,
-    images: new EngineImageProvider({
-      engine,
-      defaultRegistry: engineInfo.defaultRegistry,
-      config,
-      events,
-      world,
-      privateImages: opened.privateImages,
-      verifiesCredentials: parts.options.verifiesImageCredentials === true,
-      onUse: (imageId) => opened.imageUse.note(imageId),
-    }),
+    images: opened.images,
+    handOver: (pod, container) => handOver(engine, pod, container, ownerOfPod(pod, config)),
     hooks: new LifecycleHooks({ checker, world, hostIps: () => hostIps }),
     composer: new MachineComposer({
       engine,

@@ -8,6 +8,7 @@ import { machineResolver } from './dns/machine-resolver.ts';
 import { endStrays } from './host/stray-processes.ts';
 import type { NodeIdentity } from './identity/node-identity.ts';
 import { ImageCleaner } from './image/image-cleaner.ts';
+import { EngineImageProvider } from './image/image-provider.ts';
 import { ImageUse } from './image/image-use.ts';
 import { PrivateImages } from './image/private-images.ts';
 import type { Log } from './logging/log.ts';
@@ -70,6 +71,7 @@ export interface NodeWork extends AsyncDisposable {
   readonly tokens: TokenBook;
   readonly storage: NodeStorage;
   readonly containers: ContainerTable;
+  readonly images: EngineImageProvider;
   readonly keeper: PodKeeper;
   readonly watch: NodeWatch;
   readonly gauges: Pick<AgentGauges, 'pods' | 'containers' | 'engineAnswers'>;
@@ -127,16 +129,17 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
     log,
   });
   const files = openFiles(parts, network, config, { storage, tokens, certificates });
-  const { keeper, prober } = openPods(parts, {
-    containers,
+  const images = new EngineImageProvider({
+    engine: machine.engine,
+    defaultRegistry: machine.engineInfo.defaultRegistry,
     config,
-    network,
-    files,
-    reports,
-    storage,
-    imageUse,
+    events: new EventReports(reports),
+    world,
     privateImages,
+    verifiesCredentials: options.verifiesImageCredentials === true,
+    onUse: (imageId) => imageUse.note(imageId),
   });
+  const { keeper, prober } = openPods(parts, { containers, config, network, files, reports, storage, images });
   const watch = openNodeWatch(parts, storage, (health) =>
     reports.nodeStatus({ status: Buffer.from(JSON.stringify(nodeStatus(parts.facts, health))) }),
   );
@@ -184,6 +187,7 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
     tokens,
     storage,
     containers,
+    images,
     keeper,
     watch,
     gauges: {

@@ -41,6 +41,11 @@ const services = [
   service([], { name: 'outside', clusterIp: '', externalName: 'Example.org' }),
   service([port([endpoint('10.244.1.9', { port: 0 })], { name: '', port: 0 })], { name: 'portless', clusterIp: '' }),
 ];
+const aliased = [
+  service([port([endpoint('10.244.3.1')])], { name: 'chat', clusterIp: '', aliases: 'chat.example.org,pool' }),
+  service([port([endpoint('10.244.3.2')])], { name: 'pool', clusterIp: '' }),
+  service([], { name: 'gateway', clusterIp: '', externalName: 'host.docker.internal', aliases: 'laptop' }),
+];
 const zone = new ClusterZone('cluster.local', { services }, '192.0.2.7');
 
 function ask(name: string, type: RecordType = 'A') {
@@ -262,4 +267,23 @@ test('the server answers over UDP and over TCP at one port', async () => {
     if (answers.length === 2) break;
   }
   expect(answers).toEqual([1, 1]);
+});
+
+test.each([
+  ['chat.example.org.default.svc.cluster.local', ['10.244.3.1']],
+  ['pool.default.svc.cluster.local', ['10.244.3.2', '10.244.3.1']],
+  ['laptop.default.svc.cluster.local', ['host.docker.internal', '192.0.2.7']],
+  ['example.org.default.svc.cluster.local', 'no such name'],
+  ['chat.example.org.other.svc.cluster.local', 'no such name'],
+  ['chat.example.org', 'ask-others'],
+])('aliases of Services exist within their namespace only: %s', (name, wanted) => {
+  const own = new ClusterZone('cluster.local', { services: aliased }, '192.0.2.7');
+  const answer = dnsAnswer(own, { name, type: 'A' }, (items) => items);
+  const found =
+    answer.kind !== 'own'
+      ? answer.kind
+      : answer.rcode === 3
+        ? 'no such name'
+        : answer.answers.map((each) => 'data' in each && each.data);
+  expect(found).toEqual(wanted);
 });

@@ -249,3 +249,21 @@ test.each<[Partial<PodSpec>, string | undefined, object]>([
   expect(HostConfig).toEqual(expect.objectContaining({ ...wanted, ...changed }));
   expect(Hostname).toBe(hostname);
 });
+
+const withSettings = (settings: object) => ({ annotations: { 'engine.berth.dev/web': JSON.stringify(settings) } });
+
+test.each<[object, Container['securityContext'] & object, string]>([
+  [{ user: 'postgres' }, {}, 'postgres'],
+  [{ user: 'postgres', group: 'staff' }, {}, 'postgres:staff'],
+  [{ user: 'postgres' }, { runAsGroup: 33 }, 'postgres:33'],
+  [{ user: 'root', group: 'staff' }, { runAsUser: 1000, runAsNonRoot: true }, '1000:staff'],
+])('the names %j with %j make the user %s', async (settings, securityContext, user) => {
+  const body = await bodyOf({ securityContext }, {}, withSettings({ ...settings, groups: ['video'] }));
+  expect([body.User, body.HostConfig?.GroupAdd]).toEqual([user, ['video']]);
+});
+
+test.each(['root', '0', '00', 'toor'])('the user name %s does not get around runAsNonRoot', async (user) => {
+  await expect(bodyOf({ securityContext: { runAsNonRoot: true } }, {}, withSettings({ user }))).rejects.toThrow(
+    'container has runAsNonRoot',
+  );
+});

@@ -51,6 +51,14 @@ function openNode() {
   const restart = (more: Partial<EngineImageProviderOptions>) => {
     images = new EngineImageProvider({ ...options, ...more });
   };
+  const inspect = (name: string, pull: 'missing' | 'never', ...secrets: readonly string[]) => {
+    const pullSecrets = secrets.map((secret) => config.get('Secret', 'default', secret)?.data ?? {});
+    return images.provide(
+      { name, pull, pullSecrets },
+      { namespace: 'default', uid: 'u1' },
+      new AbortController().signal,
+    );
+  };
   const ensure = (image: string, imagePullPolicy: string, ...secrets: readonly string[]): Promise<string> => {
     const pod = aPod({ imagePullSecrets: secrets.map((name) => ({ name })) });
     return images
@@ -60,7 +68,7 @@ function openNode() {
         (error: { readonly reason?: string; readonly message: string }) => error.reason ?? error.message,
       );
   };
-  return { engine, ensure, images, restart, told, world };
+  return { engine, inspect, ensure, images, restart, told, world };
 }
 
 test.each([
@@ -176,6 +184,17 @@ test('a private image on the node is only for pods with credentials that the reg
   expect(await ensure('there', 'IfNotPresent', 'ann')).toBe('ready');
   engine.users = ['only somebody else'];
   for (const secret of ['ann', 'bob']) expect(await ensure('there', 'Never', secret)).toBe('ready');
+});
+
+test('an image that a deploy pulls with credentials is private too, also to inspections', async () => {
+  const { engine, ensure, inspect } = await verifyingNode();
+  engine.users = ['bob'];
+  expect(await inspect('there', 'missing', 'bob')).toBeDefined();
+  expect(await inspect('there', 'never')).toBeUndefined();
+  expect([await ensure('there', 'Never'), await ensure('there', 'Never', 'bob')]).toEqual([
+    'ErrImageNeverPull',
+    'ready',
+  ]);
 });
 
 test('without the flag every pod may use it, but it is recorded for later', async () => {

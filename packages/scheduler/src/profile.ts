@@ -10,6 +10,7 @@ import { nodeVolumeLimits } from './rule/filter/node-volume-limits.ts';
 import { podTopologySpread } from './rule/filter/pod-topology-spread.ts';
 import { taintToleration } from './rule/filter/taint-toleration.ts';
 import { volumeBinding } from './rule/filter/volume-binding.ts';
+import { volumeGroupFit } from './rule/filter/volume-group-fit.ts';
 import type { DefaultSpread, Filter, RuleBook, Score } from './rule/rule.ts';
 import { balance } from './rule/score/balance.ts';
 import { interPodPreference } from './rule/score/inter-pod-preference.ts';
@@ -41,6 +42,7 @@ export const standardFilters: readonly Filter[] = [
   deviceFit,
   nodeVolumeLimits,
   volumeBinding,
+  volumeGroupFit,
   podTopologySpread,
   interPodAffinity,
   gangDomain,

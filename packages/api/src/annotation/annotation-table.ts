@@ -1,8 +1,11 @@
 import { engineChecks, engineLimitsText } from '../admission/pod-security/engine-checks.ts';
 import { autoRollbackFault } from '../apps/v1/auto-rollback.ts';
 import { appArmorPrefix } from '../core/v1/app-armor-annotation.ts';
+import { dnsAliasesFault } from '../core/v1/dns-aliases.ts';
 import { engineSettingsFault } from '../core/v1/engine-settings.ts';
 import { dependenciesFault } from '../core/v1/pod-dependencies.ts';
+import { nfsOptionsFault, volumeHandoverFault } from '../core/v1/volume-annotations.ts';
+import { volumePlacementFault } from '../core/v1/volume-placement.ts';
 import { type AnnotationRule, anyText, integer, matching, nodeLabel, oneOf } from './annotation-rule.ts';
 
 const int32Max = 2 ** 31 - 1;
@@ -48,7 +51,7 @@ const podRules: readonly AnnotationRule[] = [
       'engine.berth.dev/',
       pod,
       { description: 'a JSON object', fault: engineSettingsFault },
-      'Sets [engine options](pod-model.md#what-kubernetes-has-no-field-for) of the container: `init`, `ulimits`, `fill`, `devices`.',
+      'Sets [engine options](pod-model.md#what-kubernetes-has-no-field-for) of the container: `init`, `ulimits`, `fill`, `seeds`, `devices`, `user`, `group`, `groups`.',
     ),
     isImmutable: true,
     podSecurity: { allowed: `no \`devices\`; \`ulimits\` up to ${engineLimitsText}`, checks: engineChecks },
@@ -83,6 +86,33 @@ const podRules: readonly AnnotationRule[] = [
     { description: '`KIND/NAME`, separated by commas', fault: dependenciesFault },
     'The pod is not scheduled before these workloads are available. A new pod with an invalid value is refused.',
   ),
+  option(
+    'berth.dev/depends-on-conditions',
+    pod,
+    matching(
+      /^[\w./-]+=(?:started|ready)(?:, *[\w./-]+=(?:started|ready))*$/,
+      '`KIND/NAME=started` or `job/NAME=ready`, separated by commas',
+    ),
+    'The pod waits only until a pod of that workload runs, or is ready.',
+  ),
+  option(
+    'berth.dev/depends-on-optional',
+    pod,
+    { description: '`KIND/NAME`, separated by commas', fault: dependenciesFault },
+    'The pod does not wait for these dependencies if they are missing or have failed.',
+  ),
+  checked(
+    'nfs.berth.dev/',
+    pod,
+    { description: 'options such as `nfsvers=3,nolock`', fault: nfsOptionsFault },
+    'Mount options of the `nfs` volume whose name follows the slash.',
+  ),
+  checked(
+    'berth.dev/volume-handover',
+    pod,
+    { description: 'a JSON list of `container`, `path` and `image`', fault: volumeHandoverFault },
+    'When the pod is deleted, its node saves these directories as images of the namespace, to seed volumes.',
+  ),
   option('berth.dev/gang', pod, anyText('a name'), 'Pods with the same name are scheduled together or not at all.'),
   option('berth.dev/gang-size', pod, integer(1, int32Max), 'The number of pods that the gang needs.'),
   option('berth.dev/gang-topology', pod, nodeLabel, 'All pods of the gang go to nodes with one value of this label.'),
@@ -100,6 +130,7 @@ const podRules: readonly AnnotationRule[] = [
   state('batch.kubernetes.io/job-index-failure-count', pod, 'How often that index has failed.'),
   state('berth.dev/config-hash', pod, 'Changes the template when followed configuration changes.'),
   state('berth.dev/contents', pod, "Changes the template when a stack's configs or secrets change."),
+  state('berth.dev/image-id', pod, "Changes the template when the tag of a stack's image names another image."),
   state('berth.dev/replaces', pod, 'The pod on a lost node that this pod replaces.'),
   state('kubernetes.io/limit-ranger', pod, 'The defaults that a LimitRange has set.'),
 ];
@@ -119,6 +150,11 @@ const workloadRules: readonly AnnotationRule[] = [
   ),
   option('berth.dev/follow-config', workloads, boolean, 'A change of a ConfigMap or Secret starts a rollout.'),
   option('kubernetes.io/change-cause', workloads, anyText(), 'Is copied into the rollout history.'),
+  state(
+    'berth.dev/image-facts',
+    [...workloads, 'Job'],
+    'The `VOLUME`s and `HEALTHCHECK` that `berth stack deploy` found in the images.',
+  ),
   state('berth.dev/config-seen', workloads, 'A hash of the followed configuration.'),
   state('berth.dev/config-sources', workloads, 'The followed ConfigMaps and Secrets.'),
   state('berth.dev/proven', revisions, 'The revision has run successfully, and is a target for rollbacks.'),
@@ -162,6 +198,13 @@ const storageRules: readonly AnnotationRule[] = [
     anyText('a name'),
     'Overrides `spec.storageClassName`.',
   ),
+  checked(
+    'berth.dev/volume-placement',
+    claim,
+    { description: 'a JSON object', fault: volumePlacementFault },
+    'Chooses [the node of its directory](storage.md#volumes-on-the-same-node): `group`, `node`, `requests`, `requirements`.',
+  ),
+  state('berth.dev/anonymous-volume', claim, "The service and path of a stack's anonymous volume."),
   state('folder.berth.dev/made', volume, 'The directory was created, and is never replaced by an empty one.'),
   state('pv.kubernetes.io/provisioned-by', volume, 'The provisioner that created the volume.'),
   state('pv.kubernetes.io/bound-by-controller', [...claim, ...volume], 'The controller chose the binding.'),
@@ -184,6 +227,12 @@ const clusterRules: readonly AnnotationRule[] = [
     ['CustomResourceDefinition'],
     anyText(),
     'Required in the groups of Kubernetes.',
+  ),
+  checked(
+    'berth.dev/dns-aliases',
+    ['Service'],
+    { description: 'host names, separated by commas', fault: dnsAliasesFault },
+    'Pods of the namespace also find the Service under these names, which may contain dots.',
   ),
   option('kubernetes.io/service-account.name', ['Secret'], anyText('a name'), 'The service account of a token Secret.'),
   option(

@@ -1,3 +1,4 @@
+import { nodeImageRules } from '../core/v1/namespace-images.ts';
 import { componentRules, leaderElectionRules } from './component-rules.ts';
 import { adminRules, editRules, metricsRules, plainRules, viewRules } from './default-rules.ts';
 import type { ClusterRole } from './v1/cluster-role.ts';
@@ -39,6 +40,7 @@ export const defaultClusterRoles: readonly ClusterRole[] = [
   madeOfOthers('admin'),
   madeOfOthers('edit', partOf('admin')),
   madeOfOthers('view', partOf('edit')),
+  role('berth:node-images', nodeImageRules, partOf('edit')),
   role('system:aggregate-to-admin', adminRules, partOf('admin')),
   role('system:aggregate-to-edit', editRules, partOf('edit')),
   role('system:aggregate-to-view', viewRules, partOf('view')),

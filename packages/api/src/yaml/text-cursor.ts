@@ -21,6 +21,8 @@ const carriageReturn = 0x0d;
 const space = 0x20;
 const hash = 0x23;
 
+const tabMessage = 'a tab stands where spaces must indent';
+
 export const isLineEnd = (code: number): boolean => code === lineFeed || code === carriageReturn || Number.isNaN(code);
 export const isBlank = (code: number): boolean => code === space || code === tab;
 export const isBlankOrEnd = (code: number): boolean => isBlank(code) || isLineEnd(code);
@@ -95,10 +97,14 @@ export class TextCursor {
 
   /** What begins here gives those behind it their indentation, which is not to be guessed from a tab. */
   refuseTab(): void {
-    if (this.#tabAt !== undefined) this.fail('a tab stands where spaces must indent', this.#tabAt);
+    if (this.#tabAt !== undefined) this.fail(tabMessage, this.#tabAt);
   }
 
   fail(message: string, position: number = this.position): never {
+    // Whatever went wrong at the start of a line that is indented with a tab, the tab is the likely cause.
+    const lineStart = this.text.lastIndexOf('\n', position - 1) + 1;
+    const tabAt = /^( *)\t[ \t]*(?:[\w.-]+)?$/.exec(this.text.slice(lineStart, position))?.[1]?.length;
+    if (tabAt !== undefined) throw new YamlError(tabMessage, placeIn(this.text, lineStart + tabAt));
     throw new YamlError(message + hintAbout(this.text, position), placeIn(this.text, position));
   }
 }

@@ -45,3 +45,8 @@ export function dataCenter(text: string): number {
   if (number === undefined) throw new InvalidArgumentError(`wanted a data center such as dc-2 or 2, got "${text}"`);
   return Number(number);
 }
+
+/** For flags that may be repeated. */
+export function collected(value: string, before: readonly string[] = []): readonly string[] {
+  return [...before, value];
+}

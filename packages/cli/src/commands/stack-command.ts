@@ -1,52 +1,87 @@
-import type { Stack } from '@berth/compose';
-import type { Command } from 'commander';
-import type { ApiClient } from '../client/api-client.ts';
+import { type Command, InvalidArgumentError } from 'commander';
 import type { StackLogsOptions } from '../stack/stack-logs.ts';
 import type { StackPlace } from '../stack/stack-objects.ts';
-import type { ProjectFlags } from '../stack/stack-project.ts';
-import { seconds, wholeNumber } from './flag-values.ts';
+import type { ProjectFlags, ReadStack } from '../stack/stack-project.ts';
+import { collected, seconds, wholeNumber } from './flag-values.ts';
 import type { ObjectCommands } from './object-commands.ts';
 
 interface PlaceFlags {
   readonly namespace?: string;
 }
 
-interface DeployFlags extends ProjectFlags {
-  readonly dryRun: boolean;
-  readonly push: boolean;
+interface WaitFlags extends PlaceFlags {
   readonly timeout: number;
   readonly wait: boolean;
 }
 
+interface DiffFlags extends ProjectFlags {
+  readonly registryAuth: boolean;
+}
+
+interface DeployFlags extends DiffFlags, WaitFlags {
+  readonly dryRun: boolean;
+  readonly push: boolean;
+}
+
+/** Connects, finds the namespace of the stack, and makes the result of the work the exit code. */
+type WithPlace = (name: string, flags: PlaceFlags, work: (place: StackPlace) => Promise<number>) => Promise<void>;
+
 const usualTimeoutSeconds = 600;
 
-/** `berth stack deploy|convert|diff|ls|ps|logs|rm`: Compose files as they are. */
+/** `berth stack`: Compose files as they are. */
 export function stackCommand(stack: Command, commands: ObjectCommands): void {
   const { terminal, withClient, world } = commands;
   stack.description('run applications that Compose files describe');
-  const placeOf = (client: ApiClient, name: string, flags: PlaceFlags): StackPlace => {
-    return { client, terminal, world, stack: name, namespace: flags.namespace ?? name };
-  };
-  const readHere = async (client: ApiClient, name: string, flags: ProjectFlags): Promise<Stack | undefined> => {
-    const { readStack } = await import('../stack/stack-project.ts');
-    const { remoteNodes } = await import('../stack/image-builds.ts');
-    const remote = await remoteNodes(client.patient(world));
-    return readStack(name, flags, terminal, { hasLocalNodes: remote.length === 0 });
-  };
-  withProjectFlags(stack.command('deploy <name>'))
+  const withPlace: WithPlace = (name, flags, work) =>
+    withClient(async (client) => {
+      const { namespaceOf } = await import('../stack/stack-objects.ts');
+      const namespace = await namespaceOf(client, name, flags.namespace);
+      return work({ client, terminal, world, stack: name, namespace });
+    });
+  addFileCommands(stack, commands, withPlace);
+  stack
+    .command('ls')
+    .description('all stacks, and how many of their services are ready')
+    .option('-n, --namespace <name>', 'only the stacks of this namespace')
+    .action(async (flags: PlaceFlags) =>
+      withClient(async (client) =>
+        (await import('../stack/stack-tables.ts')).listStacks({ client, terminal, world }, flags),
+      ),
+    );
+  withNamespaceFlag(stack.command('ps <name>'))
+    .description('services of a stack, their replicas and ports; exit code 1 when one is not ready')
+    .action(async (name: string, flags: PlaceFlags) =>
+      withPlace(name, flags, async (place) => (await import('../stack/stack-tables.ts')).showStack(place)),
+    );
+  addLogs(stack.command('logs <name> [services...]'), withPlace);
+  addChanges(stack, withPlace);
+}
+
+function addFileCommands(stack: Command, { terminal }: ObjectCommands, withPlace: WithPlace): void {
+  const withFiles = (
+    name: string,
+    flags: ProjectFlags,
+    work: (place: StackPlace, read: ReadStack) => Promise<number>,
+  ) =>
+    withPlace(name, flags, async (place) => {
+      const { checkStackName, readStack } = await import('../stack/stack-project.ts');
+      const { areLocal, knownNodes } = await import('../stack/image-survey.ts');
+      checkStackName(name);
+      const { client, namespace, world } = place;
+      const hasLocalNodes = areLocal(await knownNodes({ client: client.patient(world), namespace }));
+      const read = await readStack(name, { ...flags, namespace }, terminal, { hasLocalNodes });
+      return read === undefined ? 1 : work(place, read);
+    });
+  const noAuth = ['--no-registry-auth', 'do not store your docker login in the namespace'] as const;
+  withWaitFlags(withProjectFlags(stack.command('deploy <name>')))
     .description('make the cluster as the files say, and wait until everything is ready')
-    .option('--wait', 'return when everything is ready; the default', true)
-    .option('--no-wait', 'return at once; services start side by side then')
-    .option('--timeout <time>', 'how long to wait, e.g. 90s, 10m (default 10m)', seconds, usualTimeoutSeconds)
     .option('--push', 'push images that are built here to their registries', false)
+    .option(...noAuth)
     .option('--dry-run', 'ask the server, store nothing', false)
     .action(async (name: string, flags: DeployFlags) =>
-      withClient(async (client) => {
-        const project = await readHere(client, name, flags);
-        if (project === undefined) return 1;
-        const { deploy } = await import('../stack/deploy.ts');
-        return deploy(placeOf(client, name, flags), project, { ...flags, timeoutSeconds: flags.timeout });
-      }),
+      withFiles(name, flags, async (place, read) =>
+        (await import('../stack/deploy.ts')).deploy(place, read, { ...flags, timeoutSeconds: flags.timeout }),
+      ),
     );
   withProjectFlags(stack.command('convert <name>'))
     .description('print the Kubernetes objects that the files become')
@@ -56,72 +91,80 @@ export function stackCommand(stack: Command, commands: ObjectCommands): void {
     });
   withProjectFlags(stack.command('diff <name>'))
     .description('what deploy would change; exit code 1 when there is something')
-    .action(async (name: string, flags: ProjectFlags) =>
-      withClient(async (client) => {
-        const project = await readHere(client, name, flags);
-        if (project === undefined) return 1;
+    .option(...noAuth)
+    .action(async (name: string, flags: DiffFlags) =>
+      withFiles(name, flags, async (place, read) => {
         const { showChanges } = await import('../stack/stack-changes.ts');
-        return showChanges(placeOf(client.patient(world), name, flags), project);
+        return showChanges({ ...place, client: place.client.patient(place.world) }, read, flags);
       }),
-    );
-  stack
-    .command('ls')
-    .description('all stacks, and how many of their services are ready')
-    .action(async () =>
-      withClient(async (client) => (await import('../stack/stack-tables.ts')).listStacks({ client, terminal, world })),
-    );
-  stack
-    .command('ps <name>')
-    .description('services of a stack, their copies and ports; exit code 1 when one is not ready')
-    .option('-n, --namespace <name>', 'where the stack is; default: its name')
-    .action(async (name: string, flags: PlaceFlags) =>
-      withClient(async (client) => (await import('../stack/stack-tables.ts')).showStack(placeOf(client, name, flags))),
-    );
-  addLogs(stack.command('logs <name> [services...]'), commands, placeOf);
-  stack
-    .command('rm <name>')
-    .description('delete a stack; its volumes stay')
-    .option('-n, --namespace <name>', 'where the stack is; default: its name')
-    .option('--volumes', 'delete its volumes too, with their data', false)
-    .action(async (name: string, flags: PlaceFlags & { readonly volumes: boolean }) =>
-      withClient(async (client) =>
-        (await import('../stack/stack-removal.ts')).removeStack(placeOf(client, name, flags), flags),
-      ),
     );
 }
 
-/** For flags that may be repeated. */
-function collected(value: string, before: readonly string[] = []): readonly string[] {
-  return [...before, value];
+function addChanges(stack: Command, withPlace: WithPlace): void {
+  withWaitFlags(withNamespaceFlag(stack.command('restart <name> [services...]')))
+    .description('replace the pods of some services, or of all but completed Jobs')
+    .action(async (name: string, services: readonly string[], flags: WaitFlags) =>
+      withPlace(name, flags, async (place) => {
+        const { restartStack } = await import('../stack/stack-restart.ts');
+        return restartStack(place, services, { ...flags, timeoutSeconds: flags.timeout });
+      }),
+    );
+  withWaitFlags(withNamespaceFlag(stack.command('scale <name> [service=replicas...]')))
+    .description('set the replicas of some services, or multiply those of all, until the next deploy')
+    .option('--factor <number>', 'multiply the replicas of all services, e.g. by 2 or 0.5', factor)
+    .action(async (name: string, targets: readonly string[], flags: WaitFlags & { readonly factor?: number }) =>
+      withPlace(name, flags, async (place) => {
+        const { scaleStack } = await import('../stack/stack-scaling.ts');
+        return scaleStack(place, targets, { ...flags, timeoutSeconds: flags.timeout });
+      }),
+    );
+  withNamespaceFlag(stack.command('rm <name>'))
+    .description('delete a stack; its volumes stay')
+    .option('--volumes', 'delete its volumes too, with their data', false)
+    .action(async (name: string, flags: PlaceFlags & { readonly volumes: boolean }) =>
+      withPlace(name, flags, async (place) => (await import('../stack/stack-removal.ts')).removeStack(place, flags)),
+    );
+}
+
+function factor(text: string): number {
+  if (/^(?:\d{1,4}(?:\.\d*)?|\.\d+)$/.test(text)) return Number(text);
+  throw new InvalidArgumentError(`wanted a number from 0, such as 2 or 0.5, got ${JSON.stringify(text)}`);
+}
+
+function withNamespaceFlag(command: Command): Command {
+  return command.option('-n, --namespace <name>', 'where the stack is; default: its name');
+}
+
+function withWaitFlags(command: Command): Command {
+  return command
+    .option('--wait', 'return when everything is ready; the default', true)
+    .option('--no-wait', 'return once the changes are stored')
+    .option('--timeout <time>', 'how long to wait, e.g. 90s, 10m (default 10m)', seconds, usualTimeoutSeconds);
 }
 
 function withProjectFlags(command: Command): Command {
-  return command
-    .option(
-      '-c, --compose-file <file>',
-      'may be repeated: later ones over earlier ones; - is standard input (default compose.yaml)',
-      collected,
-    )
-    .option('--env-file <file>', 'variables for the files; default: .env beside the first one', collected)
-    .option('--profile <name>', 'also start services of this profile; * is all', collected)
-    .option('-n, --namespace <name>', 'where the stack is; default: its name');
+  return withNamespaceFlag(
+    command
+      .option(
+        '-c, --compose-file <file>',
+        'may be repeated: later ones over earlier ones; - is standard input (default compose.yaml)',
+        collected,
+      )
+      .option('--env-file <file>', 'variables for the files; default: .env beside the first one', collected)
+      .option('--profile <name>', 'also start services of this profile; * is all', collected),
+  );
 }
 
-function addLogs(
-  logs: Command,
-  { withClient }: ObjectCommands,
-  placeOf: (client: ApiClient, name: string, flags: PlaceFlags) => StackPlace,
-): void {
-  logs
-    .description('output of all copies, or of those of some services')
-    .option('-n, --namespace <name>', 'where the stack is; default: its name')
-    .option('-f, --follow', 'go on, also with copies that come later')
+function addLogs(logs: Command, withPlace: WithPlace): void {
+  withNamespaceFlag(logs)
+    .description('output of all replicas, or of those of some services')
+    .option('-f, --follow', 'go on, also with replicas that come later')
     .option('--timestamps', 'put the time before every line')
     .option('--tail <lines>', 'only so many from the end of each container', wholeNumber)
     .option('--since <time>', 'only of the last e.g. 90s, 5m, 2h', seconds)
     .action(async (name: string, services: readonly string[], flags: PlaceFlags & StackLogsOptions) =>
-      withClient(async (client) =>
-        (await import('../stack/stack-logs.ts')).stackLogs(placeOf(client, name, flags), services, flags),
+      withPlace(name, flags, async (place) =>
+        (await import('../stack/stack-logs.ts')).stackLogs(place, services, flags),
       ),
     );
 }

@@ -1,95 +1,125 @@
-import { type ApiObject, kindOfName, resources, type Service } from '@berth/api';
-import { type ExpectedObject, type Stack, stackLabel } from '@berth/compose';
-import { pathOf, qualifiedName } from '../client/resources.ts';
+import {
+  type ApiObject,
+  autoRollbackAnnotation,
+  deepEqual,
+  kindOfName,
+  type PodTemplateSpec,
+  volumeHandoverAnnotation,
+} from '@berth/api';
+import { type ExpectedObject, type Stack, type StackService, stackLabel } from '@berth/compose';
+import { pathOf } from '../client/resources.ts';
+import type { LiveObject } from '../commands/apply.ts';
+import { type OutgoingImage, outgoingImage, sendImages } from '../image/image-transfer.ts';
+import { NamespaceImages } from '../image/node-images.ts';
+import { contentKey, contentsOf, isContent, isVersion, plainKey } from './content-versions.ts';
+import { outgoingCopy } from './directory-copies.ts';
 import { buildImages } from './image-builds.ts';
-import { type RolloutResult, rollOut } from './rollout.ts';
+import { knownNodes } from './image-survey.ts';
+import { inStartOrder, rollOut } from './rollout.ts';
+import { exitCodes, reportRollout, type WaitOptions } from './rollout-report.ts';
+import { serviceState } from './service-state.ts';
 import {
   applyObject,
   created,
   found,
+  hasNamespace,
   manifestOf,
+  nameOf,
   objectsOf,
   removeObject,
   replaceableKinds,
   resourceOf,
-  type StackObject,
   type StackPlace,
-  selectorOf,
   targetOfObject,
 } from './stack-objects.ts';
+import { objectsIn, objectsOfNewStack, planStack, type StackPlan } from './stack-plan.ts';
+import type { ReadStack } from './stack-project.ts';
+import { releaseExternal, removals, surplusObjects, unusedContents } from './stack-pruning.ts';
+import { restartPods } from './stack-restart.ts';
 
-export interface DeployOptions {
+export interface DeployOptions extends WaitOptions {
   readonly dryRun: boolean;
-  readonly wait: boolean;
-  /** For all services together. */
-  readonly timeoutSeconds: number;
   /** Images that are built here go to their registries. */
   readonly push: boolean;
+  /** False: the user's `docker login` is not stored in the namespace. */
+  readonly registryAuth?: boolean;
 }
 
-/** Told apart by whoever runs this in a pipeline. */
-const exitCodes = { ready: 0, failed: 1, undone: 3, late: 4 } as const;
-
 /**
- * Makes the cluster as the stack says: everything is checked by the server first, then what is no longer in the file goes, and the services start in their
- * order. Answers the exit code.
+ * Makes the cluster as the stack says. The server checks everything first; then all objects are written at once, and the controllers start the services in
+ * their order and roll failed updates back, whether or not this command waits for them. Answers the exit code.
  */
-export async function deploy(given: StackPlace, stack: Stack, options: DeployOptions): Promise<number> {
+export async function deploy(given: StackPlace, read: ReadStack, options: DeployOptions): Promise<number> {
   const { terminal, world } = given;
   const place = { ...given, client: given.client.patient(world) };
   if (!(await hasNamespace(place))) {
     if (options.dryRun) {
       terminal.error(`the namespace ${place.namespace} is not there yet: the server can check nothing`);
-      for (const object of objectsIn(stack)) terminal.line(`${nameOf(object, place)} created (dry run)`);
+      for (const object of objectsOfNewStack(read)) terminal.line(`${nameOf(object, place)} created (dry run)`);
       return exitCodes.ready;
     }
     await makeNamespace(place);
   }
-  const missing = await missingObjects(place, stack.expected);
+  const missing = await missingObjects(place, read.expected);
   for (const line of missing) terminal.error(line);
   if (missing.length > 0) return exitCodes.failed;
-  await refuseStrangers(place, stack);
-  const built = options.dryRun ? stack : await buildImages(place, stack, options);
-  for (const object of objectsIn(built)) {
+  await refuseStrangers(place, read);
+  if (options.dryRun) return await dryRun(place, read, options);
+  await releaseExternal(place, read);
+  const plan = await prepare(place, read, options);
+  if (plan === undefined) return exitCodes.failed;
+  const unchanged = await checkPlan(place, plan);
+  await remove(
+    place,
+    (await surplusObjects(place, plan)).filter((object) => !isContent(object)),
+  );
+  const deferred = await applyShared(place, plan, options);
+  await applyWorkloads(place, plan, { ...options, unchanged });
+  const result = options.wait
+    ? await rollOut(given, plan.services, { timeoutMs: options.timeoutSeconds * 1_000 })
+    : undefined;
+  if (result?.ending === 'ready') for (const object of deferred) await write(place, object);
+  await remove(place, await unusedContents(place, await surplusObjects(place, plan)));
+  return result === undefined ? exitCodes.ready : await reportRollout(place, result, options);
+}
+
+async function dryRun(place: StackPlace, read: ReadStack, { registryAuth = true }: DeployOptions): Promise<number> {
+  const plan = await planStack(place, read, { nodes: (await knownNodes(place)) ?? [], registryAuth });
+  if (plan === undefined) return exitCodes.failed;
+  for (const object of objectsIn(plan)) {
     const { outcome } = await applyObject(place, manifestOf(object), { dryRun: true });
-    if (options.dryRun) terminal.line(`${nameOf(object, place)} ${outcome} (dry run)`);
+    if (!isVersion(object)) place.terminal.line(`${nameOf(object, place)} ${outcome} (dry run)`);
   }
-  const surplus = await surplusObjects(place, built);
-  if (options.dryRun) {
-    for (const object of surplus) terminal.line(`${nameOf(object, place)} deleted (dry run)`);
-    return exitCodes.ready;
-  }
-  for (const object of surplus) {
-    await removeObject(place, targetOfObject(object, place.namespace));
-    terminal.line(`${nameOf(object, place)} deleted: it is no longer in the file`);
-  }
-  const contents = await applyShared(place, built.shared);
-  const services = built.services.map((service) => ({
-    ...service,
-    workload: withContents(service.workload, contents),
-  }));
-  if (!options.wait) {
-    for (const { workload } of services) {
-      const { outcome } = await applyObject(place, manifestOf(workload), { dryRun: false });
-      terminal.line(`${nameOf(workload, place)} ${outcome}`);
-    }
-    return exitCodes.ready;
-  }
-  const result = await rollOut(given, services, { timeoutMs: options.timeoutSeconds * 1_000 });
-  return report(place, result, options);
+  for (const object of await removals(place, plan)) place.terminal.line(`${nameOf(object, place)} deleted (dry run)`);
+  return exitCodes.ready;
 }
 
-export function objectsIn({ services, shared }: Stack): readonly ApiObject[] {
-  return [...shared, ...services.map(({ workload }) => workload)];
+/** Builds, plans, and sends the nodes what the plan needs. */
+async function prepare(place: StackPlace, read: ReadStack, options: DeployOptions): Promise<StackPlan | undefined> {
+  const { push, registryAuth = true, timeoutSeconds } = options;
+  const target = new NamespaceImages(place.client, place.namespace);
+  const send = async (images: readonly OutgoingImage[]): Promise<void> => {
+    if (images.length > 0) await sendImages(place, target, images, await target.nodes());
+  };
+  const built = await buildImages(place, read.builds, options);
+  if (!push) await send([...built.values()].map(({ image, reference }) => outgoingImage(reference, image)));
+  const nodes = (await knownNodes(place)) ?? [];
+  const plan = await planStack(place, read, { nodes, built, registryAuth, pullTimeoutMs: timeoutSeconds * 1_000 });
+  await send((plan?.copies ?? []).map(outgoingCopy));
+  return plan;
 }
 
-export function nameOf(object: ApiObject, { namespace }: Pick<StackPlace, 'namespace'>): string {
-  const { name, resource } = targetOfObject(manifestOf(object), namespace);
-  return `${qualifiedName(resource)}/${name}`;
-}
-
-export async function hasNamespace({ client, namespace }: Pick<StackPlace, 'client' | 'namespace'>): Promise<boolean> {
-  return (await found(client, `/api/v1/namespaces/${namespace}`)) !== undefined;
+/** Has the server check every object. Answers the names of the workloads whose pod template stays as it is. */
+async function checkPlan(place: StackPlace, plan: StackPlan): Promise<ReadonlySet<string>> {
+  const templateOf = (object: LiveObject | undefined) =>
+    (object?.['spec'] as { readonly template?: PodTemplateSpec } | undefined)?.template;
+  const unchanged = new Set<string>();
+  for (const object of objectsIn(plan)) {
+    const { after, before } = await applyObject(place, manifestOf(object), { dryRun: true });
+    if (templateOf(before) !== undefined && deepEqual(templateOf(before), templateOf(after)))
+      unchanged.add(after.metadata.name);
+  }
+  return unchanged;
 }
 
 async function makeNamespace({ client, namespace, stack }: StackPlace): Promise<void> {
@@ -110,7 +140,10 @@ async function missingObjects(place: StackPlace, expected: readonly ExpectedObje
 
 /** What somebody else has made under the same name is not ours to change. */
 async function refuseStrangers(place: StackPlace, stack: Stack): Promise<void> {
-  const wanted = new Set(objectsIn(stack).map((object) => nameOf(object, place)));
+  const wanted = new Set([
+    ...objectsIn(stack).map((object) => nameOf(object, place)),
+    `secret/${place.stack}-registry-auth`,
+  ]);
   for (const kind of replaceableKinds) {
     for (const object of await objectsOf(place, kind)) {
       const owner = object.metadata.labels?.[stackLabel];
@@ -123,92 +156,78 @@ async function refuseStrangers(place: StackPlace, stack: Stack): Promise<void> {
   }
 }
 
-/** Objects of the stack that the file no longer has. Volumes stay: they hold data. */
-export async function surplusObjects(place: StackPlace, stack: Stack): Promise<readonly StackObject[]> {
-  const wanted = new Set(objectsIn(stack).map((object) => nameOf(object, place)));
-  const present = await Promise.all(replaceableKinds.map((kind) => objectsOf(place, kind, selectorOf(place.stack))));
-  return present.flat().filter((object) => !wanted.has(nameOf(object, place)));
+async function remove(place: StackPlace, objects: readonly ApiObject[]): Promise<void> {
+  // Together: a pod runs on until the pods that depend on it are gone.
+  await Promise.all(objects.map((object) => removeObject(place, targetOfObject(manifestOf(object), place.namespace))));
+  for (const object of objects)
+    if (!isVersion(object)) place.terminal.line(`${nameOf(object, place)} deleted: it is no longer in the file`);
 }
 
-/** Answers the versions of all configs and secrets, by kind and name. */
-async function applyShared(place: StackPlace, shared: readonly ApiObject[]): Promise<ReadonlyMap<string, string>> {
-  for (const object of shared) {
-    const { outcome } = await applyObject(place, manifestOf(object), { dryRun: false });
-    if (outcome !== 'unchanged') place.terminal.line(`${nameOf(object, place)} ${outcome}`);
+async function write(place: StackPlace, object: ApiObject): Promise<void> {
+  const { outcome } = await applyObject(place, manifestOf(object), { dryRun: false });
+  if (outcome === 'unchanged' || isVersion(object)) return;
+  const isLogin = 'type' in object && object.type === 'kubernetes.io/dockerconfigjson';
+  const note = isLogin ? ' from your `docker login`; `--no-registry-auth` keeps that out of the namespace' : '';
+  place.terminal.line(`${nameOf(object, place)} ${outcome}${note}`);
+}
+
+/**
+ * Pods mount immutable versions, and the object with the plain name shows the content that is in use. Where an update may be rolled back, that object is
+ * therefore written only after the rollout; those objects are returned. Pods of the first release mount it directly, and a rollback to them needs it
+ * unchanged even if nobody waits.
+ */
+async function applyShared(place: StackPlace, plan: StackPlan, { wait }: WaitOptions): Promise<readonly ApiObject[]> {
+  const versions = plan.shared.filter(isVersion);
+  const held = plan.services.flatMap(({ workload }) => {
+    const { annotations, name = '' } = workload.metadata;
+    const live = plan.live.get(name)?.workload;
+    if (annotations?.[autoRollbackAnnotation] === undefined || live === undefined) return [];
+    const mounted = new Set(wait ? contentsOf(workload.spec.template.spec) : []);
+    const plain = versions.filter((version) => mounted.has(contentKey(version))).map(plainKey);
+    return [...plain, ...contentsOf({ containers: [], volumes: live.spec.template.spec?.volumes ?? [] })];
+  });
+  const { later = [], now = [] } = Object.groupBy(plan.shared, (object) =>
+    held.includes(contentKey(object)) && !isVersion(object) ? 'later' : 'now',
+  );
+  for (const object of now) await write(place, object);
+  return later;
+}
+
+/** A dependency is written before the services that wait for it, so that they do not take its old state for the new one. */
+async function applyWorkloads(
+  place: StackPlace,
+  plan: StackPlan,
+  { unchanged, wait }: WaitOptions & { readonly unchanged: ReadonlySet<string> },
+): Promise<void> {
+  const { client, namespace, terminal } = place;
+  for (const [pod, own] of Map.groupBy(plan.handovers, (handover) => handover.pod)) {
+    const value = JSON.stringify(own.map(({ container, image, path }) => ({ container, path, image })));
+    const body = { metadata: { annotations: { [volumeHandoverAnnotation]: value } } };
+    const path = `/api/v1/namespaces/${namespace}/pods/${pod}`;
+    await client.json({ method: 'PATCH', path, contentType: 'application/merge-patch+json', body });
+    terminal.line(`pod/${pod} hands ${own.map((each) => each.path).join(', ')} over to a claim when it stops`);
   }
-  return contentVersions(place);
-}
-
-export async function contentVersions(
-  place: Pick<StackPlace, 'client' | 'namespace'>,
-): Promise<ReadonlyMap<string, string>> {
-  const kinds = replaceableKinds.filter(({ kind }) => kind === 'ConfigMap' || kind === 'Secret');
-  const objects = (await Promise.all(kinds.map((kind) => objectsOf(place, kind)))).flat();
-  return new Map(objects.map(({ kind, metadata }) => [`${kind}/${metadata.name}`, metadata.resourceVersion]));
-}
-
-/** On pods: another version of a config or secret makes new pods, as programs read their files when they start. */
-const contentsAnnotation = 'berth.dev/contents';
-
-/** The workload with the versions of the configs and secrets that its pods mount. */
-export function withContents<T extends Stack['services'][number]['workload']>(
-  workload: T,
-  versions: ReadonlyMap<string, string>,
-): T {
-  const { template } = workload.spec;
-  const names = (template.spec?.volumes ?? []).flatMap(({ configMap, projected, secret }) => [
-    ...(configMap === undefined ? [] : [`ConfigMap/${configMap.name}`]),
-    ...(secret === undefined ? [] : [`Secret/${secret.secretName}`]),
-    ...(projected?.sources ?? []).flatMap((source) =>
-      source.secret === undefined ? [] : [`Secret/${source.secret.name}`],
-    ),
-  ]);
-  if (names.length === 0) return workload;
-  const text = [...new Set(names)]
-    .sort()
-    .map((name) => `${name}@${versions.get(name) ?? 'none'}`)
-    .join(' ');
-  const annotations = { ...template.metadata?.annotations, [contentsAnnotation]: text };
-  const metadata = { ...template.metadata, annotations };
-  return { ...workload, spec: { ...workload.spec, template: { ...template, metadata } } };
-}
-
-async function report(place: StackPlace, { ending, failures }: RolloutResult, options: DeployOptions): Promise<number> {
-  const { terminal } = place;
-  for (const { lastWords, service } of failures) for (const line of lastWords) terminal.error(`${service} | ${line}`);
-  switch (ending) {
-    case 'ready':
-      return (await showAddresses(place)) ? exitCodes.ready : exitCodes.failed;
-    case 'undone':
-      terminal.error('berth: the update failed and was taken back');
-      break;
-    case 'late':
-      terminal.error(
-        `berth: not ready within ${options.timeoutSeconds} s; it goes on by itself, see \`berth stack ps ${place.stack}\``,
-      );
-      break;
-    case 'failed':
-      terminal.error(`berth: the stack is not ready, see \`berth stack ps ${place.stack}\``);
-      break;
+  const isRetried = ({ isServer, workload }: StackService): boolean => {
+    const { name = '' } = workload.metadata;
+    const live = plan.live.get(name);
+    if (live === undefined || !unchanged.has(name)) return false;
+    const { isCompleted, isRolledBack, phase } = serviceState(live.workload, live.pods);
+    return phase === 'failed' || isRolledBack || (isServer && isCompleted && workload.kind === 'Job');
+  };
+  // The slow part comes first, so that an interruption is unlikely to fall between the writes below.
+  const replaced = plan.services.filter(
+    (service) =>
+      service.workload.kind === 'Job' && (isRetried(service) || !unchanged.has(service.workload.metadata.name ?? '')),
+  );
+  await Promise.all(
+    replaced.map(({ workload }) => removeObject(place, targetOfObject(manifestOf(workload), namespace))),
+  );
+  for (const service of inStartOrder(plan.services)) {
+    const { workload } = service;
+    const { outcome } = await applyObject(place, manifestOf(workload), { dryRun: false });
+    if (isRetried(service) && workload.kind !== 'Job') await restartPods(place, workload);
+    if (isRetried(service))
+      terminal.line(`${nameOf(workload, place)} is unchanged but was not running: it is started again`);
+    else if (!wait) terminal.line(`${nameOf(workload, place)} ${outcome}`);
   }
-  return exitCodes[ending];
-}
-
-/** Tells where published ports answer. False when one of them is taken. */
-async function showAddresses(place: StackPlace): Promise<boolean> {
-  const services = await objectsOf<StackObject & Service>(place, resources.services, selectorOf(place.stack));
-  let isOpen = true;
-  for (const object of services) {
-    const { metadata, spec, status } = object;
-    const taken = status?.conditions?.find(({ reason }) => reason === 'PortInUse');
-    if (taken !== undefined) {
-      place.terminal.error(`berth: ${metadata.name}: ${taken.message ?? 'a port is taken'}`);
-      isOpen = false;
-    }
-    const address = status?.loadBalancer?.ingress?.[0]?.ip;
-    if (spec.type !== 'LoadBalancer' || address === undefined) continue;
-    const ports = (spec.ports ?? []).map(({ port }) => `${address}:${port}`);
-    place.terminal.line(`${metadata.name.replace(/-published$/, '')} answers at ${ports.join(', ')}`);
-  }
-  return isOpen;
 }

@@ -1,85 +1,44 @@
 import { spawn } from 'node:child_process';
-import { networkInterfaces } from 'node:os';
-import { type Node, resources } from '@berth/api';
-import type { BuildPlan, Stack } from '@berth/compose';
-import type { ApiClient } from '../client/api-client.ts';
-import { pathOf } from '../client/resources.ts';
-import { run } from '../dev/machine-command.ts';
-import { sendImages } from './image-transfer.ts';
-import { resourceOf, type StackPlace } from './stack-objects.ts';
-import type { LiveService } from './stack-view.ts';
+import { namespaceImage } from '@berth/api';
+import type { BuildPlan } from '@berth/compose';
+import { docker, type LocalImage, localImage, repositoryOf, shortId } from '../image/local-images.ts';
+import type { StackPlace } from './stack-objects.ts';
 
-const idLength = 12;
+/** An image that a deploy has built. */
+export interface BuiltImage {
+  /** Follows from its content, so that a new image makes new pods and the same one does not. */
+  readonly reference: string;
+  readonly image: LocalImage;
+}
 
-/**
- * Builds the images of a stack with the Docker Engine of this machine, and names them by their content, so that a new image makes new pods and the same one does
- * not. Nodes on this machine have them then; others are sent them, or pull them from the registry that `image` names.
- */
+/** Builds images with the Docker Engine of this machine, and pushes them or names them for the namespace. The result is by the name in the file. */
 export async function buildImages(
-  place: StackPlace,
-  stack: Stack,
+  { namespace, terminal }: StackPlace,
+  plans: readonly BuildPlan[],
   { push }: { readonly push: boolean },
-): Promise<Stack> {
-  if (stack.builds.length === 0) return stack;
-  const images = new Map<string, string>();
-  for (const plan of stack.builds) {
-    place.terminal.line(`builds ${plan.image}`);
+): Promise<ReadonlyMap<string, BuiltImage>> {
+  const built = new Map<string, BuiltImage>();
+  for (const plan of plans) {
+    terminal.line(`building ${plan.image}`);
     await build(plan);
-    images.set(plan.image, push ? await pushed(plan.image) : await named(plan.image));
+    const image = await localImage(plan.image);
+    const reference = push
+      ? await pushed(plan.image)
+      : namespaceImage(namespace, `${repositoryOf(plan.image)}:${shortId(image.id)}`);
+    if (!push) await docker('tag', '--', plan.image, reference);
+    built.set(plan.image, { reference, image });
   }
-  if (!push) await sendImages(place, [...images.values()], await remoteNodes(place.client));
-  return {
-    ...stack,
-    services: stack.services.map((service) => ({ ...service, workload: withImages(service.workload, images) })),
-  };
+  return built;
 }
 
-/** The stack with the images that run: whether a build would give others is known only after it. */
-export function withRunningImages(stack: Stack, live: ReadonlyMap<string, LiveService>): Stack {
-  const built = new Set(stack.builds.map(({ image }) => image));
-  const services = stack.services.map((service) => {
-    const running = live.get(service.workload.metadata.name ?? '')?.workload.spec.template.spec?.containers ?? [];
-    const images = new Map<string, string>();
-    for (const { image = '', name } of service.workload.spec.template.spec?.containers ?? []) {
-      const present = running.find((container) => container.name === name)?.image;
-      if (present !== undefined && built.has(image) && repositoryOf(present) === repositoryOf(image))
-        images.set(image, present);
-    }
-    return { ...service, workload: withImages(service.workload, images) };
-  });
-  return { ...stack, services };
-}
-
-type Workload = Stack['services'][number]['workload'];
-
-function withImages<T extends Workload>(workload: T, images: ReadonlyMap<string, string>): T {
-  const { spec } = workload;
-  const { template } = spec;
-  const containers = (template.spec?.containers ?? []).map((container) => {
-    const image = images.get(container.image ?? '');
-    return image === undefined ? container : { ...container, image };
-  });
-  return { ...workload, spec: { ...spec, template: { ...template, spec: { ...template.spec, containers } } } };
-}
-
-/** Names of nodes that are other machines than this one, as far as addresses tell, and may get pods. */
-export async function remoteNodes(client: ApiClient): Promise<readonly string[]> {
-  const path = pathOf(resourceOf(resources.nodes), undefined);
-  const { items } = await client.json<{ readonly items: readonly Node[] }>({ path });
-  const interfaces = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
-  const own = new Set(interfaces.map(({ address }) => address));
-  const remote = items.filter(({ spec, status }) => {
-    const address = status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
-    const isReady = status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True');
-    return address !== undefined && !own.has(address) && isReady === true && spec?.unschedulable !== true;
-  });
-  return remote.map(({ metadata }) => metadata.name ?? '');
-}
-
-async function build({ args, context, dockerfile }: BuildPlan): Promise<void> {
+async function build({ args, context, dockerfile, environment }: BuildPlan): Promise<void> {
   const { promise, reject, resolve } = Promise.withResolvers<void>();
-  // Its progress is for people: standard output stays free for ours.
-  const child = spawn('docker', ['build', ...args, context], {
+  // Default attestations have a time stamp, which gives every build a new id in the containerd image store. Unlike `--provenance=false`, the variable
+  // does not disturb builders that know no attestations.
+  const env = { BUILDX_NO_DEFAULT_ATTESTATIONS: '1', ...process.env, ...environment };
+  // Its progress goes to standard error: standard output stays free for ours.
+  const child = spawn('docker', ['build', ...args, '--', context], {
+    env,
     stdio: [dockerfile === undefined ? 'ignore' : 'pipe', 2, 2],
   });
   child.on('error', (error) =>
@@ -91,28 +50,11 @@ async function build({ args, context, dockerfile }: BuildPlan): Promise<void> {
   return promise;
 }
 
-async function docker(...args: readonly string[]): Promise<string> {
-  return (await run('docker', ...args)).trim();
-}
-
-/** The image under a tag that follows from its content; nodes of this machine share its engine. */
-async function named(image: string): Promise<string> {
-  const id = await docker('image', 'inspect', '--format', '{{.Id}}', image);
-  const tag = `${repositoryOf(image)}:${id.replace(/^sha256:/, '').slice(0, idLength)}`;
-  await docker('tag', image, tag);
-  return tag;
-}
-
+/** The digest is taken from the output of the push: the engine lists digests under shortened names, and for every registry that has the image. */
 async function pushed(image: string): Promise<string> {
-  await docker('push', '--quiet', image);
-  const digests: unknown = JSON.parse(await docker('image', 'inspect', '--format', '{{json .RepoDigests}}', image));
-  const own = Array.isArray(digests)
-    ? digests.find((digest) => String(digest).startsWith(`${repositoryOf(image)}@`))
-    : undefined;
-  return own === undefined ? image : String(own);
-}
-
-/** Without the tag; a port of the registry is none. */
-function repositoryOf(image: string): string {
-  return image.replace(/@.*$/, '').replace(/:[^:/]*$/, '');
+  const output = await docker('push', '--', image);
+  const digest = /digest: (sha256:[0-9a-f]{64})/.exec(output)?.[1];
+  if (digest === undefined)
+    throw new Error(`docker push ${image} did not report a digest: ${output.split('\n').at(-1)}`);
+  return `${repositoryOf(image)}@${digest}`;
 }

@@ -1,11 +1,10 @@
-import type { Dependency, StackService } from '@berth/compose';
+import { monitorSeconds, waitsForWorkloads } from '@berth/api';
+import type { StackService } from '@berth/compose';
 import { isPassing } from '../client/api-client.ts';
-import type { ManifestObject } from '../client/manifests.ts';
-import { appliedBefore } from '../commands/applied-record.ts';
 import { type BoardRow, terminalBoard } from '../terminal/board.ts';
 import { type ServiceState, serviceState } from './service-state.ts';
 import { lastWords } from './stack-logs.ts';
-import { applyObject, manifestOf, type StackPlace } from './stack-objects.ts';
+import type { StackPlace } from './stack-objects.ts';
 import { type LiveService, liveServices } from './stack-view.ts';
 
 export interface RolloutResult {
@@ -14,42 +13,56 @@ export interface RolloutResult {
   readonly failures: readonly { readonly service: string; readonly lastWords: readonly string[] }[];
 }
 
-/** In `due` and `taken back` something is to be written, as often as it takes: an answer may get lost. */
-type Step = 'waits' | 'due' | 'starts' | 'ready' | 'failed' | 'taken back' | 'undoing' | 'undone' | 'left out';
+export type FollowedService = Pick<StackService, 'name' | 'workload' | 'waitsFor'>;
+
+/** `blocked`: it waits for a service that has failed. */
+type Step = 'waiting' | 'starting' | 'ready' | 'failed' | 'rolling back' | 'rolled back' | 'blocked';
 
 interface Progress {
-  readonly service: StackService;
+  readonly service: FollowedService;
   step: Step;
   state: ServiceState | undefined;
-  /** What was there before, for an update that is taken back. */
-  before: ManifestObject | undefined;
-  /** Since when it has been ready, by the monotonic clock. */
-  readySinceMs: number | undefined;
+  /** When it reached its present phase, by the monotonic clock. */
+  sinceMs: number;
   words: readonly string[];
 }
 
 const pauseMs = 500;
 /** A Job that runs for so long is taken for a server. */
 const steadyMs = 5_000;
+/** Beyond the monitoring time, a controller has so long to start the rollback of a service that looks failed. */
+const rollbackGraceMs = 30_000;
 
-const settled: ReadonlySet<Step> = new Set<Step>(['ready', 'failed', 'undone', 'left out']);
-const givenUp: ReadonlySet<Step> = new Set<Step>(['failed', 'taken back', 'undoing', 'undone', 'left out']);
+const settled: ReadonlySet<Step> = new Set<Step>(['ready', 'failed', 'rolled back', 'blocked']);
+const givenUp: ReadonlySet<Step> = new Set<Step>(['failed', 'rolling back', 'rolled back', 'blocked']);
+
+/** Every service after those that it waits for. */
+export function inStartOrder<T extends FollowedService>(services: readonly T[]): readonly T[] {
+  const seen = new Set<T>();
+  const visit = (service: T): readonly T[] => {
+    if (seen.has(service)) return [];
+    seen.add(service);
+    const needed = services.filter(({ name }) => service.waitsFor.some((each) => each.service === name));
+    return [...needed.flatMap(visit), service];
+  };
+  return services.flatMap(visit);
+}
 
 /**
- * Starts every service once what it waits for is so, and follows all of them until they are ready, or one cannot get there. What depends on a failed one is not
- * started. Servers may go and leaders change meanwhile.
+ * Follows services until all are ready, or cannot get there. It writes nothing: the controllers keep the start order and roll back. Servers may go and
+ * leaders change meanwhile.
  */
 export async function rollOut(
   place: StackPlace,
-  services: readonly StackService[],
+  services: readonly FollowedService[],
   { timeoutMs }: { readonly timeoutMs: number },
 ): Promise<RolloutResult> {
   const { clock, timers } = place.world;
   const board = terminalBoard(place.terminal);
   const all = new Map(
-    services.map((service): [string, Progress] => [
+    inStartOrder(services).map((service): [string, Progress] => [
       service.name,
-      { service, step: 'waits', state: undefined, before: undefined, readySinceMs: undefined, words: [] },
+      { service, step: 'waiting', state: undefined, sinceMs: 0, words: [] },
     ]),
   );
   const deadline = clock.monotonicMs() + timeoutMs;
@@ -66,12 +79,15 @@ export async function rollOut(
   // Who is late may have said why.
   for (const each of all.values()) {
     const { state, step } = each;
-    if (state !== undefined && !settled.has(step)) each.words = await lastWords(place, state);
+    if (state !== undefined && step === 'starting') each.words = await lastWords(place, state);
   }
   board.end();
   const steps = new Set([...all.values()].map(({ step }) => step));
-  const ending = isLate ? 'late' : steps.has('failed') ? 'failed' : steps.has('undone') ? 'undone' : 'ready';
-  const failures = [...all.values()].map(({ service, words }) => ({ service: service.name, lastWords: words }));
+  const ending = isLate ? 'late' : steps.has('failed') ? 'failed' : steps.has('rolled back') ? 'undone' : 'ready';
+  const failures = [...all.values()].map(({ service, step, words }) => ({
+    service: service.name,
+    lastWords: step === 'ready' ? [] : words,
+  }));
   return { ending, failures };
 }
 
@@ -79,7 +95,12 @@ export async function rollOut(
 async function advanceAll(place: StackPlace, all: ReadonlyMap<string, Progress>): Promise<string | undefined> {
   try {
     const live = await liveServices(place);
-    for (const each of all.values()) await advance(place, each, all, live);
+    for (const each of all.values()) {
+      const present = live.get(each.service.workload.metadata.name ?? '');
+      // A failure is what was seen first: restarts go on, and the state with them.
+      if (present !== undefined && each.step !== 'failed' && each.step !== 'rolled back')
+        each.step = await nextStep(place, each, all, present);
+    }
     return undefined;
   } catch (error) {
     if (!isPassing(error)) throw error;
@@ -87,95 +108,75 @@ async function advanceAll(place: StackPlace, all: ReadonlyMap<string, Progress>)
   }
 }
 
-async function advance(
+async function nextStep(
   place: StackPlace,
   each: Progress,
   all: ReadonlyMap<string, Progress>,
-  live: ReadonlyMap<string, LiveService>,
-): Promise<void> {
-  const wanted = manifestOf(each.service.workload);
-  const present = live.get(wanted.metadata.name);
-  if (each.step === 'waits') {
-    const holds = each.service.waitsFor.map((dependency) => holdOf(dependency, all));
-    if (holds.includes('never')) each.step = 'left out';
-    if (holds.includes('never') || holds.includes('not yet')) return;
-    each.before = present === undefined ? undefined : appliedBefore(present.workload);
-    each.step = 'due';
+  { pods, workload }: LiveService,
+): Promise<Step> {
+  const state = serviceState(workload, pods);
+  const nowMs = place.world.clock.monotonicMs();
+  const before = each.state;
+  if (state.isRolledBack) {
+    each.state = { ...state, note: state.rollbackReason ?? state.note };
+    return state.phase === 'ready' ? 'rolled back' : state.phase === 'failed' ? 'failed' : 'rolling back';
   }
-  if (each.step === 'due') {
-    await applyObject(place, wanted, { dryRun: false });
-    each.step = 'starts';
-    return;
-  }
-  if (each.step === 'taken back' && each.before !== undefined) {
-    await applyObject(place, each.before, { dryRun: false });
-    each.step = 'undoing';
-    return;
-  }
-  if (each.step === 'left out' || present === undefined) return;
-  // A failure is what was seen first: restarts go on, and the state with them.
-  if (each.step === 'failed' || each.step === 'undone') return;
-  const state = serviceState(present.workload, present.pods);
-  if (each.step === 'undoing') {
-    if (state.phase === 'ready') each.step = 'undone';
-    else if (state.phase === 'failed') each.step = 'failed';
-    return;
-  }
+  if (before?.phase !== state.phase) each.sinceMs = nowMs;
   each.state = state;
-  if (state.phase === 'failed') {
-    // Asked now: what is taken back is gone soon.
+  if (state.phase === 'ready')
+    return workload.kind !== 'Job' || state.isCompleted || nowMs - each.sinceMs >= steadyMs ? 'ready' : 'starting';
+  const awaited = pendingDependencies(each, all);
+  if (awaited.length > 0 && pods.every(waitsForWorkloads))
+    return awaited.some(({ step }) => givenUp.has(step)) ? 'blocked' : 'waiting';
+  // A first rollout has no earlier revision.
+  const monitor = (workload.metadata.generation ?? 0) > 1 ? monitorSeconds(workload.metadata) : undefined;
+  const hasFailed =
+    state.phase === 'failed' && (monitor === undefined || nowMs - each.sinceMs > monitor * 1_000 + rollbackGraceMs);
+  // A rollback deletes the failed pods, so their output is read as soon as there is any.
+  if (hasFailed || (monitor !== undefined && state.culprit !== undefined && before?.note !== state.note))
     each.words = await lastWords(place, state);
-    each.step = each.service.isUndone && each.before !== undefined ? 'taken back' : 'failed';
-  } else if (state.phase === 'ready') {
-    const now = place.world.clock.monotonicMs();
-    each.readySinceMs ??= now;
-    const isSteady = present.workload.kind !== 'Job' || state.isCompleted || now - each.readySinceMs >= steadyMs;
-    if (isSteady) each.step = 'ready';
-  } else {
-    each.readySinceMs = undefined;
-    each.step = 'starts';
-  }
+  return hasFailed ? 'failed' : 'starting';
 }
 
-/** Whether a service may start, as far as one of those that it waits for is concerned. */
-function holdOf(
-  { condition, isRequired, service }: Dependency,
-  all: ReadonlyMap<string, Progress>,
-): 'no' | 'not yet' | 'never' {
-  const other = all.get(service);
-  // It shares the pod of another one, which is looked at by that name.
-  if (other === undefined) return 'no';
-  if (givenUp.has(other.step)) return isRequired ? 'never' : 'no';
-  const { state } = other;
-  if (other.step === 'waits' || other.step === 'due' || state === undefined) return 'not yet';
-  const isSo = {
-    service_started: state.isStarted,
-    service_healthy: state.phase === 'ready',
-    service_completed_successfully: state.isCompleted,
-  }[condition];
-  return isSo ? 'no' : 'not yet';
+/** The services that one waits for and that have not met its condition. An optional one that has failed holds nobody back. */
+function pendingDependencies({ service }: Progress, all: ReadonlyMap<string, Progress>): readonly Progress[] {
+  return service.waitsFor.flatMap(({ condition, isRequired, service: name }) => {
+    const other = all.get(name);
+    if (other === undefined) return [];
+    if (givenUp.has(other.step)) return isRequired ? [other] : [];
+    const { state } = other;
+    const isMet = {
+      service_started: state?.isStarted,
+      service_healthy: state?.phase === 'ready',
+      service_completed_successfully: state?.isCompleted,
+    }[condition];
+    return isMet === true ? [] : [other];
+  });
 }
 
-function rowOf({ service, state, step }: Progress, all: ReadonlyMap<string, Progress>): BoardRow {
-  const { name } = service;
-  const awaited = service.waitsFor.filter((dependency) => holdOf(dependency, all) !== 'no').map((each) => each.service);
-  const note = state?.note ?? 'starts';
-  switch (step) {
-    case 'waits':
-      return { name, note: awaited.length === 0 ? note : `waits for ${awaited.join(', ')}`, mark: 'going' };
-    case 'due':
-    case 'starts':
+function rowOf(progress: Progress, all: ReadonlyMap<string, Progress>): BoardRow {
+  const { name } = progress.service;
+  const awaited = pendingDependencies(progress, all);
+  const namesOf = (some: readonly Progress[]): string => some.map(({ service }) => service.name).join(', ');
+  const note = progress.state?.note ?? 'starts';
+  switch (progress.step) {
+    case 'waiting':
+      return { name, note: awaited.length === 0 ? note : `waits for ${namesOf(awaited)}`, mark: 'going' };
+    case 'starting':
       return { name, note, mark: 'going' };
     case 'ready':
       return { name, note, mark: 'done' };
     case 'failed':
       return { name, note, mark: 'failed' };
-    case 'taken back':
-    case 'undoing':
-      return { name, note: `${note}; goes back to what ran before`, mark: 'going' };
-    case 'undone':
-      return { name, note: `${note}; what ran before runs again`, mark: 'failed' };
-    case 'left out':
-      return { name, note: `not started: ${awaited.join(', ')} failed`, mark: 'failed' };
+    case 'rolling back':
+      return { name, note: `rolling back: ${note}`, mark: 'going' };
+    case 'rolled back':
+      return { name, note: `rolled back: ${note}`, mark: 'failed' };
+    case 'blocked':
+      return {
+        name,
+        note: `not started: ${namesOf(awaited.filter(({ step }) => givenUp.has(step)))} failed`,
+        mark: 'failed',
+      };
   }
 }

@@ -8,6 +8,9 @@ export interface ServiceState {
   readonly isStarted: boolean;
   /** It was to end, and has ended well. */
   readonly isCompleted: boolean;
+  /** Its latest template has failed. The other fields describe the earlier revision that replaces it. */
+  readonly isRolledBack: boolean;
+  readonly rollbackReason?: string;
   /** In a few words: `1/2 ready`, or what holds it up. */
   readonly note: string;
   /** The container that has failed or is not ready, whose last words may tell why. */
@@ -25,9 +28,15 @@ export function serviceState(workload: Workload, pods: readonly Pod[]): ServiceS
   const living = pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
   const trouble = living.map(troubleOf).find((each) => each !== undefined);
   const isStarted = living.some(({ status }) => status?.phase === 'Running' || status?.phase === 'Succeeded');
-  const count = countOf(workload);
+  const rollbackReason = rollbackOf(workload);
+  const count = rollbackReason === undefined ? countOf(workload) : countAfterRollback(workload, living);
   const isDone = count.isReady && hasEndedWell(living);
-  const common = { isStarted, isCompleted: count.isCompleted || isDone };
+  const common = {
+    isStarted,
+    isCompleted: count.isCompleted || isDone,
+    isRolledBack: rollbackReason !== undefined,
+    ...(rollbackReason !== undefined && { rollbackReason }),
+  };
   if (count.failure !== undefined) return { ...common, phase: 'failed', note: count.failure, ...culpritOf(living) };
   if (count.isReady) return { ...common, phase: 'ready', note: isDone ? 'done' : count.note };
   if (trouble === undefined) return { ...common, phase: 'on its way', note: count.note, ...unreadyOf(living) };
@@ -50,6 +59,27 @@ interface Count {
   readonly isCompleted: boolean;
   readonly note: string;
   readonly failure?: string;
+}
+
+/** Why the controller has rolled the present template back; undefined when it has not. */
+export function rollbackOf({ kind, metadata, status }: Workload): string | undefined {
+  if (kind === 'Job' || (status?.observedGeneration ?? 0) < (metadata.generation ?? 0)) return undefined;
+  const condition = status?.conditions?.find((each) => each.type === 'RolledBack' && each.status === 'True');
+  return condition === undefined ? undefined : (condition.message ?? condition.reason ?? '');
+}
+
+/** `pods` are those of the earlier revision. */
+function countAfterRollback(workload: Workload, pods: readonly Pod[]): Count {
+  const wanted =
+    workload.kind === 'Deployment'
+      ? (workload.spec.replicas ?? 1)
+      : workload.kind === 'DaemonSet'
+        ? (workload.status?.desiredNumberScheduled ?? 0)
+        : 0;
+  const ready = pods.filter(({ status }) =>
+    status?.conditions?.some((each) => each.type === 'Ready' && each.status === 'True'),
+  ).length;
+  return { isReady: ready >= wanted, isCompleted: false, note: `${ready}/${wanted} ready, rolled back` };
 }
 
 function countOf(workload: Workload): Count {
@@ -105,6 +135,9 @@ interface Trouble {
 
 function troubleOf({ metadata, spec, status }: Pod): Trouble | undefined {
   const unplaced = status?.conditions?.find((each) => each.type === 'PodScheduled' && each.status === 'False');
+  const held = status?.conditions?.find(({ type }) => type === 'berth.dev/DependenciesReady');
+  if (unplaced?.reason === 'SchedulingGated' && held?.message !== undefined)
+    return { note: held.message, isHopeless: false };
   if (unplaced?.message !== undefined) return { note: unplaced.message, isHopeless: false };
   // Its node has refused it.
   if (status?.phase === 'Failed' && status.message !== undefined)

@@ -1,23 +1,25 @@
-import type { Stack } from '@berth/compose';
 import type { LiveObject } from '../commands/apply.ts';
 import { type ComparedObject, objectDiff, printDiff } from '../commands/object-difference.ts';
-import { contentVersions, hasNamespace, nameOf, objectsIn, surplusObjects, withContents } from './deploy.ts';
-import { withRunningImages } from './image-builds.ts';
-import { applyObject, manifestOf, type StackPlace } from './stack-objects.ts';
-import { liveServices } from './stack-view.ts';
+import { isVersion } from './content-versions.ts';
+import { knownNodes } from './image-survey.ts';
+import { applyObject, hasNamespace, manifestOf, nameOf, type StackPlace } from './stack-objects.ts';
+import { objectsIn, objectsOfNewStack, planStack } from './stack-plan.ts';
+import type { ReadStack } from './stack-project.ts';
+import { removals } from './stack-pruning.ts';
 
 /** `berth stack diff`: what `deploy` would change, as the server sees it. Exit code 1 when there is something. */
-export async function showChanges(place: StackPlace, stack: Stack): Promise<number> {
+export async function showChanges(
+  place: StackPlace,
+  read: ReadStack,
+  { registryAuth = true }: { readonly registryAuth?: boolean } = {},
+): Promise<number> {
   const { terminal } = place;
   if (!(await hasNamespace(place))) {
-    for (const object of objectsIn(stack)) terminal.line(`${nameOf(object, place)} is new`);
+    for (const object of objectsOfNewStack(read)) terminal.line(`${nameOf(object, place)} is new`);
     return 1;
   }
-  const versions = await contentVersions(place);
-  const services = withRunningImages(stack, await liveServices(place)).services.map((service) => ({
-    ...service,
-    workload: withContents(service.workload, versions),
-  }));
+  const plan = await planStack(place, read, { nodes: (await knownNodes(place)) ?? [], registryAuth });
+  if (plan === undefined) return 1;
   let changes = 0;
   const show = (title: string, before: LiveObject | undefined, after: LiveObject): void => {
     const [old, next] = [before, after].map((object) => (object === undefined ? undefined : comparable(object)));
@@ -25,11 +27,11 @@ export async function showChanges(place: StackPlace, stack: Stack): Promise<numb
     if (lines.length > 0) changes++;
     printDiff(terminal, lines);
   };
-  for (const object of objectsIn({ ...stack, services })) {
+  for (const object of objectsIn(plan).filter((each) => !isVersion(each))) {
     const { after, before, outcome } = await applyObject(place, manifestOf(object), { dryRun: true });
     if (outcome !== 'unchanged') show(nameOf(object, place), before, after);
   }
-  const surplus = await surplusObjects(place, stack);
+  const surplus = await removals(place, plan);
   for (const object of surplus) terminal.line(`${nameOf(object, place)} goes: it is not in the file`);
   return changes + surplus.length === 0 ? 0 : 1;
 }

@@ -1,4 +1,5 @@
 import { type Event, type Pod, resources } from '@berth/api';
+import { objectName } from '@berth/compose';
 import { type ApiClient, ApiFailure, isPassing } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';
 import { podPath } from '../client/pod-choice.ts';
@@ -53,9 +54,10 @@ async function lastComplaint(client: ApiClient, namespace: string, pod: string):
  */
 export async function stackLogs(
   given: StackPlace,
-  wanted: readonly string[],
+  names: readonly string[],
   options: StackLogsOptions,
 ): Promise<number> {
+  const wanted = names.map(objectName);
   const place = { ...given, client: given.client.patient(given.world) };
   const follower = new LogFollower(place, options);
   for (let isFirst = true; ; isFirst = false) {

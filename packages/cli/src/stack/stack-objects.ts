@@ -3,7 +3,7 @@ import { stackLabel } from '@berth/compose';
 import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure, type ApiRequest } from '../client/api-client.ts';
 import type { ManifestObject } from '../client/manifests.ts';
-import { pathOf, type ResourceInfo, type Target } from '../client/resources.ts';
+import { pathOf, qualifiedName, type ResourceInfo, type Target } from '../client/resources.ts';
 import { type Applied, applyOne, type LiveObject } from '../commands/apply.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
@@ -57,6 +57,27 @@ export function targetOfObject({ apiVersion, kind, metadata }: ManifestObject, n
   const known = kindOfObject(apiVersion, kind);
   if (known === undefined) throw new Error(`there is no kind ${kind} in ${apiVersion}`);
   return { resource: resourceOf(known), namespace: known.namespaced ? namespace : undefined, name: metadata.name };
+}
+
+/** `deployment.apps/web`. */
+export function nameOf(object: ApiObject, { namespace }: Pick<StackPlace, 'namespace'>): string {
+  const { name, resource } = targetOfObject(manifestOf(object), namespace);
+  return `${qualifiedName(resource)}/${name}`;
+}
+
+export async function hasNamespace({ client, namespace }: Pick<StackPlace, 'client' | 'namespace'>): Promise<boolean> {
+  return (await found(client, `/api/v1/namespaces/${namespace}`)) !== undefined;
+}
+
+/** The namespace of a stack: the one that is named, or else that of its name. A user without access to that gets the one of the current context. */
+export async function namespaceOf(client: ApiClient, stack: string, named: string | undefined): Promise<string> {
+  if (named !== undefined) return named;
+  const isAllowed = (namespace: string): Promise<boolean> =>
+    hasNamespace({ client, namespace }).then(
+      () => true,
+      (error: unknown) => !(error instanceof ApiFailure && error.code === 403),
+    );
+  return !(await isAllowed(stack)) && (await isAllowed(client.namespace)) ? client.namespace : stack;
 }
 
 /** All objects of a kind; those of one stack with `labelSelector`. */

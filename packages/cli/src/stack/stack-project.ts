@@ -1,8 +1,9 @@
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
-import { dirname, join, relative, resolve } from 'node:path';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { join, relative, resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { formatYaml } from '@berth/api';
 import {
+  type ClusterFacts,
   type FileKind,
   loadProject,
   Problems,
@@ -12,6 +13,7 @@ import {
   stackOf,
 } from '@berth/compose';
 import type { Terminal } from '../terminal/terminal.ts';
+import { measure } from './directory-copies.ts';
 
 /** Which compose files make a stack, and how they are read. */
 export interface ProjectFlags {
@@ -22,59 +24,71 @@ export interface ProjectFlags {
   readonly namespace?: string;
 }
 
-/** Looked for when no file is named, in this order. */
-const usualFiles = ['compose.yaml', 'compose.yml', 'docker-compose.yaml', 'docker-compose.yml'];
 const fileBytesMax = 16 * 1024 * 1024;
 const nameForm = /^[a-z0-9](?:[-a-z0-9]{0,51}[a-z0-9])?$/;
 
+/** A stack as its files alone describe it. */
+export interface ReadStack extends Stack {
+  /** Converts it again for a cluster. Undefined when that finds a refusal, which is printed. */
+  convertFor(cluster: ClusterFacts): Stack | undefined;
+}
+
+interface ReadOptions {
+  readonly hasLocalNodes: boolean;
+  /** No conversion for a cluster follows, so the warnings of this one are final. */
+  readonly isFinal?: boolean;
+}
+
 /**
- * The stack that the files describe, with its warnings printed. Undefined when anything in them cannot be served: everything of that kind is printed then, with its
- * place, and nothing has been touched.
+ * The stack that the files describe. Undefined when anything in them cannot be served: everything of that kind is printed then, with its place, and nothing
+ * has been touched. Warnings that may depend on the cluster are printed by `convertFor`.
  */
 export async function readStack(
   name: string,
   flags: ProjectFlags,
   terminal: Terminal,
-  { hasLocalNodes }: { readonly hasLocalNodes: boolean },
+  { hasLocalNodes, isFinal = false }: ReadOptions,
   input: AsyncIterable<Uint8Array> = process.stdin,
-): Promise<Stack | undefined> {
+): Promise<ReadStack | undefined> {
   checkStackName(name);
-  const files = flags.composeFile ?? foundFiles();
-  const typed = files.includes('-') ? await buffer(input) : undefined;
-  const problems = new Problems();
-  const port = projectFiles(typed);
-  const environment = new Map(
-    Object.entries({ ...process.env, COMPOSE_PROJECT_NAME: name }).flatMap(([key, value]) =>
-      value === undefined ? [] : [[key, value] as const],
-    ),
-  );
-  const request = {
-    files,
-    environment,
-    profiles: flags.profile ?? [],
-    ...(flags.envFile === undefined ? {} : { envFiles: flags.envFile }),
+  const { composeFile: files = [], envFile: envFiles, namespace = name, profile: profiles = [] } = flags;
+  const port = projectFiles(files.includes('-') ? await buffer(input) : undefined);
+  const variables: NodeJS.ProcessEnv = { ...process.env, COMPOSE_PROJECT_NAME: name };
+  const environment = { get: (key: string) => (Object.hasOwn(variables, key) ? variables[key] : undefined) };
+  const directory = resolve('.');
+  const convert = (cluster?: ClusterFacts): Stack | undefined => {
+    const problems = new Problems();
+    const project = loadProject(
+      { files, environment, profiles, directory, ...(envFiles && { envFiles }) },
+      port,
+      problems,
+    );
+    const stack = stackOf({
+      stack: name,
+      namespace,
+      project,
+      files: port,
+      problems,
+      directory,
+      hasLocalNodes,
+      ...(cluster && { cluster }),
+    });
+    const { refusals, warnings } = problems;
+    if (isFinal || cluster !== undefined || refusals.length > 0)
+      for (const problem of warnings) terminal.error(`Warning: ${problemText(problem)}`);
+    if (refusals.length === 0) return stack;
+    for (const problem of refusals) terminal.error(problemText(problem));
+    terminal.error(`berth: nothing was changed: ${refusals.length} of the above cannot be served`);
+    return undefined;
   };
-  const project = loadProject(request, port, problems);
-  const stack = stackOf({
-    stack: name,
-    namespace: flags.namespace ?? name,
-    project,
-    files: port,
-    problems,
-    directory: resolve('.'),
-    hasLocalNodes,
-  });
-  for (const problem of problems.warnings) terminal.error(`Warning: ${problemText(problem)}`);
-  for (const problem of problems.refusals) terminal.error(problemText(problem));
-  if (problems.refusals.length === 0) return stack;
-  terminal.error(`berth: nothing was changed: ${problems.refusals.length} of the above cannot be served`);
-  return undefined;
+  const stack = convert();
+  return stack === undefined ? undefined : { ...stack, convertFor: convert };
 }
 
 /** `berth stack convert`: the objects on standard output, in the order in which `deploy` makes them. */
 export async function convertStack(name: string, flags: ProjectFlags, terminal: Terminal): Promise<number> {
   // Whoever applies them may be anywhere.
-  const stack = await readStack(name, flags, terminal, { hasLocalNodes: false });
+  const stack = await readStack(name, flags, terminal, { hasLocalNodes: false, isFinal: true });
   if (stack === undefined) return 1;
   const objects = [...stack.shared, ...stack.services.map(({ workload }) => workload)];
   terminal.line(
@@ -97,22 +111,14 @@ export function checkStackName(name: string): void {
   throw new Error(`a stack is called by small letters, digits and hyphens${hint}; got "${name}"`);
 }
 
-/** The usual file of this folder or the nearest one above, with its override beside it. */
-function foundFiles(): readonly string[] {
-  for (let folder = resolve('.'); ; folder = dirname(folder)) {
-    const name = usualFiles.find((each) => existsSync(join(folder, each)));
-    if (name !== undefined) {
-      const path = folder === resolve('.') ? name : join(folder, name);
-      const override = path.replace(/\.(ya?ml)$/, '.override.$1');
-      return existsSync(override) ? [path, override] : [path];
-    }
-    if (folder === dirname(folder)) break;
-  }
-  throw new Error(`there is no ${usualFiles[0]} here: name the file with -c`);
-}
-
 function projectFiles(typed: Uint8Array | undefined): ProjectFiles {
+  const measured = new Map<string, ReturnType<typeof measure>>();
   return {
+    measure(path) {
+      const size = measured.get(path) ?? measure(path);
+      measured.set(path, size);
+      return size;
+    },
     read(path) {
       if (path === '-' && typed !== undefined) return typed;
       const facts = statSync(path, { throwIfNoEntry: false });

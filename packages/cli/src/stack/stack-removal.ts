@@ -2,10 +2,12 @@ import { resources } from '@berth/api';
 import { stackLabel } from '@berth/compose';
 import { ApiFailure } from '../client/api-client.ts';
 import { discover, pathOf, qualifiedName } from '../client/resources.ts';
-import { nameOf } from './deploy.ts';
+import { isForbidden } from '../image/node-images.ts';
+import { isVersion } from './content-versions.ts';
 import {
   beginRemoval,
   found,
+  nameOf,
   objectsOf,
   removeObject,
   replaceableKinds,
@@ -27,17 +29,19 @@ export async function removeStack(given: StackPlace, { volumes }: { readonly vol
   if (objects.length === 0 && !isOurs) throw new Error(`there is no stack ${stack} in the namespace ${namespace}`);
   const remove = async (object: StackObject): Promise<void> => {
     await removeObject(place, targetOfObject(object, namespace));
-    terminal.line(`${nameOf(object, place)} deleted`);
+    if (!isVersion(object)) terminal.line(`${nameOf(object, place)} deleted`);
   };
   // Claims are held by the pods that use them.
   const isClaim = ({ kind }: StackObject): boolean => kind === 'PersistentVolumeClaim';
   await Promise.all(objects.filter((object) => !isClaim(object)).map(remove));
   await Promise.all(objects.filter(isClaim).map(remove));
-  const claims = (await objectsOf(place, resources.persistentVolumeClaims)).filter((claim) => !isEnding(claim));
+  const claims = (await objectsOf(place, resources.persistentVolumeClaims, selectorOf(stack))).filter(
+    (claim) => !isEnding(claim),
+  );
   if (claims.length > 0 && !volumes) {
     const names = claims.map(({ metadata }) => metadata.name);
     terminal.line(
-      `volumes stay, with their data: ${names.join(', ')}; \`berth stack rm --volumes ${stack}\` deletes them`,
+      `volumes stay, with their data: ${names.join(', ')}; \`berth stack rm --volumes ${stack}${namespace === stack ? '' : ` -n ${namespace}`}\` deletes them`,
     );
   } else if (isOurs) await removeNamespace(place);
   return 0;
@@ -47,13 +51,18 @@ const namedMax = 5;
 
 async function removeNamespace(place: StackPlace): Promise<void> {
   const { client, namespace, terminal } = place;
+  const path = `/api/v1/namespaces/${namespace}`;
+  if (await beginRemoval(client, path, { dryRun: ['All'] }).then(() => false, isForbidden)) {
+    terminal.line(`namespace/${namespace} stays: you may not delete it`);
+    return;
+  }
   const left = await leftovers(place);
   if (left.length > 0) {
     const more = left.length > namedMax ? ` and ${left.length - namedMax} more` : '';
     terminal.line(`namespace/${namespace} stays: it still holds ${left.slice(0, namedMax).join(', ')}${more}`);
     return;
   }
-  await beginRemoval(client, `/api/v1/namespaces/${namespace}`);
+  await beginRemoval(client, path);
   terminal.line(`namespace/${namespace} deleted`);
 }
 

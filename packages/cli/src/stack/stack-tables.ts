@@ -1,6 +1,7 @@
 import { formatAge, podSummary, resources, type Service } from '@berth/api';
-import { stackLabel } from '@berth/compose';
+import { serviceLabel, stackLabel, type Workload } from '@berth/compose';
 import { pathOf } from '../client/resources.ts';
+import { isForbidden } from '../image/node-images.ts';
 import { cellText } from '../terminal/plain-text.ts';
 import { formatTable } from '../terminal/table.ts';
 import { serviceState } from './service-state.ts';
@@ -9,20 +10,28 @@ import { type LiveService, liveServices } from './stack-view.ts';
 
 type Whereabouts = Pick<StackPlace, 'client' | 'terminal' | 'world'>;
 
-/** `berth stack ls`: every stack of the cluster. */
-export async function listStacks({ client, terminal }: Whereabouts): Promise<number> {
-  const kinds = [resources.deployments, resources.daemonSets, resources.jobs];
+/** `berth stack ls`: the stacks of one namespace or of the cluster. A user who may not list all namespaces gets that of the current context. */
+export async function listStacks(
+  { client, terminal }: Whereabouts,
+  flags: { readonly namespace?: string } = {},
+): Promise<number> {
+  const workloadsIn = async (namespace: string | undefined): Promise<readonly StackObject[]> => {
+    const lists = [resources.deployments, resources.daemonSets, resources.jobs].map((kind) =>
+      client.json<{ readonly items: readonly StackObject[] }>({
+        path: pathOf(resourceOf(kind), namespace),
+        query: { labelSelector: stackLabel },
+      }),
+    );
+    return (await Promise.all(lists)).flatMap(({ items }) => items);
+  };
+  const workloads = await workloadsIn(flags.namespace).catch((error: unknown) => {
+    if (flags.namespace !== undefined || !isForbidden(error)) throw error;
+    return workloadsIn(client.namespace);
+  });
   const places = new Map<string, { readonly stack: string; readonly namespace: string }>();
-  for (const kind of kinds) {
-    const path = pathOf(resourceOf(kind), undefined);
-    const { items } = await client.json<{ readonly items: readonly StackObject[] }>({
-      path,
-      query: { labelSelector: stackLabel },
-    });
-    for (const { metadata } of items) {
-      const [stack = '', namespace = ''] = [metadata.labels?.[stackLabel], metadata.namespace];
-      places.set(`${namespace}/${stack}`, { stack, namespace });
-    }
+  for (const { metadata } of workloads) {
+    const [stack = '', namespace = ''] = [metadata.labels?.[stackLabel], metadata.namespace];
+    places.set(`${namespace}/${stack}`, { stack, namespace });
   }
   if (places.size === 0) {
     terminal.error('No stacks found');
@@ -49,7 +58,7 @@ export async function showStack(place: StackPlace): Promise<number> {
   const rows = [...services].map(([name, live]) => {
     const { note, phase } = stateOf(live);
     const image = live.workload.spec.template.spec?.containers.map((container) => container.image).join(', ') ?? '';
-    return [name, phase, note, portsOf(name, published), image].map(cellText);
+    return [name, phase, note, portsOf(live.workload, published), image].map(cellText);
   });
   for (const line of formatTable([['SERVICE', 'STATE', 'COPIES', 'PORTS', 'IMAGE'], ...rows])) terminal.line(line);
   const copies = [...services].flatMap(([name, { allPods }]) =>
@@ -77,16 +86,19 @@ function stateOf({ pods, workload }: LiveService): ReturnType<typeof serviceStat
   return serviceState(workload, pods);
 }
 
-function portsOf(service: string, published: readonly (StackObject & Service)[]): string {
-  return published
-    .filter(
-      ({ metadata, spec }) =>
-        metadata.name.startsWith(`${service}-`) && ['LoadBalancer', 'NodePort'].includes(spec.type ?? ''),
-    )
+function portsOf({ metadata, spec: { template } }: Workload, published: readonly (StackObject & Service)[]): string {
+  const everywhere = published
+    .filter(({ spec }) => spec.selector?.[serviceLabel] === metadata.name)
+    .filter(({ spec }) => ['LoadBalancer', 'NodePort'].includes(spec.type ?? ''))
     .flatMap(({ spec }) =>
       (spec.ports ?? []).map(
         ({ nodePort, port, targetPort }) => `${spec.type === 'NodePort' ? nodePort : port}→${targetPort}`,
       ),
-    )
-    .join(', ');
+    );
+  const onOwnNode = (template.spec?.containers ?? [])
+    .flatMap(({ ports = [] }) => ports)
+    .flatMap(({ containerPort, hostIP, hostPort }) =>
+      hostPort === undefined ? [] : [`${hostIP === undefined ? '' : `${hostIP}:`}${hostPort}→${containerPort}`],
+    );
+  return [...everywhere, ...onOwnNode].join(', ');
 }

@@ -1,43 +1,55 @@
-import { type DaemonSet, type Deployment, type Job, type Kind, type Pod, type ReplicaSet, resources } from '@berth/api';
+import {
+  type ControllerRevision,
+  type DaemonSet,
+  type Deployment,
+  deepEqual,
+  type Job,
+  type Kind,
+  type Pod,
+  type PodTemplateSpec,
+  type ReplicaSet,
+  resources,
+} from '@berth/api';
 import { serviceLabel, type Workload } from '@berth/compose';
 import { pathOf } from '../client/resources.ts';
+import { rollbackOf } from './service-state.ts';
 import { resourceOf, type StackPlace, selectorOf } from './stack-objects.ts';
 
 /** A service as it is in the cluster, by the name of its workload. */
 export interface LiveService {
   readonly workload: Workload;
-  /** Of its newest form; those of earlier ones tell nothing about it. */
+  /** Those of its present template or, after a rollback, those that replace them. */
   readonly pods: readonly Pod[];
   readonly allPods: readonly Pod[];
 }
 
-const revisionAnnotation = 'deployment.kubernetes.io/revision';
 const hashLabel = 'pod-template-hash';
+const revisionLabel = 'controller-revision-hash';
 
 export async function liveServices(
   place: Pick<StackPlace, 'client' | 'namespace' | 'stack'>,
 ): Promise<ReadonlyMap<string, LiveService>> {
-  const [deployments, daemonSets, jobs, replicaSets, pods] = await Promise.all([
+  const [deployments, daemonSets, jobs, replicaSets, revisions, pods] = await Promise.all([
     listOf<Deployment>(place, resources.deployments),
     listOf<DaemonSet>(place, resources.daemonSets),
     listOf<Job>(place, resources.jobs),
     listOf<ReplicaSet>(place, resources.replicaSets),
+    listOf<ControllerRevision>(place, resources.controllerRevisions),
     listOf<Pod>(place, resources.pods),
   ]);
   // Items of lists do not say their kind.
   const workloads: readonly Workload[] = [
-    ...deployments.map((each) => ({ ...each, kind: 'Deployment' as const })),
-    ...daemonSets.map((each) => ({ ...each, kind: 'DaemonSet' as const })),
-    ...jobs.map((each) => ({ ...each, kind: 'Job' as const })),
+    ...deployments.map((each) => ({ ...each, apiVersion: 'apps/v1', kind: 'Deployment' as const })),
+    ...daemonSets.map((each) => ({ ...each, apiVersion: 'apps/v1', kind: 'DaemonSet' as const })),
+    ...jobs.map((each) => ({ ...each, apiVersion: 'batch/v1', kind: 'Job' as const })),
   ];
   const services = new Map<string, LiveService>();
   for (const workload of workloads) {
     const { name = '' } = workload.metadata;
     const own = pods.filter(({ metadata }) => metadata.labels?.[serviceLabel] === name);
-    const hash = newestHash(replicaSets.filter(({ metadata }) => metadata.labels?.[serviceLabel] === name));
-    const isNew = ({ metadata }: Pod): boolean =>
-      workload.kind !== 'Deployment' || metadata.labels?.[hashLabel] === hash;
-    services.set(name, { workload, pods: own.filter(isNew), allPods: own });
+    const isPresent = presentPodTest(workload, { replicaSets, revisions });
+    const isRolledBack = rollbackOf(workload) !== undefined;
+    services.set(name, { workload, pods: own.filter((pod) => isPresent(pod) !== isRolledBack), allPods: own });
   }
   return services;
 }
@@ -54,7 +66,27 @@ async function listOf<T>(
   return items;
 }
 
-function newestHash(replicaSets: readonly ReplicaSet[]): string | undefined {
-  const revisionOf = ({ metadata }: ReplicaSet): number => Number(metadata.annotations?.[revisionAnnotation] ?? 0);
-  return replicaSets.toSorted((one, other) => revisionOf(other) - revisionOf(one))[0]?.metadata.labels?.[hashLabel];
+/** The controller may not have made a revision of the present template yet; then no pod is of it. */
+function presentPodTest(
+  { kind, metadata, spec, status }: Workload,
+  {
+    replicaSets,
+    revisions,
+  }: { readonly replicaSets: readonly ReplicaSet[]; readonly revisions: readonly ControllerRevision[] },
+): (pod: Pod) => boolean {
+  if (kind === 'Job') return () => true;
+  if (kind === 'Deployment') {
+    const present = replicaSets.filter((set) => deepEqual(comparable(set.spec.template), comparable(spec.template)));
+    return (pod) => present.some((set) => set.metadata.labels?.[hashLabel] === pod.metadata.labels?.[hashLabel]);
+  }
+  const [newest] = revisions
+    .filter((revision) => revision.metadata.labels?.[serviceLabel] === metadata.name)
+    .toSorted((one, other) => (one.revision < other.revision ? 1 : -1));
+  const isSeen = (status?.observedGeneration ?? 0) >= (metadata.generation ?? 0);
+  return (pod) => isSeen && pod.metadata.labels?.[revisionLabel] === newest?.metadata.labels?.[revisionLabel];
+}
+
+function comparable(template: PodTemplateSpec | undefined): unknown {
+  const { [hashLabel]: _hash, ...labels } = template?.metadata?.labels ?? {};
+  return [labels, template?.metadata?.annotations ?? {}, template?.spec];
 }

@@ -1,29 +1,58 @@
-import type { ComposeValue } from '../document/compose-value.ts';
+import type { ComposeValue, Origin } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
-import { isAbsolute, resolvePath } from '../syntax/file-path.ts';
-import { type ComposeService, type Conversion, objectName } from './object-parts.ts';
+import { hostPath, resolvePath } from '../syntax/file-path.ts';
+import { extraHosts } from './names.ts';
+import { type ComposeService, type Conversion, imageName } from './object-parts.ts';
 
 /** An image that is to be built before the stack is deployed. */
 export interface BuildPlan {
   /** As the file calls it, or `STACK-SERVICE`. */
   readonly image: string;
-  /** What `docker build` is told; the context comes last. */
+  /** The options of `docker build`. */
   readonly args: readonly string[];
   /** Dockerfile that stands in the compose file, for standard input. */
   readonly dockerfile: string | undefined;
-  /** False with `pull_policy: missing` and the like: an image that is there is taken. */
   readonly context: string;
+  /** Variables that `docker build` reads build secrets from; they may come from an env file. */
+  readonly environment: Readonly<Record<string, string>>;
 }
 
-/** Undefined for a service whose image is made elsewhere. */
-export function buildPlan(service: ComposeService, conversion: Conversion): BuildPlan | undefined {
+/** The builds of the services, each after those that it names with `service:NAME` in `additional_contexts`. */
+export function buildPlans(services: readonly ComposeService[], conversion: Conversion): readonly BuildPlan[] {
+  const plans = new Map<string, BuildPlan | undefined>();
+  const visit = (service: ComposeService, chain: readonly string[]): void => {
+    if (plans.has(service.name)) return;
+    for (const [, context = '', at] of service.fields.fields('build')?.pairs('additional_contexts') ?? []) {
+      const base = contextService(context, conversion);
+      if (base !== undefined && !chain.includes(base.name)) visit(base, [...chain, base.name]);
+      else if (context.startsWith('service:')) {
+        const why = base === undefined ? 'names no service of the file' : 'depends on this build in turn';
+        conversion.problems.refuse(at, `${context} ${why}`);
+      }
+    }
+    plans.set(service.name, buildPlan(service, conversion));
+  };
+  for (const service of services) visit(service, [service.name]);
+  return [...plans.values()].filter((plan) => plan !== undefined);
+}
+
+function contextService(context: string, { project }: Conversion): ComposeService | undefined {
+  const name = /^service:(.+)$/.exec(context)?.[1] ?? '';
+  const fields = project.services.get(name) ?? project.inactive.get(name);
+  return fields === undefined ? undefined : { name, fields };
+}
+
+function buildPlan(service: ComposeService, conversion: Conversion): BuildPlan | undefined {
   const build = service.fields.fields('build');
   if (build === undefined) return undefined;
-  const image = service.fields.text('image') ?? `${conversion.stack}-${objectName(service.name)}`;
-  const context = contextPath(build.at('context').source.folder, build.text('context') ?? '.');
+  const image = imageName(service, conversion);
+  const context = contextPath(build.at('context'), build.text('context') ?? '.', conversion);
   const inline = build.text('dockerfile_inline');
   const dockerfile = build.text('dockerfile');
-  const file = inline === undefined ? (dockerfile === undefined ? undefined : contextPath(context, dockerfile)) : '-';
+  // In a remote context, `docker build` looks for the file itself.
+  const named = dockerfile === undefined || isRemote(context) ? dockerfile : resolvePath(context, dockerfile);
+  const file = inline === undefined ? named : '-';
+  const environment: Record<string, string> = {};
   const args = [
     ...option('file', file),
     ...option('tag', image),
@@ -37,19 +66,23 @@ export function buildPlan(service: ComposeService, conversion: Conversion): Buil
     ...pairs('label', build, 'labels', conversion),
     ...build
       .pairs('additional_contexts')
-      .flatMap(([name, path = '', at]) => option('build-context', `${name}=${contextPath(at.source.folder, path)}`)),
-    ...build.pairs('extra_hosts').flatMap(([host, address = '']) => option('add-host', `${host}:${address}`)),
-    ...build.pairs('ssh').flatMap(([name, path]) => option('ssh', path === undefined ? name : `${name}=${path}`)),
+      .flatMap(([name, path = '', at]) => option('build-context', `${name}=${contextPath(at, path, conversion)}`)),
+    ...extraHosts(build).flatMap(({ address, host }) => option('add-host', `${host}:${address}`)),
+    ...build
+      .pairs('ssh')
+      .flatMap(([name, path, at]) =>
+        option('ssh', path ? `${name}=${hostPath(at, path, conversion.project.variables)}` : name),
+      ),
     ...repeated('cache-from', build, 'cache_from'),
     ...repeated('cache-to', build, 'cache_to'),
     ...repeated('allow', build, 'entitlements'),
     ...platform(build, service.fields),
     ...ulimits(build),
-    ...build.items('secrets').flatMap((secret) => option('secret', secretOf(secret, conversion))),
+    ...build.items('secrets').flatMap((secret) => option('secret', secretOf(secret, environment, conversion))),
     ...(build.flag('no_cache') === true ? ['--no-cache'] : []),
     ...(build.flag('pull') === true ? ['--pull'] : []),
   ];
-  return { image, args, dockerfile: inline, context };
+  return { image, args, dockerfile: inline, context, environment };
 }
 
 function option(name: string, value: string | undefined): readonly string[] {
@@ -84,18 +117,30 @@ function ulimits(build: Fields): readonly string[] {
   });
 }
 
-function secretOf(secret: Fields, { project }: Conversion): string | undefined {
+/** Adds the variable of the secret, if it has one, to `environment`. */
+function secretOf(secret: Fields, environment: Record<string, string>, { project }: Conversion): string | undefined {
   const source = secret.text('source') ?? '';
   const known = project.top.fields('secrets')?.fields(source);
   const file = known?.text('file');
   const variable = known?.text('environment');
   const id = `id=${secret.text('target') ?? source}`;
-  if (file !== undefined) return `${id},src=${contextPath(known?.at('file').source.folder ?? '.', file)}`;
-  if (variable !== undefined) return `${id},env=${variable}`;
-  return secret.refuse('source', `the file has no secrets.${source} with a file or a variable`);
+  if (known !== undefined && file !== undefined)
+    return `${id},src=${hostPath(known.at('file'), file, project.variables)}`;
+  if (variable === undefined)
+    return secret.refuse('source', `the file has no secrets.${source} with a file or a variable`);
+  const value = project.variables.get(variable);
+  if (value === undefined) return known?.refuse('environment', `the variable ${variable} is not set`);
+  environment[variable] = value;
+  return `${id},env=${variable}`;
 }
 
-/** Contexts may be addresses, and names such as `docker-image://alpine` or `service:base`. */
-function contextPath(folder: string, path: string): string {
-  return isAbsolute(path) || /^[a-z0-9+.-]+:|^git@/i.test(path) ? path : resolvePath(folder, path);
+/** A URL, a Git address, or a name such as `docker-image://alpine`. */
+function isRemote(context: string): boolean {
+  return /^[a-z0-9+.-]+:|^git@|^github\.com\//i.test(context);
+}
+
+function contextPath(at: Origin, context: string, conversion: Conversion): string {
+  const base = contextService(context, conversion);
+  if (base !== undefined) return `docker-image://${imageName(base, conversion)}`;
+  return isRemote(context) ? context : hostPath(at, context, conversion.project.variables);
 }

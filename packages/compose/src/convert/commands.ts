@@ -2,7 +2,7 @@ import type { Container, EnvVar, Lifecycle, LifecycleHandler } from '@berth/api'
 import { shown } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
 import { type ReadingContext, readEnvFile } from '../project/project-files.ts';
-import { isAbsolute, resolvePath } from '../syntax/file-path.ts';
+import { hostPath, isAbsolute } from '../syntax/file-path.ts';
 import { shellWords } from '../syntax/shell-words.ts';
 import { type ComposeService, type Conversion, literalText, present } from './object-parts.ts';
 
@@ -36,7 +36,7 @@ export function environmentOf({ fields }: ComposeService, conversion: Conversion
     if (path === undefined) continue;
     const at = item.at('path');
     const format = item.oneOf('format', ['raw']);
-    const request = { path: resolvePath(at.source.folder, path), at, isRaw: format === 'raw' };
+    const request = { path: hostPath(at, path, project.variables), at, isRaw: format === 'raw' };
     const known = { get: (name: string) => project.variables.get(name) ?? values.get(name) };
     const context: ReadingContext = { files, problems, variables: known };
     const isRequired = item.flag('required') ?? true;
@@ -68,23 +68,26 @@ function signalOf(fields: Fields): string | undefined {
   const signal = fields.text('stop_signal')?.toUpperCase();
   if (signal === undefined || signal === '') return undefined;
   if (/^\d+$/.test(signal))
-    return numberedSignals[Number(signal)] ?? fields.refuse('stop_signal', 'wanted the name of a signal');
+    return numberedSignal(Number(signal)) ?? fields.refuse('stop_signal', 'wanted the name of a signal');
   return signal.startsWith('SIG') ? signal : `SIG${signal}`;
 }
 
-const numberedSignals: Readonly<Record<number, string>> = {
-  1: 'SIGHUP',
-  2: 'SIGINT',
-  3: 'SIGQUIT',
-  9: 'SIGKILL',
-  10: 'SIGUSR1',
-  12: 'SIGUSR2',
-  15: 'SIGTERM',
-};
+/** Linux's signals from 1 to 31. */
+const signalNames =
+  'HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE ALRM TERM STKFLT CHLD CONT STOP TSTP TTIN TTOU URG XCPU XFSZ VTALRM PROF WINCH IO PWR SYS';
+
+/** Real-time signals are 34 to 64; systemd in a container stops on 37. */
+function numberedSignal(number: number): string | undefined {
+  if (number >= 34 && number < 50) return number === 34 ? 'SIGRTMIN' : `SIGRTMIN+${number - 34}`;
+  if (number >= 50 && number <= 64) return number === 64 ? 'SIGRTMAX' : `SIGRTMAX-${64 - number}`;
+  const name = signalNames.split(' ')[number - 1];
+  return name === undefined ? undefined : `SIG${name}`;
+}
 
 /** Must be absolute for a mount or a working folder. */
 export function checkContainerPath(fields: Fields, name: string): string | undefined {
   const path = fields.text(name);
   if (path === undefined || isAbsolute(path)) return path;
+  if (path === '' && name === 'working_dir') return undefined;
   return fields.refuse(name, `wanted an absolute path in the container, got ${JSON.stringify(path)}`);
 }

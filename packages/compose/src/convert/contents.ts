@@ -1,8 +1,16 @@
 import { base64Encode, type ConfigMap, type KeyToPath, type Secret, type Volume, type VolumeMount } from '@berth/api';
 import type { Fields } from '../document/fields.ts';
-import { baseName, isAbsolute, resolvePath } from '../syntax/file-path.ts';
+import { baseName, hostPath, isAbsolute } from '../syntax/file-path.ts';
 import { parseMode } from '../syntax/units.ts';
-import { annotationsOf, type ComposeService, type Conversion, metadataOf, objectName } from './object-parts.ts';
+import {
+  annotationsOf,
+  type ComposeService,
+  type Conversion,
+  givenName,
+  isExternal,
+  metadataOf,
+  objectName,
+} from './object-parts.ts';
 import type { VolumeSet } from './volume-set.ts';
 
 type Section = 'configs' | 'secrets';
@@ -17,15 +25,19 @@ const bytesMax = 1024 * 1024;
 const usualMode = 0o444;
 const secretsFolder = '/run/secrets';
 
-/** One object for each config and secret that is not there already. */
-export function contentObjects(conversion: Conversion): readonly (ConfigMap | Secret)[] {
+/** One object for each config and secret that is not external. One that no service uses may lack its file or variable, as in Compose. */
+export function contentObjects(
+  services: readonly ComposeService[],
+  conversion: Conversion,
+): readonly (ConfigMap | Secret)[] {
   const { problems, project } = conversion;
   return (['configs', 'secrets'] as const).flatMap((section) => {
     const members = project.top.fields(section);
+    const used = usedContents(section, services);
     return (members?.names ?? []).flatMap((name): readonly (ConfigMap | Secret)[] => {
       const member = members?.fields(name);
       if (member === undefined || isExternal(member)) return [];
-      const bytes = bytesOf(member, conversion);
+      const bytes = used.has(name) || !lacksSource(member, conversion) ? bytesOf(member, conversion) : undefined;
       if (bytes === undefined) return [];
       const content = contentOf(section, name, conversion);
       const annotations = annotationsOf(member.pairs('labels'), problems);
@@ -40,19 +52,23 @@ export function contentObjects(conversion: Conversion): readonly (ConfigMap | Se
   });
 }
 
-/** `external: true`, or the older form with a name. */
-export function isExternal(member: Fields): boolean {
-  return member.find('external')?.kind === 'map' || member.flag('external') === true;
-}
-
 export function contentOf(section: Section, name: string, { project }: Conversion): Content {
-  const member = project.top.fields(section)?.fields(name);
-  const external = member?.find('external')?.kind === 'map' ? member.fields('external')?.text('name') : undefined;
-  const named = external ?? member?.text('name') ?? name;
+  const named = givenName(name, project.top.fields(section)?.fields(name));
   return { objectName: objectName(named), key: named.replaceAll(/[^-._a-zA-Z0-9]/g, '-') };
 }
 
-function bytesOf(member: Fields, { files, problems, project }: Conversion): Uint8Array | undefined {
+/** The names of the configs or secrets that the services mount. */
+export function usedContents(section: Section, services: readonly ComposeService[]): ReadonlySet<string> {
+  return new Set(services.flatMap(({ fields }) => fields.items(section).flatMap((item) => item.text('source') ?? [])));
+}
+
+function lacksSource(member: Fields, { files, project: { variables } }: Conversion): boolean {
+  const [path, variable] = [member.text('file'), member.text('environment')];
+  if (variable !== undefined) return variables.get(variable) === undefined;
+  return path !== undefined && files.read(hostPath(member.at('file'), path, variables)) === undefined;
+}
+
+function bytesOf(member: Fields, { files, project }: Conversion): Uint8Array | undefined {
   const variable = member.text('environment');
   const path = member.text('file');
   const content = member.text('content');
@@ -64,10 +80,10 @@ function bytesOf(member: Fields, { files, problems, project }: Conversion): Uint
       : new TextEncoder().encode(value);
   }
   if (path === undefined) {
-    problems.refuse(member.value.at, 'wanted file, environment, content or external, got none of them');
+    member.problems.refuse(member.value.at, 'wanted file, environment, content or external, got none of them');
     return undefined;
   }
-  const bytes = files.read(resolvePath(member.at('file').source.folder, path));
+  const bytes = files.read(hostPath(member.at('file'), path, project.variables));
   if (bytes === undefined) return member.refuse('file', `there is no file ${path}`);
   if (bytes.length > bytesMax)
     return member.refuse('file', `${path} has ${bytes.length} bytes; at most ${bytesMax} are kept`);

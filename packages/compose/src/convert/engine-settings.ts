@@ -3,11 +3,12 @@ import type { Fields } from '../document/fields.ts';
 import { parseWhole } from '../syntax/units.ts';
 import type { Mounts } from './mounts.ts';
 
-/** `init`, `ulimits`, and the paths that files of the image fill: the annotation in which a pod says it. */
+/** The annotation for what Kubernetes has no field for: `init`, `ulimits`, user and group names, devices and the filling of volumes. */
 export function engineAnnotations(
   container: string,
   fields: Fields,
-  { devices, filled }: Pick<Mounts, 'devices' | 'filled'>,
+  { devices, filled, seeds }: Mounts,
+  names: Pick<EngineSettings, 'user' | 'group' | 'groups'>,
 ): Readonly<Record<string, string>> {
   const ulimits = limitsOf(fields);
   const settings: EngineSettings = {
@@ -15,6 +16,8 @@ export function engineAnnotations(
     ...(Object.keys(ulimits).length > 0 && { ulimits }),
     ...(filled.length > 0 && { fill: filled }),
     ...(devices.length > 0 && { devices }),
+    ...(Object.keys(seeds).length > 0 && { seeds }),
+    ...names,
   };
   return Object.keys(settings).length === 0 ? {} : { [engineSettingsKey(container)]: JSON.stringify(settings) };
 }

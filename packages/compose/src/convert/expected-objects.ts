@@ -1,8 +1,7 @@
-import { contentOf, isExternal } from './contents.ts';
-import type { ComposeService, Conversion } from './object-parts.ts';
-import { claimName } from './volume-sources.ts';
+import { contentOf, usedContents } from './contents.ts';
+import { type ComposeService, type Conversion, givenName, isExternal, objectName } from './object-parts.ts';
 
-/** Something that the file calls `external`: it has to be there before the stack is. */
+/** Something that the file calls `external`: the stack neither creates nor deletes it. */
 export interface ExpectedObject {
   readonly kind: 'ConfigMap' | 'Secret' | 'PersistentVolumeClaim';
   readonly name: string;
@@ -12,40 +11,59 @@ export interface ExpectedObject {
   readonly command: string;
 }
 
-/** What the services use of the external configs, secrets and volumes. */
-export function expectedObjects(
+export interface ExternalObjects {
+  /** Those that services use: they have to exist before the stack is deployed. */
+  readonly expected: readonly ExpectedObject[];
+  /** All, whether used or not. */
+  readonly external: readonly ExpectedObject[];
+}
+
+const kinds = { configs: 'ConfigMap', secrets: 'Secret', volumes: 'PersistentVolumeClaim' } as const;
+const sections = ['configs', 'secrets', 'volumes'] as const;
+
+/** `volumes` are the names of the volumes that services mount. */
+export function externalObjects(
   services: readonly ComposeService[],
   volumes: ReadonlySet<string>,
   conversion: Conversion,
-): readonly ExpectedObject[] {
+): ExternalObjects {
   const { namespace, project } = conversion;
-  const usedOf = (section: 'configs' | 'secrets'): readonly string[] =>
-    services.flatMap(({ fields }) => fields.items(section).flatMap((item) => item.text('source') ?? []));
-  const isOutside = (section: string, name: string): boolean => {
-    const member = project.top.fields(section)?.fields(name);
-    return member !== undefined && isExternal(member);
-  };
-  const contents = (['configs', 'secrets'] as const).flatMap((section) =>
-    [...new Set(usedOf(section))]
-      .filter((name) => isOutside(section, name))
-      .map((name): ExpectedObject => {
-        const { key, objectName } = contentOf(section, name, conversion);
-        const [kind, type] =
-          section === 'configs' ? (['ConfigMap', 'configmap'] as const) : (['Secret', 'secret generic'] as const);
-        const command = `kubectl -n ${namespace} create ${type} ${objectName} --from-file=${key}=FILE`;
-        return { kind, name: objectName, path: `${section}.${name}`, command };
-      }),
-  );
-  const claims = [...volumes]
-    .filter((name) => isOutside('volumes', name))
-    .map((name): ExpectedObject => {
-      const claim = claimName(name, project.top.fields('volumes')?.fields(name));
-      return {
-        kind: 'PersistentVolumeClaim',
-        name: claim,
-        path: `volumes.${name}`,
-        command: `kubectl -n ${namespace} apply -f CLAIM.yaml`,
-      };
+  const all = sections.flatMap((section) => {
+    const members = project.top.fields(section);
+    const used = section === 'volumes' ? volumes : usedContents(section, services);
+    return (members?.names ?? []).flatMap((name) => {
+      const member = members?.fields(name);
+      if (member === undefined || !isExternal(member)) return [];
+      const own = objectName(givenName(name, member));
+      const type = section === 'configs' ? 'configmap' : 'secret generic';
+      const action =
+        section === 'volumes'
+          ? 'apply -f CLAIM.yaml'
+          : `create ${type} ${own} --from-file=${contentOf(section, name, conversion).key}=FILE`;
+      const command = `kubectl -n ${namespace} ${action}`;
+      return [
+        { isUsed: used.has(name), object: { kind: kinds[section], name: own, path: `${section}.${name}`, command } },
+      ];
     });
-  return [...contents, ...claims];
+  });
+  return {
+    expected: all.flatMap(({ isUsed, object }) => (isUsed ? [object] : [])),
+    external: all.map(({ object }) => object),
+  };
+}
+
+/** Docker tells `my_data` from `my-data`, but object names do not: two such volumes would mix their data, and one of two such secrets would be lost. */
+export function checkDistinctNames({ problems, project }: Conversion): void {
+  for (const section of sections) {
+    const members = project.top.fields(section);
+    const seen = new Map<string, { readonly name: string; readonly given: string }>();
+    for (const name of members?.names ?? []) {
+      const given = givenName(name, members?.fields(name));
+      const other = seen.get(objectName(given)) ?? { name, given };
+      seen.set(objectName(given), other);
+      if (other.given === given || members === undefined) continue;
+      const clash = `${other.name} and ${name} would both be the ${kinds[section]} ${objectName(given)}`;
+      problems.refuse(members.at(name), `${clash}: give one of them another \`name\``);
+    }
+  }
 }

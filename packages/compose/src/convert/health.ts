@@ -1,27 +1,46 @@
 import type { Container, Probe } from '@berth/api';
 import { shown } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
+import type { ImageFacts } from './cluster-facts.ts';
 import { commandOf } from './commands.ts';
 
 /** Docker's defaults, which 0 means too. */
 const usual = { interval: 30, timeout: 30, retries: 3, startInterval: 5, startPeriod: 0 };
 
+/** What is known of the image of a service, and whether another service waits for this one to be healthy. */
+export interface HealthContext {
+  readonly image: ImageFacts | undefined;
+  readonly isAwaited: boolean;
+}
+
 /**
  * A health check as three probes. The first one asks often until the container is well, for as long as `start_period` and the retries allow; after that
- * one that fails takes the copy out of its service and restarts it.
+ * one that fails takes the copy out of its service and restarts it. Docker only reports the result of the image's own `HEALTHCHECK`, so that one is used
+ * only where the file relies on it.
  */
-export function probesOf(fields: Fields): Pick<Container, 'startupProbe' | 'readinessProbe' | 'livenessProbe'> {
+export function probesOf(
+  fields: Fields,
+  { image, isAwaited }: HealthContext,
+): Pick<Container, 'startupProbe' | 'readinessProbe' | 'livenessProbe'> {
   const check = fields.fields('healthcheck');
-  const command = check === undefined || check.flag('disable') === true ? undefined : testOf(check);
-  if (check === undefined || command === undefined) return {};
-  const seconds = (name: string, otherwise: number): number => Math.ceil(check.seconds(name) || otherwise);
-  const interval = seconds('interval', usual.interval);
-  const retries = check.whole('retries') || usual.retries;
-  const startInterval = Math.min(interval, seconds('start_interval', usual.startInterval));
-  const startSeconds = seconds('start_period', usual.startPeriod) + interval * retries;
+  if (check === undefined && !isAwaited) return {};
+  const inherited = image?.healthcheck;
+  const hasTest = check?.has('test') === true;
+  const isDisabled = check?.flag('disable') === true;
+  const command = isDisabled ? undefined : hasTest ? testOf(check) : commandOfTest(inherited?.test ?? []);
+  if (command === undefined) {
+    if (!hasTest && !isDisabled) warnOfMissingCheck(fields, { image, isAwaited });
+    return {};
+  }
+  const seconds = (name: string, key: Exclude<keyof typeof usual, 'retries'>): number =>
+    Math.ceil(check?.seconds(name) || inherited?.[key] || usual[key]);
+  const interval = seconds('interval', 'interval');
+  const retries = check?.whole('retries') || inherited?.retries || usual.retries;
+  const startInterval = Math.min(interval, seconds('start_interval', 'startInterval'));
+  const startSeconds = seconds('start_period', 'startPeriod') + interval * retries;
   const common: Probe = {
     exec: { command },
-    timeoutSeconds: seconds('timeout', usual.timeout),
+    timeoutSeconds: seconds('timeout', 'timeout'),
   };
   const steady: Probe = { ...common, periodSeconds: interval, failureThreshold: retries };
   return {
@@ -35,24 +54,23 @@ export function probesOf(fields: Fields): Pick<Container, 'startupProbe' | 'read
   };
 }
 
+function warnOfMissingCheck(fields: Fields, { image, isAwaited }: HealthContext): void {
+  const why = image === undefined ? 'the HEALTHCHECK of the image is not known' : 'the image has no HEALTHCHECK';
+  const effect = isAwaited ? 'services that wait for `service_healthy` start once this one runs' : 'nothing is checked';
+  fields.warn('healthcheck', `the file has no test and ${why}: ${effect}`);
+}
+
 function testOf(check: Fields): readonly string[] | undefined {
   const test = check.find('test');
-  // Without one it changes the settings of a check that only the image knows.
-  if (test === undefined) {
-    check.warn('test', 'without effect: health checks of images are not run; name the command here');
-    return undefined;
-  }
-  if (test.kind === 'text') return test.text === '' ? undefined : ['/bin/sh', '-c', test.text];
-  const [how = '', ...words] = commandOf(check, 'test') ?? [];
-  switch (how) {
-    case 'NONE':
-    case '':
-      return undefined;
-    case 'CMD':
-      return words.length > 0 ? words : check.refuse('test', 'wanted a command behind CMD, got nothing');
-    case 'CMD-SHELL':
-      return ['/bin/sh', '-c', words.join(' ')];
-    default:
-      return check.refuse('test', `wanted a list that begins with CMD, CMD-SHELL or NONE, got ${shown(test)}`);
-  }
+  if (test?.kind === 'text') return test.text === '' ? undefined : commandOfTest(['CMD-SHELL', test.text]);
+  const words = commandOf(check, 'test') ?? [];
+  const [how = 'NONE'] = words;
+  if (how === 'CMD' && words.length === 1) return check.refuse('test', 'wanted a command behind CMD, got nothing');
+  if (['', 'NONE', 'CMD', 'CMD-SHELL'].includes(how)) return commandOfTest(words);
+  return check.refuse('test', `wanted a list that begins with CMD, CMD-SHELL or NONE, got ${shown(test)}`);
+}
+
+function commandOfTest([how, ...words]: readonly string[]): readonly string[] | undefined {
+  if (words.length === 0) return undefined;
+  return how === 'CMD' ? words : how === 'CMD-SHELL' ? ['/bin/sh', '-c', words.join(' ')] : undefined;
 }

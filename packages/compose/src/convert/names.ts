@@ -1,7 +1,14 @@
-import type { Service } from '@berth/api';
+import { dnsAliasesAnnotation, isDnsAlias, type Service } from '@berth/api';
 import type { Origin } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
-import { type ComposeService, type Conversion, labelsOf, metadataOf, objectName } from './object-parts.ts';
+import {
+  type ComposeService,
+  type Conversion,
+  labelsOf,
+  metadataOf,
+  objectName,
+  serviceObjectName,
+} from './object-parts.ts';
 import { knownPorts } from './ports.ts';
 
 interface Name {
@@ -9,57 +16,81 @@ interface Name {
   readonly at: Origin;
 }
 
-/** One name and whose it is. */
-interface Claimed {
-  readonly owner: string;
-  readonly service: Service;
-}
+/** In `extra_hosts`: the address of the machine that the container runs on. */
+export const hostGateway = 'host-gateway';
+/** The name under which every node answers with its own address. */
+const nodeName = 'host.docker.internal';
 
 /**
  * The names by which services find each other: their own, those of their containers, host names, and the aliases of networks and links. As in Compose
- * a name leads to the copies themselves, at any port; with `endpoint_mode: vip` to one address that stays.
+ * a name leads to the replicas themselves, at any port; with `endpoint_mode: vip` to one address that stays. A name that a Service cannot have, such as
+ * one with dots, and a name that several services share, becomes a DNS alias of the service's own Service.
  */
 export function nameServices(
   services: readonly ComposeService[],
   selectorOf: (service: ComposeService) => Readonly<Record<string, string>>,
   conversion: Conversion,
 ): readonly Service[] {
-  const names = new Map<string, Claimed>();
-  const add = (service: ComposeService, { at, text }: Name, isOwn: boolean): void => {
+  const { problems } = conversion;
+  const owners = new Map<string, ComposeService>();
+  const aliases = new Map(services.map((service) => [service, new Set<string>()]));
+  const add = (service: ComposeService, { at, text }: Name): void => {
     const name = objectName(text);
-    const isFitting = !text.includes('.') && /^[a-z]/.test(name);
-    if (!isFitting && !isOwn) {
-      conversion.problems.warn(at, `without effect: ${text} cannot be a name within the cluster`);
-      return;
-    }
-    const taken = names.get(name);
-    if (taken !== undefined) {
-      if (taken.owner !== service.name && isOwn) {
-        conversion.problems.refuse(at, `${taken.owner} and ${service.name} both go by the name ${name}`);
-      } else if (taken.owner !== service.name) {
-        conversion.problems.warn(at, `without effect: the name ${name} leads to ${taken.owner}`);
-      }
-      return;
-    }
-    if (!isFitting) conversion.problems.warn(at, `others find this service as ${safeName(name)}`);
-    const object = nameService(safeName(name), service, selectorOf(service), conversion);
-    names.set(name, { owner: service.name, service: object });
+    const owner = owners.get(name);
+    const isFitting = /^[\w-]+$/.test(text) && name === serviceObjectName(text);
+    if (isFitting && owner === undefined) owners.set(name, service);
+    else if (isFitting && owner === service) return;
+    else if (isDnsAlias(text.toLowerCase())) aliases.get(service)?.add(text.toLowerCase());
+    else problems.warn(at, `without effect: ${text} is not a valid host name`);
   };
-  for (const service of services) add(service, { text: service.name, at: service.fields.value.at }, true);
-  for (const service of services) for (const name of aliasesOf(service)) add(service, name, false);
   for (const service of services) {
-    for (const { at, text } of service.fields.texts('links')) {
+    const name = serviceObjectName(service.name);
+    const other = owners.get(name);
+    if (other === undefined) owners.set(name, service);
+    else problems.refuse(service.fields.value.at, `${other.name} and ${service.name} both go by the name ${name}`);
+  }
+  for (const service of services)
+    for (const name of [{ text: service.name, at: service.fields.value.at }, ...aliasesOf(service)]) add(service, name);
+  // Services of other profiles may be running, and keep the names that they link to.
+  for (const fields of [...services.map((service) => service.fields), ...conversion.project.inactive.values()]) {
+    for (const { at, text } of fields.texts('links')) {
       const [target = '', alias = target] = text.split(':');
       const other = services.find((each) => each.name === target);
-      if (other === undefined) conversion.problems.refuse(at, `the file has no service ${target}`);
-      else add(other, { text: alias, at }, false);
+      if (other !== undefined) add(other, { text: alias, at });
     }
   }
-  return [...names.values()].map(({ service }) => service);
+  const named = [...owners].map(([name, service]) => {
+    const own = name === serviceObjectName(service.name) ? [...(aliases.get(service) ?? [])] : [];
+    return withAliases(nameService(name, service, selectorOf(service), conversion), own);
+  });
+  return [...named, ...gatewayService(services, conversion)];
 }
 
-function safeName(name: string): string {
-  return /^[a-z]/.test(name) ? name : `s-${name}`;
+function withAliases(service: Service, aliases: readonly string[]): Service {
+  if (aliases.length === 0) return service;
+  return { ...service, metadata: { ...service.metadata, annotations: { [dnsAliasesAnnotation]: aliases.join(',') } } };
+}
+
+/** Every address of every host in `extra_hosts`. */
+export function extraHosts(fields: Fields): readonly { readonly host: string; readonly address: string }[] {
+  const hosts = fields.fields('extra_hosts');
+  return (hosts?.names ?? []).flatMap((host) =>
+    (hosts?.texts(host) ?? []).map(({ text }) => ({
+      host: host.trim(),
+      address: text.trim().replace(/^\[(.*)\]$/, '$1'),
+    })),
+  );
+}
+
+/** The address of the node is not known in advance, so names for `host-gateway` are aliases of the name that nodes answer with it. */
+function gatewayService(services: readonly ComposeService[], conversion: Conversion): readonly Service[] {
+  const hosts = services
+    .flatMap(({ fields }) => extraHosts(fields))
+    .flatMap(({ address, host }) => (address === hostGateway && host !== nodeName ? [host.toLowerCase()] : []));
+  if (hosts.length === 0) return [];
+  const metadata = metadataOf(conversion, serviceObjectName(`${conversion.stack.slice(0, 48)}-${hostGateway}`));
+  const spec = { type: 'ExternalName', externalName: nodeName };
+  return [withAliases({ apiVersion: 'v1', kind: 'Service', metadata, spec }, [...new Set(hosts)])];
 }
 
 function aliasesOf({ fields }: ComposeService): readonly Name[] {
@@ -70,8 +101,9 @@ function aliasesOf({ fields }: ComposeService): readonly Name[] {
 
 function nameIn(fields: Fields, key: string): readonly Name[] {
   const text = fields.text(key) ?? '';
-  // The first part is what others call a host within its own domain.
-  return text === '' ? [] : [{ text: key === 'hostname' ? (text.split('.')[0] ?? '') : text, at: fields.at(key) }];
+  // A host name with a domain is found by its first part too.
+  const texts = key === 'hostname' ? [text.split('.')[0] ?? '', text] : [text];
+  return text === '' ? [] : [...new Set(texts)].map((each) => ({ text: each, at: fields.at(key) }));
 }
 
 function nameService(

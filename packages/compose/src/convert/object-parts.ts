@@ -4,6 +4,7 @@ import type { Fields } from '../document/fields.ts';
 import type { Problems } from '../document/problems.ts';
 import type { Project } from '../project/load-project.ts';
 import type { ProjectFiles } from '../project/project-files.ts';
+import type { ClusterFacts } from './cluster-facts.ts';
 
 /** On everything that a stack is made of: names the stack. */
 export const stackLabel = 'berth.dev/stack';
@@ -22,6 +23,8 @@ export interface Conversion {
   readonly directory: string;
   /** Whether nodes see the files of this machine, or need copies. */
   readonly hasLocalNodes: boolean;
+  /** Absent when the objects are only printed. */
+  readonly cluster?: ClusterFacts;
 }
 
 /** One service of the project, and its name in the file. */
@@ -48,6 +51,28 @@ export function objectName(name: string): string {
     .replaceAll(/[^a-z0-9-]/g, '-')
     .replaceAll(/^-+|-+$/g, '');
   return plain.slice(0, nameMax).replace(/-+$/, '');
+}
+
+/** `external: true`, or the older form with a name. */
+export function isExternal(member: Fields): boolean {
+  return member.find('external')?.kind === 'map' || member.flag('external') === true;
+}
+
+/** The name that Docker would know a volume, config or secret by, without the prefix of the project. */
+export function givenName(name: string, member: Fields | undefined): string {
+  const external = member?.find('external')?.kind === 'map' ? member.fields('external')?.text('name') : undefined;
+  return external ?? member?.text('name') ?? name;
+}
+
+/** The name of a Service must start with a letter. */
+export function serviceObjectName(name: string): string {
+  const plain = objectName(name);
+  return /^[a-z]/.test(plain) ? plain : objectName(`s-${plain}`);
+}
+
+/** The image of a service as the file names it; `STACK-SERVICE` for one that is built without a name. */
+export function imageName({ fields, name }: ComposeService, { stack }: Pick<Conversion, 'stack'>): string {
+  return fields.text('image') ?? (fields.has('build') ? `${stack}-${objectName(name)}` : '');
 }
 
 export function labelsOf({ stack }: Conversion, service?: string): Readonly<Record<string, string>> {

@@ -1,17 +1,27 @@
-import type { ConfigMap, Container, HostAlias, PodDNSConfig, PodSpec, PodTemplateSpec } from '@berth/api';
+import type { Container, HostAlias, PodDNSConfig, PodSpec, PodTemplateSpec } from '@berth/api';
 import type { Fields } from '../document/fields.ts';
 import { readEnvFile } from '../project/project-files.ts';
-import { resolvePath } from '../syntax/file-path.ts';
+import { hostPath } from '../syntax/file-path.ts';
 import { checkContainerPath, entryOf, environmentOf, lifecycleOf } from './commands.ts';
 import { contentMounts } from './contents.ts';
 import { engineAnnotations } from './engine-settings.ts';
 import { probesOf } from './health.ts';
 import { mountsOf } from './mounts.ts';
-import { annotationsOf, type ComposeService, type Conversion, labelsOf, objectName, present } from './object-parts.ts';
+import { extraHosts, hostGateway } from './names.ts';
+import {
+  annotationsOf,
+  type ComposeService,
+  type Conversion,
+  imageName,
+  labelsOf,
+  objectName,
+  present,
+} from './object-parts.ts';
 import { placementOf } from './placement.ts';
 import { containerPorts } from './ports.ts';
 import { resourcesOf } from './resources.ts';
-import { podSecurityOf, securityOf } from './security.ts';
+import { accountNames, podSecurityOf, securityOf } from './security.ts';
+import type { StackStorage } from './stack-storage.ts';
 import { VolumeSet } from './volume-set.ts';
 
 /** A service, and those that share its network: they are one pod. */
@@ -20,48 +30,51 @@ export interface PodGroup {
   readonly members: readonly ComposeService[];
 }
 
-export interface PodOutcome {
-  readonly template: PodTemplateSpec;
-  /** Names of volumes of the project that it mounts. */
-  readonly volumes: readonly string[];
-  /** Copies of files that its pods mount. */
-  readonly objects: readonly ConfigMap[];
+/** What the conversion of a pod needs to know of the other services. */
+export interface PodContext {
+  readonly storage: StackStorage;
+  /** Services that others wait for with `service_healthy`. */
+  readonly awaitedHealthy: ReadonlySet<string>;
+  /** Images that the stack builds. */
+  readonly built: ReadonlySet<string>;
 }
 
 /** Docker's own. */
 const usualGraceSeconds = 10;
+const nameserversMax = 3;
 
-/** The copies of a service as pods. `imageOf` knows the images that are built. */
-export function podTemplate(
-  { main, members }: PodGroup,
-  conversion: Conversion,
-  imageOf: (service: ComposeService) => string,
-): PodOutcome {
+/** The pod of a service and of those that share its network. */
+export function podTemplate({ main, members }: PodGroup, context: PodContext): PodTemplateSpec {
+  const { awaitedHealthy, built, storage } = context;
+  const { conversion } = storage;
+  const { images, pullSecret, references } = conversion.cluster ?? {};
+  const services = [main, ...members];
   const volumes = new VolumeSet();
-  const named: string[] = [];
-  const objects: ConfigMap[] = [];
   const annotations: Record<string, string> = {};
-  const containers = [main, ...members].map((service): Container => {
+  const containers = services.map((service): Container => {
     const { fields } = service;
-    const folders = mountsOf(service, conversion, volumes);
-    named.push(...folders.named);
-    objects.push(...folders.objects);
+    const folders = mountsOf(service, storage, volumes);
     const mounts = [...folders.mounts, ...contentMounts(service, conversion, volumes)];
     const env = environmentOf(service, conversion);
-    const ports = containerPorts(service);
+    const ports = containerPorts(service, conversion);
     const name = objectName(service.name);
-    Object.assign(annotations, ownAnnotations(service, conversion), engineAnnotations(name, fields, folders));
+    const image = imageName(service, conversion);
+    if (image === '') conversion.problems.refuse(fields.value.at, 'wanted image or build, got neither');
+    const settings = engineAnnotations(name, fields, folders, accountNames(fields, { isMain: service === main }));
+    Object.assign(annotations, ownAnnotations(service, conversion), folders.annotations, settings);
+    const policy = pullPolicyOf(fields);
     return present({
       name,
-      image: imageOf(service),
-      imagePullPolicy: pullPolicyOf(fields),
+      image: references?.get(image) ?? image,
+      // A built image is named by its content, and may be in no registry.
+      imagePullPolicy: policy === 'Always' && built.has(image) ? 'IfNotPresent' : policy,
       ...entryOf(fields),
       workingDir: checkContainerPath(fields, 'working_dir'),
       env: env.length === 0 ? undefined : env,
       ports: ports.length === 0 ? undefined : ports,
       resources: resourcesOf(fields),
       volumeMounts: mounts.length === 0 ? undefined : mounts,
-      ...probesOf(fields),
+      ...probesOf(fields, { image: images?.get(image), isAwaited: awaitedHealthy.has(service.name) }),
       lifecycle: lifecycleOf(fields),
       securityContext: securityOf(fields, conversion),
       stdin: fields.flag('stdin_open') === true ? true : undefined,
@@ -74,11 +87,16 @@ export function podTemplate(
     // Applications of Compose files know nothing of the API; variables for every service would only get in their way.
     automountServiceAccountToken: false,
     enableServiceLinks: false,
-    terminationGracePeriodSeconds: Math.ceil(main.fields.seconds('stop_grace_period') ?? usualGraceSeconds),
+    terminationGracePeriodSeconds: Math.ceil(
+      Math.max(...services.map(({ fields }) => fields.seconds('stop_grace_period') ?? usualGraceSeconds)),
+    ),
+    imagePullSecrets: services.some((service) => pullSecret?.images.has(imageName(service, conversion)))
+      ? [{ name: pullSecret?.name ?? '' }]
+      : undefined,
     hostname: hostnameOf(main.fields),
     hostAliases: hostAliasesOf(main.fields),
-    ...namespacesOf(main.fields),
-    ...processesOf([main, ...members]),
+    ...namespacesOf(main.fields, services),
+    ...processesOf(services),
     ...dnsOf(main.fields),
     securityContext: podSecurityOf(main.fields),
     ...placementOf(main, conversion),
@@ -89,14 +107,14 @@ export function podTemplate(
     labels: labelsOf(conversion, main.name),
     ...(Object.keys(annotations).length > 0 && { annotations }),
   };
-  return { template: { metadata, spec }, volumes: named, objects };
+  return { metadata, spec };
 }
 
 function ownAnnotations({ fields }: ComposeService, conversion: Conversion): Readonly<Record<string, string>> {
   const { files, problems, project } = conversion;
   const ofFiles = fields.texts('label_file').flatMap(({ at, text }) => {
     const context = { files, problems, variables: project.variables };
-    const labels = readEnvFile({ path: resolvePath(at.source.folder, text), at }, context);
+    const labels = readEnvFile({ path: hostPath(at, text, project.variables), at }, context);
     return [...labels].map(([name, value]) => [name, value, at] as const);
   });
   return annotationsOf([...ofFiles, ...fields.pairs('labels'), ...fields.pairs('annotations')], problems);
@@ -106,10 +124,18 @@ function ownAnnotations({ fields }: ComposeService, conversion: Conversion): Rea
 function pullPolicyOf(fields: Fields): string {
   const policy = fields.text('pull_policy') ?? '';
   if (policy === 'always' || policy === 'never') return policy === 'always' ? 'Always' : 'Never';
-  if (!['', 'missing', 'if_not_present', 'build'].includes(policy)) {
-    fields.refuse('pull_policy', `wanted always, missing, never or build, got ${JSON.stringify(policy)}`);
+  if (!['', 'missing', 'if_not_present', 'build'].includes(policy) && !isRefreshed(fields)) {
+    fields.refuse(
+      'pull_policy',
+      `wanted always, missing, never, build, daily, weekly or every_DURATION, got ${JSON.stringify(policy)}`,
+    );
   }
   return 'IfNotPresent';
+}
+
+/** Whether a deploy asks the registry for a newer image. The periodic policies do so at every deploy. */
+export function isRefreshed(fields: Fields): boolean {
+  return /^(?:always|refresh|daily|weekly|every_(?:\d+[wdhms])+)$/.test(fields.text('pull_policy') ?? '');
 }
 
 function hostnameOf(fields: Fields): string | undefined {
@@ -122,25 +148,19 @@ function hostnameOf(fields: Fields): string | undefined {
 
 function hostAliasesOf(fields: Fields): readonly HostAlias[] | undefined {
   const names = new Map<string, string[]>();
-  for (const [host, address = '', at] of fields.pairs('extra_hosts')) {
-    const ip = address.trim().replace(/^\[(.*)\]$/, '$1');
-    if (ip === 'host-gateway') {
-      if (host !== 'host.docker.internal')
-        fields.problems.refuse(at, 'not served: host-gateway under another name than host.docker.internal');
-      continue;
-    }
-    names.set(ip, [...(names.get(ip) ?? []), host.trim()]);
-  }
+  for (const { address, host } of extraHosts(fields))
+    if (address !== hostGateway) names.set(address, [...(names.get(address) ?? []), host]);
   return names.size === 0 ? undefined : [...names].map(([ip, hostnames]) => ({ ip, hostnames }));
 }
 
 /** What the pod shares with its node, without processes. */
-function namespacesOf(fields: Fields): Partial<PodSpec> {
+function namespacesOf(fields: Fields, group: readonly ComposeService[]): Partial<PodSpec> {
   const [network, ipc] = ['network_mode', 'ipc'].map((name) => fields.text(name) ?? '');
   if (!['', 'bridge', 'default', 'host'].includes(network ?? '')) {
     fields.refuse('network_mode', `not served: ${network}; host, bridge and service:NAME are`);
   }
-  if (!['', 'host', 'private', 'shareable'].includes(ipc ?? '')) fields.refuse('ipc', `not served: ${ipc}; host is`);
+  if (!['', 'host', 'private', 'shareable', 'none'].includes(ipc ?? '') && !sharedService(ipc ?? '', group))
+    fields.refuse('ipc', `not served: ${ipc}; host is, and service:NAME of one with the same network`);
   return {
     ...(network === 'host' && { hostNetwork: true, dnsPolicy: 'ClusterFirstWithHostNet' }),
     ...(ipc === 'host' && { hostIPC: true }),
@@ -170,7 +190,13 @@ export function sharedService(text: string, services: readonly ComposeService[])
 
 function dnsOf(fields: Fields): Pick<PodSpec, 'dnsConfig'> {
   const texts = (name: string): readonly string[] => fields.texts(name).map(({ text }) => text);
-  const [nameservers, searches] = [texts('dns'), texts('dns_search').filter((domain) => domain !== '.')];
+  const [servers, searches] = [[...new Set(texts('dns'))], texts('dns_search').filter((domain) => domain !== '.')];
+  if (servers.length > nameserversMax)
+    fields.warn(
+      'dns',
+      `without effect: ${servers.slice(nameserversMax).join(', ')}; a pod has at most ${nameserversMax}`,
+    );
+  const nameservers = servers.slice(0, nameserversMax);
   const options = texts('dns_opt').map((option) => {
     const [name = '', value] = option.split(':');
     return value === undefined ? { name } : { name, value };

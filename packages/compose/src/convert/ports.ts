@@ -1,7 +1,7 @@
-import type { ContainerPort, Service, ServicePort } from '@berth/api';
+import { type ContainerPort, podTemplateHash, type Service, type ServicePort } from '@berth/api';
 import type { Fields } from '../document/fields.ts';
 import { parseRange } from '../syntax/port-mapping.ts';
-import { type ComposeService, type Conversion, metadataOf, objectName, present } from './object-parts.ts';
+import { type ComposeService, type Conversion, metadataOf, present, serviceObjectName } from './object-parts.ts';
 
 type Protocol = 'TCP' | 'UDP' | 'SCTP';
 
@@ -20,13 +20,18 @@ interface PublishedPort {
 const everywhere: ReadonlySet<string> = new Set(['', '0.0.0.0', '::']);
 
 function publishedPorts(fields: Fields): readonly PublishedPort[] {
-  return fields.items('ports').flatMap((port): readonly PublishedPort[] => {
+  const items = fields.items('ports');
+  return items.flatMap((port): readonly PublishedPort[] => {
     const target = portOf(port, 'target');
     if (target === undefined) return [];
     const hostIp = port.text('host_ip') ?? '';
     const isEverywhere = everywhere.has(hostIp);
     if (!isEverywhere && hostIp.includes(':')) {
-      port.refuse('host_ip', `not served: IPv6 addresses such as ${hostIp}`);
+      const isSame = (other: Fields): boolean =>
+        ['target', 'published'].every((key) => other.text(key) === port.text(key));
+      const hasIpv4 = items.some((other) => isSame(other) && !other.text('host_ip')?.includes(':'));
+      if (hasIpv4) port.warn('host_ip', `without effect: the port is open at its IPv4 address only, not at ${hostIp}`);
+      else port.refuse('host_ip', `not served: IPv6 addresses such as ${hostIp}`);
       return [];
     }
     return [
@@ -57,7 +62,10 @@ function protocolOf(port: Fields): Protocol {
 }
 
 /** The ports that a container opens, and those that lead to it from the machine that it runs on. */
-export function containerPorts({ fields }: ComposeService): readonly ContainerPort[] {
+export function containerPorts(
+  { fields, name }: ComposeService,
+  { namespace, stack }: Conversion,
+): readonly ContainerPort[] {
   const ports = new Map<string, ContainerPort>();
   for (const { protocol, target } of exposedPorts(fields))
     ports.set(`${target}/${protocol}`, { containerPort: target, protocol });
@@ -66,13 +74,21 @@ export function containerPorts({ fields }: ComposeService): readonly ContainerPo
     const key = `${target}/${protocol}`;
     if (!onOneNode) ports.set(key, ports.get(key) ?? { containerPort: target, protocol });
     else {
-      const hostPort = published ?? target;
+      const hostPort = published ?? anyHostPort([namespace, stack, name, key]);
       const opened = present({ containerPort: target, protocol, hostPort, hostIP: hostIp === '' ? undefined : hostIp });
       const isFree = ports.get(key)?.hostPort === undefined;
       ports.set(isFree ? key : `${key}/${hostPort}/${hostIp}`, opened);
     }
   }
   return [...ports.values()];
+}
+
+/** Above the ports that Linux gives to programs that ask for any. */
+const anyPorts = { first: 61_000, count: 4_536 };
+
+/** A port of one node that the file leaves open. It follows from the service, so that it stays across deploys; the scheduler picks a node where it is free. */
+function anyHostPort(identity: readonly string[]): number {
+  return anyPorts.first + (Number.parseInt(podTemplateHash(identity), 36) % anyPorts.count);
 }
 
 function exposedPorts(fields: Fields): readonly { readonly target: number; readonly protocol: Protocol }[] {
@@ -83,7 +99,7 @@ function exposedPorts(fields: Fields): readonly { readonly target: number; reado
       fields.refuse('expose', `wanted ports such as "3000" or "8000-8010/tcp", got ${JSON.stringify(text)}`);
       return [];
     }
-    const kind: Protocol = protocol.toLowerCase() === 'udp' ? 'UDP' : 'TCP';
+    const kind: Protocol = ({ udp: 'UDP', sctp: 'SCTP' } as const)[protocol.toLowerCase()] ?? 'TCP';
     return Array.from({ length: range.last - range.first + 1 }, (_, index) => ({
       target: range.first + index,
       protocol: kind,
@@ -108,16 +124,21 @@ export function publishingServices(
 ): readonly Service[] {
   const shared = publishedPorts(service.fields).filter(({ onOneNode }) => !onOneNode);
   const portsOf = (ports: readonly PublishedPort[]): readonly ServicePort[] => {
-    const unique = new Map(
-      ports.map((port) => [`${port.protocol}-${port.published ?? port.target}`.toLowerCase(), port]),
-    );
+    const unique = new Map<string, PublishedPort>();
+    for (const port of ports) {
+      const name = `${port.protocol}-${port.published ?? port.target}`.toLowerCase();
+      const { target = port.target } = unique.get(name) ?? {};
+      if (target !== port.target)
+        service.fields.refuse('ports', `the port ${port.published} is published for both ${target} and ${port.target}`);
+      unique.set(name, port);
+    }
     return [...unique].map(([name, { appProtocol, protocol, published, target }]) =>
       present({ name, protocol, port: published ?? target, targetPort: target, appProtocol }),
     );
   };
   const make = (suffix: string, type: string, ports: readonly ServicePort[]): readonly Service[] => {
     if (ports.length === 0) return [];
-    const metadata = metadataOf(conversion, `${objectName(service.name).slice(0, 52)}-${suffix}`, {
+    const metadata = metadataOf(conversion, `${serviceObjectName(service.name).slice(0, 52)}-${suffix}`, {
       service: service.name,
     });
     const plain = type === 'LoadBalancer' ? { allocateLoadBalancerNodePorts: false } : {};

@@ -1,4 +1,11 @@
-import { isSafeSysctl, type PodSecurityContext, type SELinuxOptions, type SecurityContext } from '@berth/api';
+import {
+  type EngineSettings,
+  isAccountName,
+  isSafeSysctl,
+  type PodSecurityContext,
+  type SELinuxOptions,
+  type SecurityContext,
+} from '@berth/api';
 import type { TextValue } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
 import type { Problems } from '../document/problems.ts';
@@ -31,19 +38,38 @@ function capabilities(fields: Fields, name: string): readonly string[] {
   return [...new Set(fields.texts(name).map(({ text }) => text.toUpperCase().replace(/^CAP_/, '')))];
 }
 
-function userOf(fields: Fields): Pick<SecurityContext, 'runAsUser' | 'runAsGroup'> {
+/** Either part may be empty, as after a variable that is not set: then the image decides. */
+function userParts(fields: Fields): readonly [user: string, group: string] {
   const text = fields.text('user') ?? '';
   const [user = '', group = '', ...more] = text.split(':').map((part) => (part === 'root' ? '0' : part));
-  // A part may be left empty, as by a variable that is not set: then the image says it.
-  if (more.length > 0 || !/^\d*$/.test(user) || !/^\d*$/.test(group)) {
-    fields.refuse(
-      'user',
-      `wanted numbers such as 1000 or 1000:1000, got ${JSON.stringify(text)}; \`docker run --rm --entrypoint id IMAGE ${user}\` tells them`,
-    );
-    return {};
-  }
-  const numberOf = (part: string): number | undefined => (part === '' ? undefined : Number(part));
-  return present({ runAsUser: numberOf(user), runAsGroup: numberOf(group) });
+  if (more.length === 0 && [user, group].every((part) => part === '' || isAccountName(part))) return [user, group];
+  fields.refuse('user', `wanted USER or USER:GROUP, as names or numbers, got ${JSON.stringify(text)}`);
+  return ['', ''];
+}
+
+const isNumber = (text: string): boolean => /^\d+$/.test(text);
+
+function userOf(fields: Fields): Pick<SecurityContext, 'runAsUser' | 'runAsGroup'> {
+  const [runAsUser, runAsGroup] = userParts(fields).map((part) => (isNumber(part) ? Number(part) : undefined));
+  return present({ runAsUser, runAsGroup });
+}
+
+function groupsOf(fields: Fields): readonly string[] {
+  return fields.texts('group_add').flatMap(({ at, text }) => {
+    if (isAccountName(text)) return [text === 'root' ? '0' : text];
+    if (text !== '') fields.problems.refuse(at, `wanted the name or number of a group, got ${JSON.stringify(text)}`);
+    return [];
+  });
+}
+
+/** The users and groups that the node looks up in the image. Group numbers of the main service are in the pod's security context instead. */
+export function accountNames(
+  fields: Fields,
+  { isMain }: { readonly isMain: boolean },
+): Pick<EngineSettings, 'user' | 'group' | 'groups'> {
+  const [user, group] = userParts(fields).map((part) => (part === '' || isNumber(part) ? undefined : part));
+  const groups = groupsOf(fields).filter((each) => !isMain || !isNumber(each));
+  return present({ user, group, groups: groups.length === 0 ? undefined : groups });
 }
 
 function securityOptions(fields: Fields, problems: Problems): SecurityOptions {
@@ -51,7 +77,8 @@ function securityOptions(fields: Fields, problems: Problems): SecurityOptions {
   for (const option of fields.texts('security_opt')) {
     const [, name = '', value = ''] = /^([^:=]+)(?:[:=](.*))?$/.exec(option.text) ?? [];
     if (name === 'no-new-privileges' && value !== 'false') options.allowPrivilegeEscalation = false;
-    else if (name === 'no-new-privileges') continue;
+    else if (name === 'no-new-privileges' || /^(?:seccomp[:=]builtin|apparmor[:=]docker-default)$/.test(option.text))
+      continue;
     else if (name === 'seccomp' && value === 'unconfined') options.seccompProfile = { type: 'Unconfined' };
     else if (name === 'apparmor' && value === 'unconfined') options.appArmorProfile = { type: 'Unconfined' };
     else if (name === 'label')
@@ -77,12 +104,7 @@ function seLinuxOption(option: TextValue, value: string, problems: Problems): SE
 
 /** What holds for all containers of a pod. */
 export function podSecurityOf(fields: Fields): PodSecurityContext | undefined {
-  const groups = fields.texts('group_add').flatMap(({ text }) => {
-    if (/^\d+$/.test(text)) return [Number(text)];
-    if (text === 'root') return [0];
-    fields.refuse('group_add', `wanted the number of a group, got ${JSON.stringify(text)}`);
-    return [];
-  });
+  const groups = groupsOf(fields).filter(isNumber).map(Number);
   const sysctls = fields.pairs('sysctls').map(([name, value = '', at]) => {
     if (!isSafeSysctl(name))
       fields.problems.refuse(at, `not served: ${name}; pods may set those of their network, net.*`);

@@ -1,97 +1,178 @@
-import type { ApiObject } from '@berth/api';
+import { type ApiObject, deepEqual } from '@berth/api';
 import type { ComposeValue } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
 import { checkKeys, type KeyTable } from '../keys/key-facts.ts';
 import { configKeys, networkKeys, projectKeys, secretKeys, volumeKeys } from '../keys/project-keys.ts';
 import { serviceKeys } from '../keys/service-keys.ts';
-import { type BuildPlan, buildPlan } from './build-plan.ts';
+import { type BuildPlan, buildPlans } from './build-plan.ts';
+import { imageFactsAnnotation } from './cluster-facts.ts';
 import { contentObjects } from './contents.ts';
-import { type ExpectedObject, expectedObjects } from './expected-objects.ts';
+import { checkDistinctNames, type ExternalObjects, externalObjects } from './expected-objects.ts';
 import { nameServices } from './names.ts';
+import { placeWithData } from './node-groups.ts';
 import { objectFaults } from './object-check.ts';
-import { type ComposeService, type Conversion, labelsOf, objectName } from './object-parts.ts';
-import { type PodGroup, podTemplate, sharedService } from './pods.ts';
+import { type ComposeService, type Conversion, imageName, labelsOf, objectName } from './object-parts.ts';
+import { isRefreshed, type PodGroup, podTemplate, sharedService } from './pods.ts';
 import { publishingServices } from './ports.ts';
-import { checkOrder, type Dependency, dependenciesOf } from './start-order.ts';
-import { claimsOf } from './volume-sources.ts';
-import { type Workload, workloadOf } from './workloads.ts';
+import { type DirectoryCopy, type Handover, StackStorage } from './stack-storage.ts';
+import {
+  type Condition,
+  checkOrder,
+  type Dependency,
+  dependenciesOf,
+  orderAnnotations,
+  podDependencies,
+} from './start-order.ts';
+import { isServer, type Workload, withPodAnnotations, workloadOf } from './workloads.ts';
+
+/** The image of one container of a service. */
+export interface ServiceImage {
+  readonly container: string;
+  /** As the file names it. */
+  readonly name: string;
+  /** When a deploy has a node pull it. */
+  readonly pull: 'always' | 'missing' | 'never';
+}
 
 export interface StackService {
   /** As the file calls it. */
   readonly name: string;
   readonly workload: Workload;
   readonly waitsFor: readonly Dependency[];
-  /** An update that fails is taken back. */
-  readonly isUndone: boolean;
+  readonly images: readonly ServiceImage[];
+  /** It should be running: a deploy starts it again if it is a Job that has completed. */
+  readonly isServer: boolean;
 }
 
 /** A project as objects of the API. */
-export interface Stack {
+export interface Stack extends ExternalObjects {
   /** Configs, secrets, claims and services: what workloads find when they start. */
   readonly shared: readonly ApiObject[];
   readonly services: readonly StackService[];
+  /** In the order in which they have to run. */
   readonly builds: readonly BuildPlan[];
-  /** What has to be in the cluster already. */
-  readonly expected: readonly ExpectedObject[];
+  readonly copies: readonly DirectoryCopy[];
+  readonly handovers: readonly Handover[];
+  /** Values of the service label for the services of other profiles, whose objects a deploy leaves alone. */
+  readonly inactive: ReadonlySet<string>;
 }
 
 /** Converts a project. What cannot be served is among the problems; the stack is good when there is no refusal. */
-export function stackOf(conversion: Conversion): Stack {
+export function stackOf(given: Conversion): Stack {
+  const conversion = withRunningMembers(given);
   const { problems, project } = conversion;
   checkProjectKeys(conversion);
-  const services = [...project.services].map(([name, fields]): ComposeService => ({ name, fields }));
-  if (services.length === 0) problems.refuse(project.top.at('services'), 'wanted at least one service, got none');
+  checkDistinctNames(conversion);
+  // After a syntax error, most other faults would only be its consequences.
+  const services = [...(project.isComplete ? project.services : [])].map(([name, fields]) => ({ name, fields }));
+  if (services.length === 0 && project.isComplete)
+    problems.refuse(project.top.at('services'), `wanted at least one service, got none${profileHint(conversion)}`);
   for (const { fields } of services) checkKeys(fields.value, serviceKeys, problems);
   const groups = groupsOf(services);
-  const waitsFor = new Map(services.map((service) => [service.name, dependenciesOf(service, project)]));
-  checkOrder(services, waitsFor, problems);
-  const awaited = new Set(
-    [...waitsFor.values()]
-      .flat()
-      .flatMap(({ condition, service }) => (condition === 'service_completed_successfully' ? [service] : [])),
-  );
-  const builds = new Map(services.map((service) => [service.name, buildPlan(service, conversion)]));
-  const imageOf = ({ fields, name }: ComposeService): string => {
-    const image = builds.get(name)?.image ?? fields.text('image') ?? '';
-    if (image === '') problems.refuse(fields.value.at, 'wanted image or build, got neither');
-    return image;
-  };
-  const volumes = new Set<string>();
-  const copies = new Map<string, ApiObject>();
-  const mainOf = (service: string): string =>
-    groups.find(({ members }) => members.some(({ name }) => name === service))?.main.name ?? service;
-  const converted = groups.map((group): StackService => {
-    const { main, members } = group;
-    const pod = podTemplate(group, conversion, imageOf);
-    for (const volume of pod.volumes) volumes.add(volume);
-    for (const object of pod.objects) copies.set(object.metadata.name ?? '', object);
-    const own = new Set([main, ...members].map(({ name }) => name));
-    return {
-      name: main.name,
-      workload: workloadOf(group, pod.template, conversion, { isAwaited: awaited.has(main.name) }),
-      waitsFor: [...own]
-        .flatMap((name) => waitsFor.get(name) ?? [])
-        .filter(({ service }) => !own.has(service))
-        .map((dependency) => ({ ...dependency, service: mainOf(dependency.service) })),
-      isUndone: main.fields.fields('deploy')?.fields('update_config')?.text('failure_action') === 'rollback',
-    };
-  });
-  const selectorOf = ({ name }: ComposeService) => labelsOf(conversion, mainOf(name));
+  const storage = new StackStorage(groups, conversion);
+  const builds = buildPlans(services, conversion);
+  const converted = convertServices(groups, storage, new Set(builds.map(({ image }) => image)));
+  const selectorOf = ({ name }: ComposeService) => labelsOf(conversion, storage.mainOf(name)?.name ?? name);
   const shared = [
-    ...contentObjects(conversion),
-    ...copies.values(),
-    ...claimsOf(volumes, conversion),
+    ...contentObjects(services, conversion),
+    ...storage.configMaps.values(),
+    ...storage.claims.values(),
     ...nameServices(services, selectorOf, conversion),
     ...services.flatMap((service) => publishingServices(service, selectorOf(service), conversion)),
   ];
   if (problems.refusals.length === 0)
     checkObjects(conversion, services, [...shared, ...converted.map(({ workload }) => workload)]);
+  const volumes = new Set(storage.allMounts.flatMap((mount) => (mount.type === 'volume' ? [mount.source] : [])));
   return {
     shared,
     services: converted,
-    builds: [...builds.values()].filter((build) => build !== undefined),
-    expected: expectedObjects(services, volumes, conversion),
+    builds,
+    copies: [...storage.copies.values()],
+    handovers: [...storage.handovers.values()],
+    inactive: new Set([...project.inactive.keys()].map(objectName)),
+    ...externalObjects(services, volumes, conversion),
   };
+}
+
+function convertServices(
+  groups: readonly PodGroup[],
+  storage: StackStorage,
+  built: ReadonlySet<string>,
+): readonly StackService[] {
+  const { conversion } = storage;
+  const services = groups.flatMap(({ main, members }) => [main, ...members]);
+  const waitsFor = new Map(services.map((service) => [service.name, dependenciesOf(service, conversion.project)]));
+  checkOrder(services, waitsFor, conversion.problems);
+  const awaited = (wanted: Condition): ReadonlySet<string> =>
+    new Set([...waitsFor.values()].flat().flatMap(({ condition, service }) => (condition === wanted ? [service] : [])));
+  const completing = awaited('service_completed_successfully');
+  const context = { storage, built, awaitedHealthy: awaited('service_healthy') };
+  // All templates come first: any of them may find that a service has to hand its data over.
+  const placed = groups
+    .map((group) => ({ group, template: podTemplate(group, context) }))
+    .map(({ group, template }) => {
+      const { main } = group;
+      const options = {
+        isAwaited: completing.has(main.name),
+        stopsFirst: storage.stoppedFirst.has(main.name),
+        annotations: imageRecord(imagesOf(group, conversion), conversion),
+      };
+      return { service: main, workload: workloadOf(group, template, conversion, options) };
+    });
+  const workloads = new Map(placeWithData(placed, storage).map((workload) => [workload.metadata.name, workload]));
+  const dependencies = podDependencies(groups, waitsFor);
+  return groups.flatMap((group) => {
+    const { fields, name } = group.main;
+    const own = dependencies.get(name) ?? [];
+    const workload = workloads.get(objectName(name));
+    const order = orderAnnotations(own, (service) => workloads.get(objectName(service)));
+    if (workload === undefined) return [];
+    return {
+      name,
+      workload: withPodAnnotations(workload, order),
+      waitsFor: own,
+      images: imagesOf(group, conversion),
+      isServer: isServer(fields) && !completing.has(name),
+    };
+  });
+}
+
+function imagesOf({ main, members }: PodGroup, conversion: Conversion): readonly ServiceImage[] {
+  return [main, ...members].map((service) => ({
+    container: objectName(service.name),
+    name: imageName(service, conversion),
+    pull: isRefreshed(service.fields) ? 'always' : service.fields.text('pull_policy') === 'never' ? 'never' : 'missing',
+  }));
+}
+
+/** Absent until all images of the workload have been inspected. */
+function imageRecord(images: readonly ServiceImage[], { cluster }: Conversion): Readonly<Record<string, string>> {
+  const facts = images.map(({ name }) => [name, cluster?.images.get(name)] as const);
+  if (facts.some(([, known]) => known === undefined)) return {};
+  return { [imageFactsAnnotation]: JSON.stringify(Object.fromEntries(facts)) };
+}
+
+/** A service of another profile that runs in the pod of an active one stays in that pod. */
+function withRunningMembers(conversion: Conversion): Conversion {
+  const { cluster, project } = conversion;
+  const containers = [...project.services.keys()]
+    .flatMap((name) => cluster?.workloads.get(objectName(name))?.workload.spec.template.spec?.containers ?? [])
+    .map(({ name }) => name);
+  const { running = [], others = [] } = Object.groupBy(project.inactive, ([name]) =>
+    containers.includes(objectName(name)) ? 'running' : 'others',
+  );
+  if (running.length === 0) return conversion;
+  // The order of the file is that of the containers.
+  const order = project.top.fields('services')?.names ?? [];
+  const services = [...project.services, ...running].sort(
+    ([one], [other]) => order.indexOf(one) - order.indexOf(other),
+  );
+  return { ...conversion, project: { ...project, services: new Map(services), inactive: new Map(others) } };
+}
+
+function profileHint({ project }: Conversion): string {
+  const profiles = [...project.inactive.values()].flatMap((fields) => fields.texts('profiles').map(({ text }) => text));
+  return profiles.length === 0 ? '' : `; select a profile with --profile: ${[...new Set(profiles)].join(', ')}`;
 }
 
 /** Services that share the network of another one come into its pod. */
@@ -133,9 +214,14 @@ function checkObjects(
   services: readonly ComposeService[],
   objects: readonly ApiObject[],
 ): void {
+  const seen = new Map<string, ApiObject>();
   for (const object of objects) {
+    const title = `${object.kind} ${object.metadata.name}`;
+    const faults = deepEqual(seen.get(title) ?? object, object)
+      ? objectFaults(object)
+      : ['two parts of the file need this name; rename one of them'];
+    seen.set(title, object);
     const own = services.find(({ name }) => objectName(name) === object.metadata.name);
-    for (const fault of objectFaults(object))
-      problems.refuse((own?.fields ?? project.top).value.at, `${object.kind} ${object.metadata.name}: ${fault}`);
+    for (const fault of faults) problems.refuse((own?.fields ?? project.top).value.at, `${title}: ${fault}`);
   }
 }

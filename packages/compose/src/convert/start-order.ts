@@ -1,7 +1,10 @@
+import { dependencyAnnotations, type StartDependency } from '@berth/api';
 import type { Origin } from '../document/compose-value.ts';
 import type { Problems } from '../document/problems.ts';
 import type { Project } from '../project/load-project.ts';
+import { volumesFromEntry } from './declared-mounts.ts';
 import type { ComposeService } from './object-parts.ts';
+import type { Workload } from './workloads.ts';
 
 export type Condition = 'service_started' | 'service_healthy' | 'service_completed_successfully';
 
@@ -29,6 +32,10 @@ export function dependenciesOf({ fields, name }: ComposeService, project: Projec
     }
   };
   for (const { at, text } of fields.texts('links')) add(text.split(':')[0] ?? '', at, 'service_started', true);
+  for (const { at, text } of fields.texts('volumes_from')) {
+    const other = volumesFromEntry(text, project)?.service.name ?? name;
+    if (other !== name) add(other, at, 'service_started', true);
+  }
   const wanted = fields.fields('depends_on');
   for (const service of wanted?.names ?? []) {
     const dependency = wanted?.fields(service);
@@ -61,4 +68,54 @@ export function checkOrder(
     problems.refuse(fields.at('depends_on'), `these wait for each other: ${circle.join(' → ')}`);
     return;
   }
+}
+
+/** The annotations that make the controllers hold a pod back until its dependencies are met. `workloadOf` finds the workload of a service. */
+export function orderAnnotations(
+  waitsFor: readonly Dependency[],
+  workloadOf: (service: string) => Workload | undefined,
+): Readonly<Record<string, string>> {
+  return dependencyAnnotations(
+    waitsFor.flatMap(({ condition, isRequired, service }): readonly StartDependency[] => {
+      const workload = workloadOf(service);
+      if (workload === undefined) return [];
+      const { kind, metadata } = workload;
+      const isReadyJob = kind === 'Job' && condition === 'service_healthy';
+      const until = condition === 'service_started' ? 'started' : isReadyJob ? 'ready' : undefined;
+      return [{ kind, name: metadata.name ?? '', ...(until && { until }), ...(!isRequired && { isOptional: true }) }];
+    }),
+  );
+}
+
+/**
+ * The dependencies of each pod, from those of the services in it; the strictest condition wins. Services in one pod start together, so a dependency of
+ * a member that would make two pods wait for each other is dropped with a warning.
+ */
+export function podDependencies(
+  groups: readonly { readonly main: ComposeService; readonly members: readonly ComposeService[] }[],
+  waitsFor: ReadonlyMap<string, readonly Dependency[]>,
+): ReadonlyMap<string, readonly Dependency[]> {
+  const mains = new Map(groups.flatMap(({ main, members }) => [main, ...members].map(({ name }) => [name, main.name])));
+  const result = new Map(groups.map(({ main }) => [main.name, new Map<string, Dependency>()]));
+  const reaches = (from: string, to: string): boolean => {
+    const seen = new Set([from]);
+    for (const each of seen) for (const next of result.get(each)?.keys() ?? []) seen.add(next);
+    return seen.has(to);
+  };
+  const all = [...groups.map(({ main }) => main), ...groups.flatMap(({ members }) => members)];
+  for (const { fields, name } of all) {
+    const pod = mains.get(name) ?? name;
+    for (const dependency of waitsFor.get(name) ?? []) {
+      const service = mains.get(dependency.service) ?? pod;
+      if (service === pod) continue;
+      const known = result.get(pod)?.get(service) ?? dependency;
+      const strictest =
+        conditions.indexOf(known.condition) > conditions.indexOf(dependency.condition) ? known : dependency;
+      const isRequired = known.isRequired || dependency.isRequired;
+      if (!reaches(service, pod))
+        result.get(pod)?.set(service, { service, condition: strictest.condition, isRequired });
+      else fields.warn('depends_on', `without effect: ${name} is in the pod of ${pod}, which ${service} waits for`);
+    }
+  }
+  return new Map([...result].map(([pod, dependencies]) => [pod, [...dependencies.values()]]));
 }

@@ -1,4 +1,5 @@
 import {
+  autoRollbackAnnotation,
   type DaemonSet,
   type Deployment,
   type DeploymentStrategy,
@@ -31,22 +32,36 @@ const triesMax = 1_000_000;
 /** Kubernetes' own; longer only for copies that must be ready for long. */
 const usualDeadlineSeconds = 600;
 
-/** What keeps the copies of a service running; `isAwaited` when another service waits for its end. */
+interface WorkloadOptions {
+  /** Another service waits for it to complete. */
+  readonly isAwaited: boolean;
+  /** The old pod has to stop before the new one starts, whatever the file says. */
+  readonly stopsFirst: boolean;
+  readonly annotations: Readonly<Record<string, string>>;
+}
+
+/** What keeps the replicas of a service running. */
 export function workloadOf(
   { main: service, members }: PodGroup,
   template: PodTemplateSpec,
   conversion: Conversion,
-  { isAwaited }: { readonly isAwaited: boolean },
+  options: WorkloadOptions,
 ): Workload {
   const deploy = service.fields.fields('deploy');
-  const annotations = annotationsOf(deploy?.pairs('labels') ?? [], conversion.problems);
+  const form = formOf(service.fields, options.isAwaited);
+  const given = updateOf(service.fields);
+  const update = options.stopsFirst ? { ...given, startsFirst: false } : given;
+  const annotations = {
+    ...annotationsOf(deploy?.pairs('labels') ?? [], conversion.problems),
+    ...rollbackAnnotation(service.fields, form, update),
+    ...options.annotations,
+  };
   const metadata = metadataOf(conversion, objectName(service.name), { service: service.name, annotations });
   const selector = { matchLabels: labelsOf(conversion, service.name) };
-  const update = updateOf(service.fields);
   const minReady = update.readySeconds === 0 ? {} : { minReadySeconds: update.readySeconds };
   const replicas = replicasOf(service.fields);
   const lasting = withEnds(template, [service, ...members]);
-  switch (formOf(service.fields, isAwaited)) {
+  switch (form) {
     case 'DaemonSet': {
       const rollingUpdate = update.startsFirst
         ? { maxSurge: update.atOnce, maxUnavailable: 0 }
@@ -118,6 +133,22 @@ function updateOf(fields: Fields): Update {
   };
 }
 
+/** The limits of `berth.dev/auto-rollback`. */
+const rollbackSeconds = { min: 5, max: 3_600 };
+
+function rollbackAnnotation(fields: Fields, form: Form, { readySeconds }: Update): Readonly<Record<string, string>> {
+  const update = fields.fields('deploy')?.fields('update_config');
+  if (update?.oneOf('failure_action', ['continue', 'pause', 'rollback']) !== 'rollback') return {};
+  if (form === 'Job') {
+    update.warn(
+      'failure_action',
+      'without effect: the service is a Job, which has no earlier revision to roll back to',
+    );
+    return {};
+  }
+  return { [autoRollbackAnnotation]: `${Math.min(Math.max(readySeconds, rollbackSeconds.min), rollbackSeconds.max)}s` };
+}
+
 /** With one copy the old one has to be gone before the new one comes: two would write to one volume. */
 function strategyOf({ atOnce, startsFirst }: Update, replicas: number): DeploymentStrategy {
   if (startsFirst) return { type: 'RollingUpdate', rollingUpdate: { maxSurge: atOnce, maxUnavailable: 0 } };
@@ -146,6 +177,33 @@ function serves(fields: Fields): boolean {
     fields.fields('deploy')?.has('update_config') === true ||
     ['ports', 'expose', 'healthcheck'].some((key) => fields.has(key))
   );
+}
+
+/** Whether the service is meant to answer requests, so that it should run again after its process has exited. */
+export function isServer(fields: Fields): boolean {
+  const isJob = fields.fields('deploy')?.text('mode') === 'replicated-job';
+  return !isJob && ['ports', 'expose', 'healthcheck'].some((key) => fields.has(key));
+}
+
+export function hasSeveralReplicas(fields: Fields): boolean {
+  return replicasOf(fields) > 1 || fields.fields('deploy')?.text('mode') === 'global';
+}
+
+/** The workload with another pod template. */
+export function withTemplate<T extends Workload>(
+  workload: T,
+  change: (template: PodTemplateSpec) => PodTemplateSpec,
+): T {
+  return { ...workload, spec: { ...workload.spec, template: change(workload.spec.template) } };
+}
+
+/** The workload with more annotations in its pod template. */
+export function withPodAnnotations<T extends Workload>(workload: T, added: Readonly<Record<string, string>>): T {
+  if (Object.keys(added).length === 0) return workload;
+  return withTemplate(workload, ({ metadata, ...rest }) => ({
+    ...rest,
+    metadata: { ...metadata, annotations: { ...metadata?.annotations, ...added } },
+  }));
 }
 
 function replicasOf(fields: Fields): number {

@@ -13,11 +13,13 @@ export class EnvFileError extends Error {
   }
 }
 
-const emptyLine = /[ \t]*(?:#[^\n]*)?(?:\n|$)/y;
-const assignment = /[ \t]*(?:export[ \t]+)?([\w.[\]-]+)[ \t]*(?:(=|:(?=[ \t\n]|$))[ \t]*|(?=[\n#]|$))/y;
-const singleQuoted = /'((?:\\'|[^'])*)'/y;
+const emptyLine = /[^\S\n]*(?:#[^\n]*)?(?:\n|$)/y;
+const assignment = /[^\S\n]*(?:export[ \t]+)?([\p{L}\p{N}_.[\]-]+)[^\S\n]*(?:([=:])([^\S\n]*)|(?=[\n#]|$))/uy;
+const singleQuoted = /'((?:\\[\s\S]|[^'\\])*)'/y;
 const doubleQuoted = /"((?:\\[\s\S]|[^"\\])*)"/y;
 const unquoted = /[^\n]*/y;
+/** Another variable may follow a quoted value on the same line. */
+const nextAssignment = /^[^\S\n]+[\w.-]+=/;
 
 /**
  * Reads a file of `NAME=value` lines as Compose does: quotes, values over several lines, comments, and variables in all that is not in single
@@ -39,7 +41,7 @@ export function parseEnvFile(text: string, variables: Variables, unset: (name: s
   };
   while (position < source.length) {
     if (take(emptyLine) !== null) continue;
-    const [, name, sign] = take(assignment) ?? fail(`wanted NAME=value, got ${excerpt(source, position)}`);
+    const [, name, sign, gap] = take(assignment) ?? fail(`wanted NAME=value, got ${excerpt(source, position)}`);
     if (name === undefined) continue;
     if (sign === undefined) values.set(name, undefined);
     else if (source.charAt(position) === "'") {
@@ -50,11 +52,21 @@ export function parseEnvFile(text: string, variables: Variables, unset: (name: s
       values.set(name, interpolate(unescaped(value), known, unset));
     } else {
       const [value = ''] = take(unquoted) ?? [];
-      values.set(name, interpolate(value.replace(/(?:^|\s)#.*$/, '').trim(), known, unset));
+      values.set(name, interpolate(withoutComment(value, gap !== ''), known, unset));
     }
-    if (take(emptyLine) === null) fail(`behind the value of ${name} stands ${excerpt(source, position)}`);
+    if (take(emptyLine) === null && !nextAssignment.test(source.slice(position)))
+      fail(`unexpected ${excerpt(source, position)} after the value of ${name}`);
   }
   return values;
+}
+
+/**
+ * A comment starts at a `#` that follows a space, so `COLOR=#f00` has none. Compose takes the comment of `NAME= # comment` for the value; here that
+ * value is empty.
+ */
+function withoutComment(value: string, followsSpace: boolean): string {
+  if (followsSpace && /^#(?:\s|$)/.test(value)) return '';
+  return value.replace(/ #.*$/s, '').trim();
 }
 
 /** The format `raw`: everything behind the first equals sign is the value, quotes and dollar signs too. */
@@ -71,10 +83,23 @@ export function parseRawEnvFile(text: string): EnvFile {
   );
 }
 
-const escapes: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', $: '$$', '"': '"', '\\': '\\' };
+const escapes: Readonly<Record<string, string>> = {
+  a: '\x07',
+  b: '\b',
+  f: '\f',
+  n: '\n',
+  r: '\r',
+  t: '\t',
+  v: '\v',
+  $: '$$',
+  '"': '"',
+  '\\': '\\',
+};
 
 function unescaped(value: string): string {
-  return value.replaceAll(/\\([\s\S])/g, (whole, character: string) => escapes[character] ?? whole);
+  return value.replaceAll(/\\(?:0([0-3][0-7]{2})|([\s\S]))/g, (whole, octal: string | undefined, character: string) =>
+    octal === undefined ? (escapes[character] ?? whole) : String.fromCharCode(Number.parseInt(octal, 8)),
+  );
 }
 
 function excerpt(text: string, position: number): string {

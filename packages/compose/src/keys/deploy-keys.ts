@@ -2,7 +2,7 @@ import { asSpecified, type KeyTable, refused, served, withoutEffect } from './ke
 
 const updateKeys: KeyTable = {
   delay: served('a new copy has to be ready for so long'),
-  failure_action: served('`rollback` goes back to what ran before; else the update stops where it is'),
+  failure_action: served('[`rollback`](#rollback); otherwise a failed update stops where it is'),
   max_failure_ratio: withoutEffect('one copy that does not get ready stops an update'),
   monitor: served('a new copy has to be ready for so long'),
   order: asSpecified,
@@ -15,7 +15,7 @@ const rollbackText = 'an undone update goes the way of `update_config`';
 export const deployKeys: KeyTable = {
   endpoint_mode: served('`vip`: one address, for the ports of `ports` and `expose`; `dnsrr`: those of the copies'),
   labels: served('annotations of the workload'),
-  mode: served('`replicated`: Deployment; `global`: DaemonSet; `replicated-job`: Job'),
+  mode: served('`replicated`: Deployment; `global`: DaemonSet; `replicated-job`: Job; `global-job` is refused'),
   placement: served('', {
     constraints: served('node affinity: `node.hostname`, `node.labels.NAME`, `node.platform`'),
     max_replicas_per_node: served('spread constraint'),

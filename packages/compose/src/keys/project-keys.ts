@@ -19,7 +19,7 @@ export const networkKeys: KeyTable = {
 
 export const volumeKeys: KeyTable = {
   driver: served('`local`; others are refused'),
-  driver_opts: served('`type: nfs` with `o: addr=…` and `device`; a bound folder with `o: bind`; `type: tmpfs`'),
+  driver_opts: served('`type: nfs` with `device` and its options in `o`; `o: bind`; `type: tmpfs`, one for each pod'),
   external,
   labels,
   name: asSpecified,

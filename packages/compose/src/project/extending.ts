@@ -1,6 +1,6 @@
 import { type ComposeValue, type MapValue, mapValue, type Origin } from '../document/compose-value.ts';
 import { Fields } from '../document/fields.ts';
-import { folderOf, resolvePath } from '../syntax/file-path.ts';
+import { folderOf, hostPath } from '../syntax/file-path.ts';
 import { mergedMaps } from './merging.ts';
 import { type ReadingContext, readComposeFile } from './project-files.ts';
 
@@ -12,13 +12,15 @@ interface Reference {
   readonly service: string;
 }
 
-/** The file with every service laid over the one that it extends, in this file or another. */
-export function withExtensions(file: MapValue, name: string, context: ReadingContext): MapValue {
+/** The file with every service laid over the one that it extends, in this file, in those that it includes, or in another. */
+export function withExtensions(file: MapValue, name: string, context: ReadingContext, included: MapValue): MapValue {
   const services = file.entries.get('services');
   if (services?.kind !== 'map') return file;
+  const outer = included.entries.get('services');
+  const known = outer?.kind === 'map' ? mergedMaps(outer, services) : services;
   const extended = [...services.entries].map(([service, value]): [string, ComposeValue] => [
     service,
-    value.kind === 'map' ? laidOver(value, services, [{ file: name, service }], context) : value,
+    value.kind === 'map' ? laidOver(value, known, [{ file: name, service }], context) : value,
   ]);
   return { ...file, entries: new Map([...file.entries, ['services', mapValue(services.at, extended)]]) };
 }
@@ -40,7 +42,7 @@ function laidOver(
     problems.refuse(wanted.value.at, 'wanted the name of a service, got nothing');
     return own;
   }
-  const file = path === undefined ? here : resolvePath(wanted.at('file').source.folder, path);
+  const file = path === undefined ? here : hostPath(wanted.at('file'), path, context.variables);
   if (chain.length > chainMax || chain.some((each) => each.file === file && each.service === name)) {
     const names = [...chain.map((each) => each.service), name].join(' → ');
     problems.refuse(wanted.value.at, `services extend each other in a circle: ${names}`);

@@ -1,59 +1,61 @@
-import { type ComposeValue, type MapValue, mapValue, type Origin, wholeFile } from '../document/compose-value.ts';
+import { type MapValue, mapValue, type Origin, wholeFile } from '../document/compose-value.ts';
 import { Fields } from '../document/fields.ts';
 import type { Variables } from '../document/interpolation.ts';
 import type { Problems } from '../document/problems.ts';
-import { folderOf, resolvePath } from '../syntax/file-path.ts';
+import { folderOf, hostPath } from '../syntax/file-path.ts';
 import { withExtensions } from './extending.ts';
 import { mergedFiles } from './merging.ts';
-import { type ProjectFiles, type ReadingContext, readComposeFile, readEnvFile } from './project-files.ts';
+import { type ProjectFiles, type ReadingContext, readComposeFile } from './project-files.ts';
+import { type LocationRequest, listIn, locateProject, withEnvFiles } from './project-location.ts';
 
 /** What a project is read from. */
-export interface ProjectRequest {
-  /** Laid over each other in this order. */
-  readonly files: readonly string[];
-  /** Before anything that files say. */
+export interface ProjectRequest extends LocationRequest {
+  /** Takes precedence over env files. */
   readonly environment: Variables;
-  /** Instead of the `.env` beside the first file. */
-  readonly envFiles?: readonly string[];
-  /** Also those of the variable COMPOSE_PROFILES; `*` is all. */
+  /** Without any, those of the variable COMPOSE_PROFILES apply; `*` is all. */
   readonly profiles?: readonly string[];
 }
 
-const sections = ['services', 'networks', 'volumes', 'configs', 'secrets', 'models'] as const;
+const sections: ReadonlySet<string> = new Set(['services', 'networks', 'volumes', 'configs', 'secrets', 'models']);
 
 /** Everything that the files of a project say together. */
 export interface Project {
   readonly top: Fields;
   /** Of the profiles that are asked for. */
   readonly services: ReadonlyMap<string, Fields>;
-  /** Names of services of other profiles. */
-  readonly inactive: ReadonlySet<string>;
+  /** Services of other profiles. */
+  readonly inactive: ReadonlyMap<string, Fields>;
   readonly variables: Variables;
+  /** The project directory, absolute or relative to the working directory. */
+  readonly folder: string;
+  /** False when a file is missing or has a syntax error: whatever else is wrong may only follow from that. */
+  readonly isComplete: boolean;
 }
 
 /** Files that include each other in a row. */
 const includesMax = 20;
 
 export function loadProject(request: ProjectRequest, files: ProjectFiles, problems: Problems): Project {
-  const [first = 'compose.yaml'] = request.files;
-  const folder = folderOf(first);
   const context = { files, problems, variables: request.environment };
-  const variables = withEnvFiles(request.envFiles, folder, context);
-  const whole = loadWhole({ paths: request.files, folder, depth: 0 }, { ...context, variables });
+  const { folder, paths, variables } = locateProject(request, context);
+  const unread = new Set<string>();
+  const whole = loadWhole({ paths, folder, depth: 0, unread }, { ...context, variables });
   const top = new Fields(whole, problems);
-  const profiles = new Set([...(request.profiles ?? []), ...(variables.get('COMPOSE_PROFILES') ?? '').split(',')]);
+  const { profiles: named = [] } = request;
+  const profiles = new Set(named.length > 0 ? named : listIn(variables.get('COMPOSE_PROFILES'), ','));
   const services = new Map<string, Fields>();
-  const inactive = new Set<string>();
+  const inactive = new Map<string, Fields>();
   const all = top.fields('services');
-  for (const name of all?.names ?? []) {
+  // Services of the project's own files come before included ones.
+  const isIncluded = (name: string): number => Number(!paths.includes(all?.at(name).source.name ?? ''));
+  for (const name of (all?.names ?? []).toSorted((one, other) => isIncluded(one) - isIncluded(other))) {
     const service = all?.fields(name);
     if (service === undefined) continue;
     const own = service.texts('profiles').map(({ text }) => text);
     const isActive = own.length === 0 || profiles.has('*') || own.some((profile) => profiles.has(profile));
-    if (isActive) services.set(name, service);
-    else inactive.add(name);
+    (isActive ? services : inactive).set(name, service);
   }
-  return { top, services, inactive, variables };
+  return { top, services, inactive, variables, folder, isComplete: paths.length > 0 && unread.size === 0 };
 }
 
 interface Part {
@@ -62,24 +64,29 @@ interface Part {
   readonly depth: number;
   /** Where the files are asked for, unless on the command line. */
   readonly asked?: Origin;
+  /** Collects the files that cannot be read. */
+  readonly unread: Set<string>;
 }
 
+/** Each file is merged over what it includes, and later files over earlier ones. */
 function loadWhole(part: Part, context: ReadingContext): MapValue {
-  let whole: MapValue | undefined;
+  let whole = mapValue(wholeFile(part.paths[0] ?? ''), []);
   for (const path of part.paths) {
     const file = readComposeFile(path, part.folder, context, part.asked ?? wholeFile(path));
-    if (file === undefined) continue;
-    const extended = withExtensions(file, path, context);
-    whole = whole === undefined ? mergedFiles(mapValue(extended.at, []), extended) : mergedFiles(whole, extended);
+    if (file === undefined) part.unread.add(path);
+    else {
+      const included = includedBy(file, part, context);
+      whole = mergedFiles(mergedFiles(whole, included), withExtensions(file, path, context, included));
+    }
   }
-  const result = whole ?? mapValue(wholeFile(part.paths[0] ?? ''), []);
-  return withIncludes(result, part, context);
+  return whole;
 }
 
-function withIncludes(whole: MapValue, part: Part, context: ReadingContext): MapValue {
-  const { problems } = context;
-  let result = whole;
-  for (const item of new Fields(whole, problems).list('include')) {
+/** The sections of all files that a file includes. Where two of them define the same name, the first one wins. */
+function includedBy(file: MapValue, part: Part, context: ReadingContext): MapValue {
+  const { problems, variables: outer } = context;
+  let result = mapValue(file.at, []);
+  for (const item of new Fields(file, problems).list('include')) {
     if (part.depth >= includesMax) {
       problems.refuse(item.at, `files include each other ${includesMax} times: a circle?`);
       return result;
@@ -90,57 +97,14 @@ function withIncludes(whole: MapValue, part: Part, context: ReadingContext): Map
       continue;
     }
     const fields = new Fields(long, problems);
-    const paths = fields.texts('path').map(({ at, text }) => resolvePath(at.source.folder, text));
-    const named = fields.text('project_directory');
-    const folder = named === undefined ? folderOf(paths[0] ?? '.') : resolvePath(item.at.source.folder, named);
-    const envFiles = fields.has('env_file')
-      ? fields.texts('env_file').map(({ at, text }) => resolvePath(at.source.folder, text))
-      : undefined;
-    const variables = withEnvFiles(envFiles, folder, context, item.at);
-    const included = loadWhole({ paths, folder, depth: part.depth + 1, asked: item.at }, { ...context, variables });
-    result = joined(result, included, problems);
+    const pathsOf = (name: string) => fields.texts(name).map(({ at, text }) => hostPath(at, text, outer));
+    const paths = pathsOf('path');
+    const [folder = folderOf(paths[0] ?? '.')] = pathsOf('project_directory');
+    const variables = withEnvFiles(fields.has('env_file') ? pathsOf('env_file') : undefined, folder, context, item.at);
+    const inner = { ...part, paths, folder, depth: part.depth + 1, asked: item.at };
+    const { at, entries } = loadWhole(inner, { ...context, variables });
+    const members = [...entries].filter(([name]) => sections.has(name));
+    result = mergedFiles(mapValue(at, members), result);
   }
   return result;
-}
-
-/** What is included stands beside what is there: one name cannot mean two things. */
-function joined(whole: MapValue, included: MapValue, problems: Problems): MapValue {
-  const entries = new Map(whole.entries);
-  for (const section of sections) {
-    const added = included.entries.get(section);
-    if (added?.kind !== 'map') continue;
-    const present = entries.get(section);
-    const members = new Map<string, ComposeValue>(present?.kind === 'map' ? present.entries : []);
-    for (const [name, member] of added.entries) {
-      const other = members.get(name);
-      if (
-        other !== undefined &&
-        (other.at.source.name !== member.at.source.name || other.at.start !== member.at.start)
-      ) {
-        problems.refuse(member.at, `${other.at.source.name} has ${section}.${name} too: rename one of them`);
-      }
-      members.set(name, member);
-    }
-    entries.set(section, mapValue((present ?? added).at, members));
-  }
-  return { ...whole, entries };
-}
-
-/** The given variables, and behind them those of env files, of which the last counts most. */
-function withEnvFiles(
-  named: readonly string[] | undefined,
-  folder: string,
-  context: ReadingContext,
-  asked?: Origin,
-): Variables {
-  const { variables } = context;
-  const paths = named ?? [resolvePath(folder, '.env')];
-  const values = new Map<string, string>();
-  for (const path of paths) {
-    const known: Variables = { get: (name) => variables.get(name) ?? values.get(name) };
-    const request = { path, at: asked ?? wholeFile(path), isRequired: named !== undefined };
-    for (const [name, value] of readEnvFile(request, { ...context, variables: known }))
-      if (value !== undefined) values.set(name, value);
-  }
-  return { get: (name) => variables.get(name) ?? values.get(name) };
 }

@@ -1,15 +1,17 @@
 import { type ComposeValue, listValue, type MapValue, mapValue } from '../document/compose-value.ts';
+import { resolvePath } from '../syntax/file-path.ts';
 
 /** A command is one thing: a later one takes the place of an earlier one. */
 const replaced: ReadonlySet<string> = new Set(['command', 'entrypoint', 'test']);
 /** In these maps a name without a value says something: take it from outside. */
 const namesCount: ReadonlySet<string> = new Set(['args', 'environment']);
 /** In these lists a text that stands twice has a meaning. */
-const mayRepeat: ReadonlySet<string> = new Set(['dns', 'dns_search', 'env_file', 'tmpfs']);
+const mayRepeat: ReadonlySet<string> = new Set(['env_file']);
 
 /** What makes two items of a list the same one, so that the later counts. */
 const identities: Readonly<Record<string, readonly string[]>> = {
   configs: ['target', 'source'],
+  devices: ['target', 'source'],
   ports: ['host_ip', 'published', 'target', 'protocol'],
   secrets: ['target', 'source'],
   volumes: ['target'],
@@ -103,5 +105,6 @@ function identityOf(name: string, item: ComposeValue): string | undefined {
     return part?.kind === 'text' ? part.text : '';
   });
   // A secret without a target goes by its source, whichever of the two forms is used.
-  return name === 'ports' || name === 'volumes' ? parts.join('|') : parts.find((part) => part !== '');
+  if (name === 'volumes') return resolvePath('/', parts.join());
+  return name === 'ports' ? parts.join('|') : parts.find((part) => part !== '');
 }

@@ -25,6 +25,8 @@ export interface ProjectFiles {
   kindOf(path: string): FileKind | undefined;
   /** Files in a folder and the folders below it, seen from there, in order; undefined when it is none. */
   list(path: string): readonly string[] | undefined;
+  /** Total size of a file or directory, and a digest of its contents. Absent where large contents cannot be sent to nodes. */
+  measure?(path: string): { readonly bytes: number; readonly digest: string };
 }
 
 /** What reading a file takes. */
@@ -50,7 +52,9 @@ export function readComposeFile(
     return undefined;
   }
   let whole: MapValue | undefined;
-  for (const document of documentsOf(path, bytes, problems)) {
+  const documents = documentsOf(path, bytes, problems);
+  if (documents === undefined) return undefined;
+  for (const document of documents) {
     const source: SourceFile = { name: path, folder, placeOf: (start) => document.placeOfNode({ start }) };
     const value = composeValues(document.root, source, { variables, problems });
     if (value.kind !== 'map') {
@@ -63,7 +67,7 @@ export function readComposeFile(
   return whole ?? mapValue(wholeFile(path), []);
 }
 
-function documentsOf(path: string, bytes: Uint8Array, problems: Problems): readonly YamlDocument[] {
+function documentsOf(path: string, bytes: Uint8Array, problems: Problems): readonly YamlDocument[] | undefined {
   try {
     return readYaml(decodeYamlText(bytes), bounds, 'text');
   } catch (error) {
@@ -72,7 +76,7 @@ function documentsOf(path: string, bytes: Uint8Array, problems: Problems): reado
       { ...wholeFile(path), source: { name: path, folder: '.', placeOf: () => error.place } },
       error.message,
     );
-    return [];
+    return undefined;
   }
 }
 

@@ -23,6 +23,7 @@ const forms: Readonly<Record<string, Form>> = {
   configs: eachText((text) => [mapValue(text.at, [['source', text]])]),
   depends_on: (value) => namesAsKeys(value, (at) => mapValue(at, [['condition', textValue(at, 'service_started')]])),
   deploy: (value, problems) => (value.kind === 'map' ? withForms(value, { labels: named }, problems) : value),
+  devices: eachText(device),
   env_file: eachText((text) => [mapValue(text.at, [['path', text]])]),
   environment: named,
   extends: textAs('service'),
@@ -65,25 +66,49 @@ function withForms(value: MapValue, table: Readonly<Record<string, Form>>, probl
 
 /** `- NAME=value` as `NAME: value`; a name alone has no value. */
 function named(value: ComposeValue): ComposeValue {
-  return pairs(value, /^([^=]*)(?:=([\s\S]*))?$/);
+  return value.kind === 'list' ? mapValue(value.at, pairs(value.items, /^([^=]*)(?:=([\s\S]*))?$/)) : value;
 }
 
-/** `- host:address`, also with an equals sign, which addresses with colons need. */
+/** `- host:address` or `- host=address,address` as a list of addresses for each host, so that merging keeps all of them. */
 function hosts(value: ComposeValue): ComposeValue {
-  return pairs(value, /^([^=:]*)(?:[=:]([\s\S]*))?$/);
-}
-
-function pairs(value: ComposeValue, form: RegExp): ComposeValue {
-  if (value.kind !== 'list') return value;
+  if (value.kind !== 'list' && value.kind !== 'map') return value;
+  const given = value.kind === 'map' ? [...value.entries] : pairs(value.items, /^([^=:]*)(?:[=:]([\s\S]*))?$/);
+  const addresses = ([, each]: Pair): readonly ComposeValue[] => {
+    if (each.kind === 'list') return each.items.flatMap((item) => addresses(['', item]));
+    return each.kind === 'text' ? each.text.split(',').map((text) => textValue(each.at, text)) : [each];
+  };
   return mapValue(
     value.at,
-    value.items.flatMap((item): readonly (readonly [string, ComposeValue])[] => {
-      if (item.kind === 'map') return [...item.entries];
-      if (item.kind !== 'text') return [];
-      const [, name = '', text] = form.exec(item.text) ?? [];
-      return [[name, text === undefined ? { kind: 'nothing', at: item.at } : textValue(item.at, text)]];
+    [...Map.groupBy(given, ([host]) => host)].map(([host, same]): Pair => {
+      const first = same[0]?.[1] ?? value;
+      return [host, first.mark === 'reset' ? first : listValue(first.at, same.flatMap(addresses))];
     }),
   );
+}
+
+type Pair = readonly [string, ComposeValue];
+
+function pairs(items: readonly ComposeValue[], form: RegExp): readonly Pair[] {
+  return items.flatMap((item): readonly Pair[] => {
+    if (item.kind === 'map') return [...item.entries];
+    if (item.kind !== 'text') return [];
+    const [, name = '', text] = form.exec(item.text) ?? [];
+    return [[name, text === undefined ? { kind: 'nothing', at: item.at } : textValue(item.at, text)]];
+  });
+}
+
+/** `SOURCE[:TARGET][:PERMISSIONS]`. */
+function device({ at, text }: TextValue): readonly ComposeValue[] {
+  const [source = '', ...rest] = text.split(':');
+  const permissions = /^[rwm]+$/.test(rest.at(-1) ?? '') ? rest.pop() : undefined;
+  const target = rest.length === 0 ? source : rest.join(':');
+  const members = Object.entries({ source, target, permissions: permissions ?? 'rwm' });
+  return [
+    mapValue(
+      at,
+      members.map(([name, member]) => [name, textValue(at, member)]),
+    ),
+  ];
 }
 
 function namesAsKeys(value: ComposeValue, member: (at: ComposeValue['at']) => ComposeValue): ComposeValue {

@@ -1,3 +1,6 @@
+import type { Origin } from '../document/compose-value.ts';
+import type { Variables } from '../document/interpolation.ts';
+
 /** Paths with slashes; those of a project may be relative to the folder that the command was started in. */
 
 export function isAbsolute(path: string): boolean {
@@ -24,4 +27,25 @@ export function resolvePath(folder: string, path: string): string {
   }
   if (isAbsolute(whole)) return `/${steps.filter((step) => step !== '..').join('/')}`;
   return steps.length === 0 ? '.' : steps.join('/');
+}
+
+/** A path on this machine as a Compose file gives it: `~` is the home directory, and a relative path starts in the directory of that file. */
+export function hostPath(at: Origin, text: string, variables: Variables): string {
+  return resolvePath(
+    at.source.folder,
+    text.replace(/^~(?=\/|$)/, () => variables.get('HOME') ?? '/root'),
+  );
+}
+
+/** The part of `path` below `folder`, empty when both are the same, and undefined when it is outside. Both must be normalized. */
+export function pathBelow(folder: string, path: string): string | undefined {
+  if (path === folder) return '';
+  const prefix = folder === '/' ? '/' : `${folder}/`;
+  return path.startsWith(prefix) ? path.slice(prefix.length) : undefined;
+}
+
+/** The way from one absolute, normalized path to another. */
+export function relativePath(folder: string, path: string): string {
+  const below = pathBelow(folder, path);
+  return resolvePath('.', below ?? `../${relativePath(folderOf(folder), path)}`);
 }

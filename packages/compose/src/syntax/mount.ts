@@ -10,12 +10,13 @@ export function mount(item: TextValue, problems: Problems): ComposeValue | undef
   const parts = item.text.split(':');
   const [source, target, modes = ''] = parts.length === 1 ? [undefined, parts[0]] : parts;
   const options = modes.split(',').filter((option) => option !== '');
-  const wrong = options.find((option) => !accessModes.has(option) && !propagations.has(option));
-  if (target === undefined || target === '' || source === '' || parts.length > 3 || wrong !== undefined) {
-    const why = wrong === undefined ? '' : `; ${JSON.stringify(wrong)} is no access mode`;
-    problems.refuse(item.at, `wanted SOURCE:TARGET or SOURCE:TARGET:ro, got ${JSON.stringify(item.text)}${why}`);
+  if (target === undefined || target === '' || source === '' || parts.length > 3) {
+    problems.refuse(item.at, `wanted SOURCE:TARGET or SOURCE:TARGET:ro, got ${JSON.stringify(item.text)}`);
     return undefined;
   }
+  for (const option of options.filter((each) => !accessModes.has(each) && !propagations.has(each)))
+    problems.warn(item.at, `without effect: ${JSON.stringify(option)} is not a mount mode`);
+  const isReadOnly = options.findLast((option) => option === 'ro' || option === 'rw') === 'ro';
   const text = (value: string): ComposeValue => textValue(item.at, value);
   const isBind = source !== undefined && /^[./~]/.test(source);
   const propagation = options.find((option) => propagations.has(option));
@@ -23,7 +24,7 @@ export function mount(item: TextValue, problems: Problems): ComposeValue | undef
     ['type', text(isBind ? 'bind' : 'volume')],
     ...(source === undefined ? [] : [['source', text(source)] as const]),
     ['target', text(target)],
-    ...(options.includes('ro') ? [['read_only', text('true')] as const] : []),
+    ...(isReadOnly ? [['read_only', text('true')] as const] : []),
     ...(propagation === undefined ? [] : [['bind', mapValue(item.at, [['propagation', text(propagation)]])] as const]),
     ...(options.includes('nocopy') ? [['volume', mapValue(item.at, [['nocopy', text('true')]])] as const] : []),
   ]);

@@ -4,6 +4,8 @@ const byteUnits: Readonly<Record<string, number>> = { '': 1, b: 1, k: 2 ** 10, m
 
 /** `512m`, `1.5gb`, `64KiB`, `1048576`: all units count in steps of 1,024, as Docker has it. */
 export function parseBytes(text: string): number | undefined {
+  // Both -1 and 0 mean unlimited.
+  if (text === '-1') return 0;
   const [, count, unit = ''] = /^(\d+(?:\.\d+)?) ?(?:([bkmgt]?)|([kmgt])i?b)$/i.exec(text.trim()) ?? [];
   if (count === undefined) return undefined;
   const scale = byteUnits[(unit === '' ? (/([kmgt])i?b$/i.exec(text.trim())?.[1] ?? '') : unit).toLowerCase()] ?? 1;
@@ -19,12 +21,13 @@ const durationUnits: Readonly<Record<string, number>> = {
   m: 60,
   h: 3_600,
   d: 86_400,
+  w: 604_800,
 };
 
 /** `1m30s`, `500ms`, `2.5s`, `0` in seconds. */
 export function parseSeconds(text: string): number | undefined {
   if (text === '0') return 0;
-  const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ns|us|µs|ms|s|m|h|d)/g)];
+  const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ns|us|µs|ms|s|m|h|d|w)/g)];
   if (parts.length === 0 || parts.map(([whole]) => whole).join('') !== text) return undefined;
   return parts.reduce((sum, [, count, unit = '']) => sum + Number(count) * (durationUnits[unit] ?? 0), 0);
 }

@@ -5,6 +5,7 @@ export const configKinds: Readonly<Record<ConfigKind, Kind>> = {
   ClusterTrustBundle: resources.clusterTrustBundles,
   ConfigMap: resources.configMaps,
   CSIDriver: resources.csiDrivers,
+  Namespace: resources.namespaces,
   PersistentVolume: resources.persistentVolumes,
   PersistentVolumeClaim: resources.persistentVolumeClaims,
   PodCertificateRequest: resources.podCertificateRequests,

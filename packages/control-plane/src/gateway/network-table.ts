@@ -1,6 +1,7 @@
 import { isIPv4 } from 'node:net';
 import {
   type ConfigMap,
+  dnsAliasesOf,
   type Endpoint,
   type EndpointSlice,
   type Node,
@@ -78,6 +79,7 @@ function serviceEntry(service: Service, slices: readonly EndpointSlice[]): agent
   const { metadata, spec } = service;
   const isExternalName = spec.type === 'ExternalName';
   const competesForAddresses = spec.type === 'LoadBalancer' || (spec.externalIPs ?? []).length > 0;
+  const aliases = dnsAliasesOf(metadata).join(',');
   const createdAtMs = Date.parse(metadata.creationTimestamp ?? '');
   return {
     namespace: metadata.namespace ?? '',
@@ -94,6 +96,7 @@ function serviceEntry(service: Service, slices: readonly EndpointSlice[]): agent
     internalTrafficPolicy: spec.internalTrafficPolicy ?? 'Cluster',
     ...(spec.healthCheckNodePort ? { healthCheckNodePort: spec.healthCheckNodePort } : {}),
     ...(competesForAddresses && createdAtMs > 0 ? { createdAtMs } : {}),
+    ...(aliases === '' ? {} : { aliases }),
   };
 }
 

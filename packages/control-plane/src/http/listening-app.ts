@@ -1,5 +1,6 @@
 import { constants } from 'node:crypto';
 import type { Http2SecureServer, Http2Server, Http2ServerRequest, ServerHttp2Session } from 'node:http2';
+import { nodeImages } from '@berth/api';
 import { aeadCipherSuites } from '@berth/wire';
 import type { Timers } from '@berth/world';
 import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify, LogController } from 'fastify';
@@ -29,7 +30,7 @@ export function listeningApp(options: ApiServerOptions, limits: ServerLimits): F
   return app;
 }
 
-/** Ends a request whose body is incomplete after the timeout. An upload through a proxy may take as long as its target keeps reading it. */
+/** Ends a request whose body is incomplete after the timeout. An upload through a proxy or of an image may take as long as its target keeps reading it. */
 function limitBodyTime(request: FastifyRequest, reply: FastifyReply, timers: Timers): void {
   const { headers, raw } = request;
   if (
@@ -40,7 +41,8 @@ function limitBodyTime(request: FastifyRequest, reply: FastifyReply, timers: Tim
     return;
   const timer = timers.every(requestTimeoutMs, () => {
     const isAnswered = reply.raw.writableEnded;
-    if (!isAnswered && stateOf(request).target.path?.subresource === 'proxy') return;
+    const { group, subresource } = stateOf(request).target.path ?? {};
+    if (!isAnswered && (subresource === 'proxy' || (group === nodeImages.group && subresource === 'load'))) return;
     timer[Symbol.dispose]();
     if (raw.complete || (raw as unknown as Partial<Http2ServerRequest>).stream?.endAfterHeaders === true) return;
     if (reply.raw.headersSent) raw.destroy();

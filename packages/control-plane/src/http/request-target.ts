@@ -1,4 +1,4 @@
-import { type Access, type AccessedResource, parseFieldQuery } from '@berth/api';
+import { type Access, type AccessedResource, nodeImages, parseFieldQuery } from '@berth/api';
 import { type Query, queryFlag, queryText } from '@berth/registry';
 import type { RequestKind, RequestLabels } from './request-metrics.ts';
 import { parseResourcePath, type ResourcePath } from './resource-path.ts';
@@ -38,7 +38,7 @@ export function requestTarget(
     attributes: { verb, path, resource: accessed(resource, verb, query) },
     path: resource,
     labels: isServed(resource) ? { verb: labelled, ...resourceLabels(resource) } : { verb: method, ...noResource },
-    kind: kindOf(method, verb, resource.subresource),
+    kind: kindOf(method, verb, resource),
   };
 }
 
@@ -115,7 +115,9 @@ function verbOf(method: string, { name, watched }: ResourcePath, query: Query): 
   return verb === 'delete' ? 'deletecollection' : verb;
 }
 
-function kindOf(method: string, verb: string, subresource: string | undefined): RequestTarget['kind'] {
-  if (verb === 'watch' || longRunningSubresources.has(subresource ?? '')) return 'longRunning';
+function kindOf(method: string, verb: string, { group, subresource }: ResourcePath): RequestTarget['kind'] {
+  // Loading an image, or pulling it for an inspection, takes as long as the image needs.
+  const movesImage = group === nodeImages.group && subresource !== undefined;
+  if (verb === 'watch' || movesImage || longRunningSubresources.has(subresource ?? '')) return 'longRunning';
   return method === 'GET' || method === 'HEAD' ? 'readOnly' : 'mutating';
 }

@@ -15,6 +15,7 @@ import { holdsClaims } from './claim-holder.ts';
 import { claimView } from './claim-view.ts';
 import { driversChange } from './drivers-change.ts';
 import type { ClusterChange } from './placement-engine.ts';
+import { groupMembers } from './volume-groups.ts';
 
 const { csiNodes, persistentVolumeClaims, persistentVolumes, pods, storageClasses } = resources;
 
@@ -39,7 +40,12 @@ export class ClaimFeed {
   follow({ after, before, key, resource }: ObjectChange): readonly ClusterChange[] {
     switch (resource) {
       case persistentVolumeClaims.resource:
-        return after === undefined ? this.#forget(key) : this.#lookAt([key]);
+        return [
+          ...(after === undefined ? this.#forget(key) : this.#lookAt([key])),
+          ...this.#look(
+            [before, after].flatMap((claim) => this.#membersOf(claim as Stored<PersistentVolumeClaim> | undefined)),
+          ),
+        ];
       case persistentVolumes.resource:
         return this.#lookAt([before, after].flatMap((volume) => this.#claimsOf(volume as Stored<PersistentVolume>)));
       case storageClasses.resource:
@@ -64,6 +70,13 @@ export class ClaimFeed {
     if (held === holds || pod === undefined) return [];
     const claims = podClaims(pod).flatMap(({ name }) => this.#find(`${pod.metadata.namespace}/${name}`));
     return this.#look(claims.filter((claim) => claimSharing(claim) !== 'everywhere'));
+  }
+
+  /** The first claim of a volume group that is bound decides the node of the others. */
+  #membersOf(claim: Stored<PersistentVolumeClaim> | undefined): readonly Stored<PersistentVolumeClaim>[] {
+    return claim === undefined
+      ? []
+      : groupMembers(this.#cache, claim).filter(({ spec }) => spec?.volumeName === undefined);
   }
 
   #claimsOf(volume: Stored<PersistentVolume> | undefined): readonly string[] {

@@ -8,11 +8,13 @@ import {
   type StorageClass,
   type Stored,
   volumeFolder,
+  volumePlacementOf,
 } from '@berth/api';
 import { claimSharing, classOf, folderFault, freeVolumes, isProvisionedOutside } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
 import type { VolumeClaim } from '@berth/scheduler';
 import { claimHolder } from './claim-holder.ts';
+import { requiredNode } from './volume-groups.ts';
 
 type VolumeCache = Pick<ObjectCache, 'of'>;
 /** What a claim means for the nodes, without its name. */
@@ -84,7 +86,7 @@ function unboundReach(cache: VolumeCache, claim: Stored<PersistentVolumeClaim>):
   if (storageClass?.volumeBindingMode !== 'WaitForFirstConsumer') return { state: 'pending' };
   if (storageClass.provisioner === folderDriver) {
     const reason = folderFault(storageClass, claim);
-    return reason === undefined ? { state: 'waiting', ...topologyOf(storageClass) } : { state: 'pending', reason };
+    return reason === undefined ? directoryReach(cache, claim, storageClass) : { state: 'pending', reason };
   }
   if (isProvisionedOutside(storageClass)) return { state: 'waiting', ...topologyOf(storageClass) };
   const places = freeVolumes(claim, cache.of(persistentVolumes).list()).map((volume) => nodesOf(volume).nodeAffinity);
@@ -92,6 +94,24 @@ function unboundReach(cache: VolumeCache, claim: Stored<PersistentVolumeClaim>):
   const nodeSelectorTerms = places.flatMap((place) => place?.nodeSelectorTerms ?? []);
   const reason = "node(s) didn't find available persistent volumes to bind";
   return { state: 'waiting', nodeAffinity: { nodeSelectorTerms }, reason };
+}
+
+/** Where a directory can be created: the class and `berth.dev/volume-placement` may both limit that. */
+function directoryReach(cache: VolumeCache, claim: Stored<PersistentVolumeClaim>, storageClass: StorageClass): Reach {
+  const allowed = topologyOf(storageClass);
+  const placement = volumePlacementOf(claim);
+  if (placement === undefined) return { state: 'waiting', ...allowed };
+  const node = requiredNode(cache, claim);
+  const { requests, requirements = [] } = node === undefined ? placement : {};
+  const room = requests === undefined ? {} : { groupRequests: requests };
+  if (node === undefined && requirements.length === 0) return { state: 'waiting', ...allowed, ...room };
+  const nodeSelectorTerms = (allowed.nodeAffinity?.nodeSelectorTerms ?? [{}]).map(({ matchExpressions = [] }) => ({
+    matchExpressions: [...matchExpressions, ...requirements],
+    ...(node !== undefined && { matchFields: [{ key: 'metadata.name', operator: 'In', values: [node] }] }),
+  }));
+  const why = node === undefined ? 'lacked a label that its volume group needs' : `were not ${node}, where its data is`;
+  const reason = `node(s) could not hold claim "${claim.metadata.name}": they ${why}`;
+  return { state: 'waiting', nodeAffinity: { nodeSelectorTerms }, reason, ...room };
 }
 
 function nodesOf({ spec }: PersistentVolume): { readonly nodeAffinity?: NodeSelector } {

@@ -35,6 +35,7 @@ import type { World } from '@berth/world';
 import type { RecordEvent } from '../loops/event-report.ts';
 import { claimHolder } from './claim-holder.ts';
 import { topologyOf } from './claim-view.ts';
+import { groupMembers, requiredNode } from './volume-groups.ts';
 
 const { nodes, persistentVolumeClaims, persistentVolumes, pods, storageClasses } = resources;
 const bindings = { group: '', resource: 'pods/binding' };
@@ -143,6 +144,12 @@ class ClaimBinder {
       return "node(s) didn't find available persistent volumes to bind";
     if (isMade && !this.#isReached(topologyOf(storageClass).nodeAffinity))
       return `class ${storageClass.metadata.name} allows no volumes on this node`;
+    const required = isMade ? requiredNode(cache, claim) : undefined;
+    if (required !== undefined && required !== this.#node.metadata.name)
+      return `claim ${claim.metadata.name} has to be on node ${required}`;
+    // Of two pods that start a volume group on different nodes at the same time, the second finds it changed.
+    if (required === undefined)
+      for (const member of groupMembers(cache, claim)) this.#suppose(persistentVolumeClaims, member);
     const wallMs = world.clock.wallMs();
     const volume = found ?? this.#identified(newFolderVolume(claim, storageClass, this.#node), wallMs);
     this.#taken.add(volume.metadata.name);

@@ -6,6 +6,7 @@ import { text } from 'node:stream/consumers';
 import { realWorld } from '@berth/world';
 import { expect, onTestFinished, test } from 'vitest';
 import { ManualWorld } from '../loops/manual-world.ts';
+import { LocalNode } from '../streams/local-node.ts';
 import { openStreamHost } from '../streams/stream-host.ts';
 import { openTlsServer, type TlsServer } from './tls-server.ts';
 
@@ -52,6 +53,26 @@ test('an upload through a proxy may take longer', async () => {
   expect(await text(await answer)).toBe('{  }');
   // Node's own limit runs on the real clock.
   expect(host.server.server.app.server).toMatchObject({ requestTimeout: 0, headersTimeout: 60_000 });
+});
+
+test('so may the upload of an image, which reaches the agent under the path of its namespace', async () => {
+  const time = new ManualWorld();
+  const agent = createServer(async (asked, answer) => answer.end(await text(asked))).listen(0, '127.0.0.1');
+  onTestFinished(() => void agent.close());
+  await once(agent, 'listening');
+  const { port } = agent.address() as AddressInfo;
+  const node = new LocalNode();
+  await using host = await openStreamHost({
+    world: { ...realWorld, timers: time.timers },
+    openStream: (name, _request, signal) => node.openStream(name, { kind: 'connect', podUid: '', port }, signal),
+  });
+  const arrived = once(agent, 'request') as Promise<[IncomingMessage]>;
+  const path = '/apis/images.berth.dev/v1/namespaces/default/nodeimages/n1/load?name=a&uid=forged';
+  const { answer, call } = await upload(host.server, path);
+  expect((await arrived)[0].url).toMatch(/^\/images\/default\/load\?uid=[-0-9a-f]{36}&name=a&content=image$/);
+  await time.pass(600_000);
+  call.end(' }');
+  expect((await answer).resume().statusCode).toBe(200);
 });
 
 test.each([false, true])('the URL and the headers may have 1 MiB together (HTTP/2 offered: %s)', async (http2) => {

@@ -38,6 +38,7 @@ import { creationWrite, currentHash, nextRevision, updateWrites } from './replic
 import { cleanupWrites } from './revision-history.ts';
 import { rollingSizes, type Sizing } from './rolling-update.ts';
 import { isRollingUpdate } from './rollout-bounds.ts';
+import { dependencyPollMs, rollbackTargetWrites, waitForDependencies } from './rollout-start.ts';
 import { holdsUp, inPassing, isWaiting, noteWait } from './rollout-wait.ts';
 import {
   type Course,
@@ -76,6 +77,9 @@ export function deploymentController(settings: NodeLossSettings): Controller {
           now,
         );
       }
+      const marks = rollbackTargetWrites(family);
+      if (marks.length > 0) return { writes: [...family.claims, ...marks] };
+      if (waitForDependencies(family, view) !== undefined) return heldRollout(family, view, now);
       return rollout(family, view, now, settings);
     },
     refused(view, key, now, refusal): Plan {
@@ -108,6 +112,16 @@ function withoutRollout(
       ...statusWrites(family, status, family.current === undefined ? undefined : currentRevision(family)),
     ],
   };
+}
+
+/** The failure of an earlier template says nothing about the one that waits, so its conditions are dropped. */
+function heldRollout(family: ClaimedFamily, view: View, now: Now): Plan {
+  const before = withoutUndone(family.deployment.status?.conditions ?? []);
+  const kept = before.filter(({ status, type }) => type !== 'Progressing' || status !== 'False');
+  const status = deploymentStatus(family, kept, now);
+  const conditions = noteWait(family, status.conditions ?? [], { isComplete: false }, view, now);
+  const writes = [...family.claims, ...statusWrites(family, { ...status, conditions })];
+  return { writes, requeueAfterMs: dependencyPollMs };
 }
 
 function rollout(family: ClaimedFamily, view: View, now: Now, settings: NodeLossSettings): Plan {

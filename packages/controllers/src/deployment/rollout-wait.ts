@@ -32,6 +32,7 @@ import { deadlineInMs } from './deployment-progress.ts';
 import { type Family, possibleSize, specSize, total, wantedReplicas } from './family.ts';
 import { unfinishedOldPods } from './recreation.ts';
 import { isRollingUpdate } from './rollout-bounds.ts';
+import { waitForDependencies } from './rollout-start.ts';
 
 type Conditions = readonly DeploymentCondition[];
 
@@ -61,6 +62,8 @@ function waitOf(family: Family, view: View, now: Now): Wait | undefined {
   const { current, deployment, old } = family;
   if (deployment.spec.paused === true)
     return { reason: 'Paused', what: 'for `kubectl rollout resume`: the Deployment is paused' };
+  const held = waitForDependencies(family, view);
+  if (held !== undefined) return held;
   const refused = findCondition(current?.status?.conditions, 'ReplicaFailure');
   if (refused?.status === 'True') return waitForAdmission(refused.message);
   const wanted = wantedReplicas(deployment);

@@ -90,7 +90,11 @@ export function markWrites({ current, deployment, old }: Family, isComplete: boo
     return undone === undefined ? [] : [annotated(set, annotations)];
   });
   if (!isMonitored || !isComplete || current === undefined || isProven(current)) return forgotten;
-  return [...forgotten, annotated(current, { ...current.metadata.annotations, [provenAnnotation]: 'true' })];
+  return [...forgotten, provenWrite(current)];
+}
+
+export function provenWrite(set: Stored<ReplicaSet>): Write {
+  return annotated(set, { ...set.metadata.annotations, [provenAnnotation]: 'true' });
 }
 
 function annotated(

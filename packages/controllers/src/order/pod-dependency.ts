@@ -8,13 +8,17 @@ import {
   type PodTemplateSpec,
   readableDependencies,
   resources,
+  type StartDependency,
   type Stored,
+  startDependencies,
   waitsForWorkloads,
 } from '@berth/api';
 import { findCondition, withCondition } from '../conditions.ts';
 import type { AnyObject, Controller, Plan, View } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
+import { isReady } from '../pod-state.ts';
+import { looksTroubled } from '../release/copy-trouble.ts';
 import { findWorkload, workloadOf, workloadResources } from './pod-workload.ts';
 import { copiesToReplace, isUpgrade } from './upgrade-order.ts';
 
@@ -29,22 +33,64 @@ const circleMark = 'a circle';
 export const podDependencyController: Controller = {
   name: 'pod-dependency',
   watches: [
-    { resource: pods.resource, keys: (pod) => (waitsForWorkloads(pod as Pod) ? [objectKey(pod)] : []) },
+    {
+      resource: pods.resource,
+      keys: (pod, view) =>
+        waitsForWorkloads(pod as Pod) ? [objectKey(pod)] : podsWaitingForStart(pod as Stored<Pod>, view),
+    },
     ...Object.values(workloadResources).map((resource) => ({ resource, keys: waitingPods })),
   ],
   reconcile(view, key): Plan {
     const pod = view.of(pods).get(key);
     if (pod === undefined || isDeleting(pod) || !waitsForWorkloads(pod)) return { writes: [] };
-    const missing = readableDependencies(pod).flatMap((dependency) => {
-      const faults = missingOf(dependency, pod.metadata.namespace, view);
-      return faults.length > 0 ? faults : upgradeAhead(dependency, pod, view);
-    });
+    const replaced = () => (isUpgrade(pod, view) ? workloadOf(pod, view) : undefined);
+    const missing = unmetDependencies(pod, pod.metadata.namespace, replaced, view);
     if (missing.length > 0) return { writes: waitWrites(pod, missing.join('; ')) };
     const schedulingGates = (pod.spec.schedulingGates ?? []).filter(({ name }) => name !== dependencyGate);
     const object: Stored<Pod> = { ...pod, spec: { ...pod.spec, schedulingGates } };
     return { writes: [{ kind: 'update', resource: pods.resource, object }] };
   },
 };
+
+/**
+ * What a pod with this metadata would wait for, one sentence each. `replaced` answers its workload if pods of an earlier revision serve in its place: then it
+ * also waits for the rollouts of its dependencies.
+ */
+export function unmetDependencies(
+  pod: Pick<PodTemplateSpec, 'metadata'>,
+  namespace: string | undefined,
+  replaced: () => PodDependency | undefined,
+  view: View,
+): readonly string[] {
+  return startDependencies(pod).flatMap((dependency) => {
+    if (dependency.isOptional === true && hasFailed(find(dependency, namespace, view), view)) return [];
+    const faults = missingOf(dependency, namespace, view);
+    return faults.length > 0 ? faults : upgradeAhead(dependency, namespace, replaced, view);
+  });
+}
+
+/** That a pod has started, or keeps failing, does not show in the status of its workload. */
+function podsWaitingForStart(pod: Stored<Pod>, view: View): readonly string[] {
+  const waiting = view.of(pods).by('dependent', pod.metadata.namespace ?? '');
+  const own = waiting.length === 0 ? undefined : workloadOf(pod, view);
+  if (own === undefined) return [];
+  const isConcerned = ({ isOptional, kind, name, until }: StartDependency): boolean =>
+    kind === own.kind && name === own.name && (until === 'started' || isOptional === true);
+  return waiting.filter((other) => startDependencies(other).some(isConcerned)).map(objectKey);
+}
+
+function hasFailed(workload: Counted | undefined, view: View): boolean {
+  if (workload === undefined) return true;
+  const isFailure = ({ status, type }: { readonly status: string; readonly type: string }): boolean =>
+    type === 'Progressing' ? status === 'False' : status === 'True' && ['Failed', 'RolledBack'].includes(type);
+  const isTroubled = (pod: Stored<Pod>): boolean => !isReady(pod) && looksTroubled(pod);
+  return workload.status?.conditions?.some(isFailure) === true || podsOf(workload, view).some(isTroubled);
+}
+
+function podsOf({ kind, metadata }: Counted, view: View): readonly Stored<Pod>[] {
+  const sets = kind === 'Deployment' ? view.of(resources.replicaSets).ownedBy(metadata.uid) : [{ metadata }];
+  return sets.flatMap((set) => view.of(pods).ownedBy(set.metadata.uid)).filter((pod) => !isDeleting(pod));
+}
 
 /** Pods of the namespace that wait: there are few, and what they wait for may be this. */
 function waitingPods({ metadata }: AnyObject, view: View): readonly string[] {
@@ -61,23 +107,24 @@ interface Counted extends Stored<ApiObject> {
     readonly availableReplicas?: number;
     readonly desiredNumberScheduled?: number;
     readonly numberAvailable?: number;
+    readonly ready?: number;
     readonly conditions?: readonly { readonly type: string; readonly status: string }[];
   };
 }
 
 /** Why a workload does not work yet, and whether it ever can; empty when it does. */
-function missingOf(dependency: PodDependency, namespace: string | undefined, view: View): readonly string[] {
+function missingOf(dependency: StartDependency, namespace: string | undefined, view: View): readonly string[] {
   const circle = circleFrom(dependency, namespace, view);
   const why = circle.length === 0 ? '' : ` (${circleMark}: ${circle.join(' > ')}; take one of them out)`;
   return faultOf(dependency, namespace, view).map((fault) => `${fault}${why}`);
 }
 
 /** Through workloads that do not work, back to the first: none of them can start before the others. Empty when there is no such way. */
-function circleFrom(first: PodDependency, namespace: string | undefined, view: View): readonly string[] {
+function circleFrom(first: StartDependency, namespace: string | undefined, view: View): readonly string[] {
   const seen = new Set<string>();
-  const wayBack = (at: PodDependency): readonly string[] => {
+  const wayBack = (at: StartDependency): readonly string[] => {
     if (faultOf(at, namespace, view).length === 0) return [];
-    for (const next of readableDependencies(find(at, namespace, view)?.spec?.template ?? {})) {
+    for (const next of startDependencies(find(at, namespace, view)?.spec?.template ?? {})) {
       if (dependencyName(next) === dependencyName(first)) return [dependencyName(at), dependencyName(next)];
       if (seen.has(dependencyName(next))) continue;
       seen.add(dependencyName(next));
@@ -90,11 +137,15 @@ function circleFrom(first: PodDependency, namespace: string | undefined, view: V
 }
 
 /** Of two rollouts that of the dependency comes first, unless it depends on the other in turn. */
-function upgradeAhead(dependency: PodDependency, pod: Stored<Pod>, view: View): readonly string[] {
-  const { namespace } = pod.metadata;
+function upgradeAhead(
+  dependency: PodDependency,
+  namespace: string | undefined,
+  replaced: () => PodDependency | undefined,
+  view: View,
+): readonly string[] {
   const found = find(dependency, namespace, view);
-  const own = workloadOf(pod, view);
-  if (found === undefined || own === undefined || copiesToReplace(found) <= 0 || !isUpgrade(pod, view)) return [];
+  const own = found === undefined || copiesToReplace(found) <= 0 ? undefined : replaced();
+  if (own === undefined) return [];
   const needed = new Map([[dependencyName(dependency), dependency]]);
   for (const at of needed.values())
     for (const next of readableDependencies(find(at, namespace, view)?.spec?.template ?? {}))
@@ -109,16 +160,23 @@ function find(dependency: PodDependency, namespace: string | undefined, view: Vi
 }
 
 /** One copy may be missing: a node that is lost shall not keep others from starting. */
-function faultOf(dependency: PodDependency, namespace: string | undefined, view: View): readonly string[] {
-  const { kind } = dependency;
+function faultOf(dependency: StartDependency, namespace: string | undefined, view: View): readonly string[] {
+  const { kind, until } = dependency;
   const called = dependencyName(dependency);
   const found = find(dependency, namespace, view);
   if (found === undefined) return [`${called} does not exist`];
   const { metadata, spec, status = {} } = found;
-  if (kind === 'Job')
-    return findCondition(status.conditions, 'Complete')?.status === 'True' ? [] : [`${called} is not complete`];
+  const unstarted = () =>
+    podsOf(found, view).some((pod) => pod.status?.phase === 'Running') ? [] : [`${called} has no running pod`];
+  if (kind === 'Job') {
+    if (findCondition(status.conditions, 'Complete')?.status === 'True') return [];
+    if (until === 'started') return unstarted();
+    if (until === 'ready') return (status.ready ?? 0) > 0 ? [] : [`${called} has no ready pod`];
+    return [`${called} is not complete`];
+  }
   if ((status.observedGeneration ?? 0) < (metadata.generation ?? 0)) return [`${called} has just been changed`];
   const wanted = kind === 'DaemonSet' ? (status.desiredNumberScheduled ?? 0) : (spec?.replicas ?? 1);
+  if (until === 'started') return wanted === 0 ? [] : unstarted();
   const available = (kind === 'DaemonSet' ? status.numberAvailable : status.availableReplicas) ?? 0;
   return available >= Math.min(wanted, Math.max(1, wanted - 1))
     ? []

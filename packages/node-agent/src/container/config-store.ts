@@ -3,6 +3,7 @@ import type {
   ConfigKind,
   ConfigMap,
   CSIDriver,
+  Namespace,
   PersistentVolume,
   PersistentVolumeClaim,
   PodCertificateRequest,
@@ -16,6 +17,7 @@ interface ConfigKinds extends Record<ConfigKind, object> {
   readonly ClusterTrustBundle: ClusterTrustBundle;
   readonly ConfigMap: ConfigMap;
   readonly CSIDriver: CSIDriver;
+  readonly Namespace: Namespace;
   readonly PersistentVolume: PersistentVolume;
   readonly PersistentVolumeClaim: PersistentVolumeClaim;
   readonly PodCertificateRequest: PodCertificateRequest;
@@ -32,6 +34,7 @@ const configKinds: Readonly<Record<ConfigKind, true>> = {
   ClusterTrustBundle: true,
   ConfigMap: true,
   CSIDriver: true,
+  Namespace: true,
   PersistentVolume: true,
   PersistentVolumeClaim: true,
   PodCertificateRequest: true,

@@ -6,6 +6,7 @@ import type { BindMount, ContainerSpec, DeviceMapping, NamespaceChoice } from '.
 import type { Engine } from '../engine/engine.ts';
 import { messageOf } from '../engine/engine-error.ts';
 import { groupName } from '../host/machine-groups.ts';
+import { ownerOfPod } from '../image/image-ownership.ts';
 import { formatHostPorts, hostPortsOf } from '../network/host-ports.ts';
 import { configHash } from '../pod/config-hash.ts';
 import {
@@ -24,6 +25,7 @@ import type { VolumeTools } from '../volume/bind-mount.ts';
 import { podHostname } from '../volume/identity-files.ts';
 import { fillFromImage } from '../volume/image-files.ts';
 import { type ImageVolumes, imageVolumesOf } from '../volume/image-volumes.ts';
+import { seedVolumes } from '../volume/volume-seeds.ts';
 import { binaryStart } from './binary-start.ts';
 import type { ConfigView } from './config-store.ts';
 import { blockDevices, checkDeviceVolumes, containerMounts, isAgentOwned } from './container-mounts.ts';
@@ -125,12 +127,14 @@ export class MachineComposer implements ContainerComposer {
     const expand = (text: string) => expandVariables(text, (name) => environment.get(name));
     const identity = memberIdentity(pod, container, place);
     const stopSignal = spec.lifecycle?.stopSignal;
-    const { devices = [], fill = [], init, ulimits } = engineSettings(pod, spec.name);
+    const settings = engineSettings(pod, spec.name);
+    const { devices = [], fill = [], init, seeds = {}, ulimits } = settings;
     checkDeviceVolumes(pod, spec, devices);
     for (const { name, reference } of imageVolumesOf(pod, spec))
       await this.#options.imageVolumes.prepare(pod.metadata.uid ?? '', name, reference);
-    const allMounts = [...(await containerMounts(this.#options, pod, spec, attempt, environment))];
     const request = { engine, access, folders, image: spec.image ?? '', labels: scopeLabels(scope) };
+    await seedVolumes({ ...request, owner: ownerOfPod(pod, config) }, pod, seeds);
+    const allMounts = [...(await containerMounts(this.#options, pod, spec, attempt, environment))];
     for (const mount of allMounts)
       if (fill.includes(mount.target) && !mount.readOnly) await fillFromImage(request, mount);
     const start = entry(spec.command?.map(expand), spec.args?.map(expand));
@@ -142,7 +146,10 @@ export class MachineComposer implements ContainerComposer {
       Object.assign(start, replaced.start);
     }
     const isDevice = ({ target }: BindMount): boolean => devices.includes(target);
-    const imageUser = needsImageUser(pod, container) ? ((await engine.inspectImage(spec.image ?? ''))?.user ?? '') : '';
+    const imageUser =
+      needsImageUser(pod, container) || settings.group !== undefined
+        ? ((await engine.inspectImage(spec.image ?? ''))?.user ?? '')
+        : '';
     return {
       name: containerName(identity),
       image: spec.image ?? '',
@@ -155,7 +162,7 @@ export class MachineComposer implements ContainerComposer {
       pid: targetId === undefined ? processNamespace(pod, sandboxId) : { kind: 'container', containerId: targetId },
       mounts: allMounts.filter((mount) => !isDevice(mount)).map((mount) => this.#labelled(pod, spec, mount)),
       ...deviceSettings(
-        [...allMounts.filter(isDevice), ...(await blockDevices(this.#options, pod, spec))],
+        [...allMounts.filter(isDevice).map(deviceMapping), ...(await blockDevices(this.#options, pod, spec))],
         containerDevices(pod, spec, place.devices, inventory),
       ),
       ...this.#group(pod),
@@ -163,7 +170,7 @@ export class MachineComposer implements ContainerComposer {
       ...(init === undefined ? {} : { init }),
       ...(ulimits === undefined ? {} : { ulimits }),
       security: {
-        ...securitySettings(pod, spec, imageUser),
+        ...securitySettings(pod, spec, imageUser, settings),
         ...(await securityProfiles(pod, spec, this.#options.profiles)),
       },
       pidsMax: containerPidsMax(pod, this.#options.podPidsMax),
@@ -175,6 +182,10 @@ export class MachineComposer implements ContainerComposer {
       log,
     };
   }
+}
+
+function deviceMapping({ readOnly, source, target }: BindMount): DeviceMapping {
+  return { source, target, ...(readOnly && { permissions: 'r' }) };
 }
 
 /** Devices that the pod names itself, and those of the node that it was given. */

@@ -1,4 +1,4 @@
-import type { Container, Pod, SELinuxOptions } from '@berth/api';
+import type { Container, EngineSettings, Pod, SELinuxOptions } from '@berth/api';
 import type { ContainerSecurity } from '../engine/container-spec.ts';
 import { PodStepError } from '../pod/pod-ports.ts';
 
@@ -6,17 +6,20 @@ import { PodStepError } from '../pod/pod-ports.ts';
 export function securitySettings(
   pod: Pod,
   container: Container,
-  imageUser: string,
+  userOfImage: string,
+  names: Pick<EngineSettings, 'user' | 'group' | 'groups'> = {},
 ): Omit<ContainerSecurity, 'appArmor' | 'seccomp'> {
   const ofPod = pod.spec.securityContext ?? {};
   const own = container.securityContext ?? {};
   const uid = own.runAsUser ?? ofPod.runAsUser;
-  const gid = own.runAsGroup ?? ofPod.runAsGroup;
+  const gid = own.runAsGroup ?? ofPod.runAsGroup ?? names.group;
+  // A user name from the annotation is trusted no more than the image's own.
+  const imageUser = names.user ?? userOfImage;
   if (own.runAsNonRoot ?? ofPod.runAsNonRoot ?? false) refuseRoot(pod, container, uid, imageUser);
   const groups = [...(ofPod.supplementalGroups ?? []), ...(ofPod.fsGroup === undefined ? [] : [ofPod.fsGroup])];
   return {
-    user: userText(uid, gid, imageUser),
-    supplementalGroups: [...new Set(groups)],
+    user: userText(uid, gid, imageUser) || (names.user ?? ''),
+    supplementalGroups: [...new Set([...groups, ...(names.groups ?? [])])],
     privileged: own.privileged ?? false,
     addCapabilities: own.capabilities?.add ?? [],
     dropCapabilities: own.capabilities?.drop ?? [],
@@ -33,7 +36,7 @@ function seLinuxParts({ user, role, type, level }: SELinuxOptions): readonly str
 }
 
 /** Empty for what the image says. A group alone goes with the user of the image, who is root where it names none. */
-function userText(uid: number | undefined, gid: number | undefined, imageUser: string): string {
+function userText(uid: number | undefined, gid: number | string | undefined, imageUser: string): string {
   const user = uid === undefined ? imageUser.split(':')[0] || '0' : String(uid);
   if (gid !== undefined) return `${user}:${gid}`;
   return uid === undefined ? '' : user;
@@ -46,6 +49,6 @@ function refuseRoot(pod: Pod, container: Container, uid: number | undefined, ima
   if (uid === 0) throw refuse("the container's runAsUser breaks non-root policy");
   if (uid !== undefined) return;
   const user = imageUser.split(':')[0] ?? '';
-  if (user === '' || user === '0') throw refuse('image will run as root');
+  if (/^0*$/.test(user)) throw refuse('image will run as root');
   if (!/^\d+$/.test(user)) throw refuse(`image has non-numeric user (${user}), cannot verify user is non-root`);
 }

@@ -41,6 +41,7 @@ export class ClusterZone {
   constructor(clusterDomain: string, table: Pick<agentV1.NetworkTable, 'services'>, nodeIp?: string) {
     this.domain = `${clusterDomain.toLowerCase()}.`;
     for (const service of table.services) this.#addService(service);
+    this.#addAliases(table.services);
     if (nodeIp !== undefined)
       this.#entries.set(nodeName, { addresses: new Set([nodeIp]), services: [], alias: undefined });
   }
@@ -77,6 +78,25 @@ export class ClusterZone {
     entry.addresses.add(service.clusterIp);
     this.#reverse.set(service.clusterIp, name);
     for (const port of service.ports) this.#addPort(name, port, [{ port: port.port, target: name }]);
+  }
+
+  /**
+   * Pods find `ALIAS.NAMESPACE.svc.DOMAIN` through their search list. Services that share a name answer together. The names above an alias are not created:
+   * an empty answer for `example.com` in the namespace would make some resolvers stop searching.
+   */
+  #addAliases(services: readonly agentV1.ServiceEntry[]): void {
+    const merged = new Map<string, OpenEntry>();
+    for (const { aliases, name, namespace } of services) {
+      const within = (label: string): string => `${label}.${namespace}.svc.${this.domain}`.toLowerCase();
+      const own = aliases === undefined ? undefined : this.#entries.get(within(name));
+      if (own === undefined) continue;
+      for (const alias of aliases?.split(',').map(within) ?? []) {
+        const known = merged.get(alias) ?? this.#entries.get(alias);
+        const addresses = new Set([...(known?.addresses ?? []), ...own.addresses]);
+        merged.set(alias, { ...(known ?? own), addresses });
+      }
+    }
+    for (const [alias, entry] of merged) this.#entries.set(alias, entry);
   }
 
   /** Its endpoints answer for it; each has a name of its own below. */

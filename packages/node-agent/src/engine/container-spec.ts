@@ -58,9 +58,9 @@ export interface BindMount {
 }
 
 export interface ContainerSecurity {
-  /** `uid`, `uid:gid` or empty for the image's choice. */
+  /** `user` or `user:group`, as numbers or as names in the image; empty for the image's choice. */
   readonly user: string;
-  readonly supplementalGroups: readonly number[];
+  readonly supplementalGroups: readonly (number | string)[];
   readonly privileged: boolean;
   readonly addCapabilities: readonly string[];
   readonly dropCapabilities: readonly string[];

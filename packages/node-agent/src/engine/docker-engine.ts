@@ -1,4 +1,5 @@
 import { Readable } from 'node:stream';
+import { imageDeclarations } from '@berth/api';
 import { realWorld, type World } from '@berth/world';
 import type { ContainerRecord } from './container-record.ts';
 import type { ContainerLimits, ContainerSpec } from './container-spec.ts';
@@ -6,7 +7,7 @@ import { agreeOnVersion, connectDocker, type DockerConnection } from './docker-c
 import { dockerContainerBody, dockerLimits } from './docker-container-body.ts';
 import { engineErrorOf } from './docker-error.ts';
 import { runDockerExec } from './docker-exec.ts';
-import { DockerImageFiles } from './docker-image-files.ts';
+import { DockerImageFiles, directoryArchive } from './docker-image-files.ts';
 import { importDockerImage, listDockerImages, loadDockerImages, pullDockerImage } from './docker-images.ts';
 import { dockerLogs } from './docker-logs.ts';
 import { attachDocker, openDockerExec } from './docker-process.ts';
@@ -205,6 +206,7 @@ export class DockerEngine implements Engine {
         entrypoint: [image.Config?.Entrypoint ?? []].flat(),
         arguments: image.Config?.Cmd ?? [],
         environment: image.Config?.Env ?? [],
+        ...imageDeclarations(image.Config),
       };
     } catch (error) {
       if (isNotFound(error)) return undefined;
@@ -259,10 +261,30 @@ export class DockerEngine implements Engine {
     return this.#call('loading images', () => loadDockerImages(this.#docker.streams, archive));
   }
 
-  async importImage(archive: Uint8Array, reference: string, content: ImageContent): Promise<void> {
-    await this.#call(`importing image ${reference}`, () =>
-      importDockerImage(this.#docker.work, Readable.from([Buffer.from(archive)]), reference, content),
-    );
+  async importImage(archive: Uint8Array | Readable, reference: string, content: ImageContent): Promise<void> {
+    // A stream may take longer than the time limit of ordinary work.
+    const [docker, stream] =
+      archive instanceof Readable
+        ? [this.#docker.streams, archive]
+        : [this.#docker.work, Readable.from([Buffer.from(archive)])];
+    await this.#call(`importing image ${reference}`, () => importDockerImage(docker, stream, reference, content));
+  }
+
+  async tagImage(reference: string, name: string): Promise<void> {
+    const at = name.lastIndexOf(':');
+    const wanted = { repo: name.slice(0, at), tag: name.slice(at + 1) };
+    await this.#call(`tagging image ${reference}`, () => this.#docker.work.getImage(reference).tag(wanted));
+  }
+
+  async containerFiles(containerId: string, path: string): Promise<AsyncIterable<Uint8Array> | undefined> {
+    try {
+      return await this.#call(`reading ${path}`, () =>
+        directoryArchive(this.#docker.streams.getContainer(containerId), path),
+      );
+    } catch (error) {
+      if (isNotFound(error)) return undefined;
+      throw error;
+    }
   }
 
   watch(labels: Readonly<Record<string, string>>, watcher: EngineWatcher, signal: AbortSignal): Promise<void> {

@@ -65,7 +65,10 @@ export class DockerImageFiles {
 const [directoryBit, linkBit] = [2 ** 31, 2 ** 27];
 
 /** Undefined when the path is not a directory. A link is resolved within the image, as Docker does for its own volumes. */
-async function directoryArchive(container: Docker.Container, path: string): Promise<IncomingMessage | undefined> {
+export async function directoryArchive(
+  container: Docker.Container,
+  path: string,
+): Promise<IncomingMessage | undefined> {
   if (path === '/') return (await container.export()) as IncomingMessage;
   const archive = (await container.getArchive({ path })) as IncomingMessage;
   const header = archive.headers['x-docker-container-path-stat'];

@@ -1,4 +1,5 @@
 import type { Readable } from 'node:stream';
+import type { ImageHealthcheck } from '@berth/api';
 import type { ContainerRecord } from './container-record.ts';
 import type { ContainerLimits, ContainerSpec } from './container-spec.ts';
 
@@ -50,7 +51,11 @@ export interface Engine {
   /** Takes images with their names from an archive as `docker save` writes it. */
   loadImages(archive: Readable): Promise<void>;
   /** Makes an image of one layer out of a tar archive. */
-  importImage(archive: Uint8Array, reference: string, content: ImageContent): Promise<void>;
+  importImage(archive: Uint8Array | Readable, reference: string, content: ImageContent): Promise<void>;
+  /** Gives an image another name, with a tag. */
+  tagImage(reference: string, name: string): Promise<void>;
+  /** A directory of a container, including its volumes, as a tar archive; undefined when it has none at this path. */
+  containerFiles(containerId: string, path: string): Promise<AsyncIterable<Uint8Array> | undefined>;
 
   /**
    * Tells of containers with these labels until `signal` fires or the stream breaks, then resolves. What happened before the call
@@ -188,6 +193,9 @@ export interface ImageRecord {
   readonly arguments?: readonly string[];
   /** `NAME=value`; only known from `inspectImage`. */
   readonly environment?: readonly string[];
+  /** Paths of its `VOLUME` instructions; only known from `inspectImage`, as is its `HEALTHCHECK`. */
+  readonly volumes?: readonly string[];
+  readonly healthcheck?: ImageHealthcheck;
 }
 
 export interface RegistryCredentials {

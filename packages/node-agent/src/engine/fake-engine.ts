@@ -309,7 +309,17 @@ export class FakeEngine implements Engine {
     for (const name of (await text(archive)).split('\n')) if (name !== '') this.#images.set(name, {});
   }
 
-  async importImage(_archive: Uint8Array, reference: string, _content: ImageContent): Promise<void> {
+  async tagImage(reference: string, name: string): Promise<void> {
+    await this.#begin('tagImage');
+    this.#images.set(name, this.#images.get(reference) ?? {});
+  }
+
+  async containerFiles(): Promise<AsyncIterable<Uint8Array> | undefined> {
+    await this.#begin('containerFiles');
+    return undefined;
+  }
+
+  async importImage(_archive: Uint8Array | Readable, reference: string, _content: ImageContent): Promise<void> {
     await this.#begin('importImage');
     this.#images.set(reference, {});
   }

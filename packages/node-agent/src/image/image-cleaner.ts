@@ -1,3 +1,4 @@
+import { imageNamespace } from '@berth/api';
 import type { World } from '@berth/world';
 import type { Engine } from '../engine/engine.ts';
 import { EngineError, messageOf } from '../engine/engine-error.ts';
@@ -63,6 +64,7 @@ export class ImageCleaner implements AsyncDisposable {
   async #clean(): Promise<void> {
     const { use, usedNow, highPercent, lowPercent, minimumAgeMs, world, log } = this.#options;
     for (const imageId of usedNow()) use.note(imageId);
+    await this.#noteLoaded();
     await use.save();
     if (highPercent >= 100 || (await this.#percentUsed()) < highPercent) return;
     for (const imageId of await this.#removalOrder(use.before(world.clock.wallMs() - minimumAgeMs))) {
@@ -90,6 +92,16 @@ export class ImageCleaner implements AsyncDisposable {
       if (image?.id === imageId) return true;
     }
     return false;
+  }
+
+  /** Images that were loaded for a namespace may be removed too, even if no pod has ever used them. */
+  async #noteLoaded(): Promise<void> {
+    const { engine, use } = this.#options;
+    const known = new Set(use.before(Number.POSITIVE_INFINITY));
+    for (const { id, names } of await engine.listImages()) {
+      const isLoaded = names.length > 0 && names.every((name) => imageNamespace(name) !== undefined);
+      if (isLoaded && !known.has(id)) use.note(id);
+    }
   }
 
   async #remove(imageId: string): Promise<void> {

@@ -1,33 +1,178 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Engine } from '../engine/engine.ts';
-import { messageOf } from '../engine/engine-error.ts';
+import { Readable } from 'node:stream';
+import {
+  type ImageInspection,
+  type InspectedImage,
+  imageNamespace,
+  isNamespaceImage,
+  type ListedImage,
+} from '@berth/api';
+import type { Engine, ImageRecord } from '../engine/engine.ts';
+import { EngineError, messageOf } from '../engine/engine-error.ts';
+import { ArchiveError, bounded, confinedArchive } from './image-archive.ts';
+import { findImageFor, type ImageOwner, markOwner, mayUse } from './image-ownership.ts';
 
-type ImageEngine = Pick<Engine, 'inspectImage' | 'loadImages'>;
+export interface ImagePagesOptions {
+  readonly engine: Pick<Engine, 'importImage' | 'inspectImage' | 'listImages' | 'loadImages' | 'tagImage'>;
+  /** Finds a shared image as a pod with these pull secrets would, and pulls it if the request says so. */
+  readonly provide: (
+    request: ImageInspection,
+    owner: ImageOwner,
+    signal: AbortSignal,
+  ) => Promise<ImageRecord | undefined>;
+}
+
+type Answer = readonly [code: number, body: string | object];
+
+/** A request that the client has to correct. */
+class BadRequest extends Error {}
+
+const inspectionBytesMax = 1024 * 1024;
 
 /**
- * `/images`, for whoever may reach the agent through its cluster: GET with `name` tells whether the engine has an image, POST takes an archive as `docker save`
- * writes it. So images come to nodes without a registry.
+ * The images of this node, for the servers.
+ *
+ * - `/images` is for administrators. GET lists all images, or with `name` tells whether there is one; POST loads any archive.
+ * - `/images/NAMESPACE?uid=UID` lists the images of a namespace. POST to `…/load` stores one, and POST to `…/inspect` describes one.
  */
 export async function serveImages(
-  engine: ImageEngine,
+  options: ImagePagesOptions,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  const answer = (code: number, text: string): void => {
-    response.writeHead(code, { 'content-type': 'text/plain; charset=utf-8' }).end(`${text}\n`);
-  };
-  try {
-    const name = new URL(request.url ?? '', 'http://agent').searchParams.get('name') ?? '';
-    if (request.method === 'POST') {
-      await engine.loadImages(request);
-      answer(200, 'loaded');
-    } else if (request.method !== 'GET') answer(405, 'images are asked for with GET and sent with POST');
-    else if (name === '') answer(400, 'name: the name of an image is missing');
-    else if ((await engine.inspectImage(name)) === undefined) answer(204, '');
-    else answer(200, name);
-  } catch (error) {
-    answer(500, messageOf(error));
-    // What is not read any more would hold up the connection.
-    request.destroy();
+  const url = new URL(request.url ?? '', 'http://agent');
+  const [namespace, action = ''] = url.pathname.split('/').slice(2);
+  // The request stays open when a reader gives up, so that the answer can still be sent.
+  const upload: AsyncIterable<Buffer> = { [Symbol.asyncIterator]: () => request.iterator({ destroyOnReturn: false }) };
+  const left = new AbortController();
+  response.once('close', () => left.abort());
+  const call = { method: request.method ?? '', query: url.searchParams, upload, signal: left.signal };
+  const answering = namespace ? namespaceAnswer(options, call, namespace, action) : clusterAnswer(options, call);
+  const [code, body] = await answering.catch(
+    (error: unknown): Answer => [isClientFault(error) ? 400 : 500, messageOf(error)],
+  );
+  const isText = typeof body === 'string';
+  response
+    .writeHead(code, { 'content-type': isText ? 'text/plain; charset=utf-8' : 'application/json' })
+    .end(`${isText ? body : JSON.stringify(body)}\n`);
+  // What is not read any more would hold up the connection.
+  request.resume();
+}
+
+function isClientFault(error: unknown): boolean {
+  const isAboutImage = error instanceof EngineError && (error.code === 'invalid' || error.code === 'registry');
+  return isAboutImage || error instanceof BadRequest || error instanceof ArchiveError;
+}
+
+interface Call {
+  readonly method: string;
+  readonly query: URLSearchParams;
+  readonly upload: AsyncIterable<Buffer>;
+  /** Aborted when the client has left. */
+  readonly signal: AbortSignal;
+}
+
+async function clusterAnswer({ engine }: ImagePagesOptions, { method, query, upload }: Call): Promise<Answer> {
+  const name = query.get('name') ?? '';
+  if (method === 'POST') {
+    await engine.loadImages(Readable.from(upload));
+    return [200, 'loaded'];
   }
+  if (method !== 'GET') return [405, 'images are asked for with GET and sent with POST'];
+  if (name === '') return [200, listOf(await engine.listImages(), (each) => !/@|^berth\.local\/[^/]*$/.test(each))];
+  return (await engine.inspectImage(name)) === undefined ? [204, ''] : [200, name];
+}
+
+async function namespaceAnswer(
+  options: ImagePagesOptions,
+  call: Call,
+  namespace: string,
+  action: string,
+): Promise<Answer> {
+  const owner = { namespace, uid: call.query.get('uid') ?? undefined };
+  switch (`${call.method} ${action}`) {
+    case 'GET ': {
+      const own = (await options.engine.listImages()).filter((image) => mayUse(image, owner));
+      return [200, listOf(own, (name) => isNamespaceImage(namespace, name))];
+    }
+    case 'POST load':
+      await load(options, call, owner);
+      return [200, 'loaded'];
+    case 'POST inspect': {
+      const request = await inspectionOf(call.upload);
+      const isShared = imageNamespace(request.name) === undefined;
+      const image = await (isShared
+        ? options.provide(request, owner, call.signal)
+        : findImageFor(options.engine, request.name, owner));
+      return image === undefined ? [204, ''] : [200, inspected(image)];
+    }
+    default:
+      return [405, 'the images of a namespace are listed with GET, and loaded and inspected with POST'];
+  }
+}
+
+function listOf(
+  images: readonly ImageRecord[],
+  isShown: (name: string) => boolean,
+): { readonly items: readonly ListedImage[] } {
+  return {
+    items: images.flatMap(({ id, names, sizeBytes }) => names.filter(isShown).map((name) => ({ name, id, sizeBytes }))),
+  };
+}
+
+async function load({ engine }: ImagePagesOptions, { query, upload }: Call, owner: ImageOwner): Promise<void> {
+  const name = query.get('name') ?? '';
+  const content = query.get('content') ?? 'image';
+  if (!isNamespaceImage(owner.namespace, name))
+    throw new BadRequest(`name: must be berth.local/${owner.namespace}/NAME:TAG, got ${JSON.stringify(name)}`);
+  if (content !== 'image' && content !== 'files')
+    throw new BadRequest(`content: must be image or files, got ${JSON.stringify(content)}`);
+  const archive = content === 'image' ? confinedArchive(upload, name) : Readable.from(bounded(upload));
+  archive.on('error', () => undefined);
+  try {
+    await (content === 'image' ? engine.loadImages(archive) : engine.importImage(archive, name, filesImage));
+  } catch (error) {
+    // The engine only sees that the archive breaks off.
+    throw archive.errored ?? error;
+  } finally {
+    archive.destroy();
+  }
+  await markOwner(engine, name, owner);
+}
+
+/** An image that only carries files, to seed a volume. */
+export const filesImage = { entrypoint: ['/none'], purpose: 'files' } as const;
+
+async function inspectionOf(upload: AsyncIterable<Buffer>): Promise<ImageInspection> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of upload) {
+    bytes += chunk.length;
+    if (bytes > inspectionBytesMax) throw new BadRequest(`the body has more than ${inspectionBytesMax} bytes`);
+    chunks.push(chunk);
+  }
+  const { name, pull = 'never', pullSecrets = [] } = fieldsOf(Buffer.concat(chunks).toString());
+  // The name becomes a part of a path of the engine's API.
+  if (typeof name !== 'string' || !/^\w[\w.:@/-]{0,400}$/.test(name) || /\/\.*(?:\/|$)/.test(name))
+    throw new BadRequest(`name: must be the name of an image, got ${JSON.stringify(name)}`);
+  if (pull !== 'always' && pull !== 'missing' && pull !== 'never')
+    throw new BadRequest(`pull: must be always, missing or never, got ${JSON.stringify(pull)}`);
+  const isData = (data: unknown) =>
+    typeof data === 'object' && data !== null && Object.values(data).every((each) => typeof each === 'string');
+  if (!Array.isArray(pullSecrets) || !pullSecrets.every(isData))
+    throw new BadRequest('pullSecrets: must be a list with the data of Secrets');
+  return { name, pull, pullSecrets };
+}
+
+function fieldsOf(text: string): Readonly<Record<string, unknown>> {
+  try {
+    return { ...(JSON.parse(text) as object) };
+  } catch {
+    throw new BadRequest('the body must be JSON');
+  }
+}
+
+function inspected({ healthcheck, id, names, volumes = [] }: ImageRecord): InspectedImage {
+  const digests = [...new Set(names.flatMap((name) => name.split('@').slice(1)))];
+  return { id, digests, volumes, ...(healthcheck && { healthcheck }) };
 }

@@ -1,14 +1,15 @@
-import type { Pod } from '@berth/api';
+import { type ImageInspection, imageNamespace, type Pod } from '@berth/api';
 import type { World } from '@berth/world';
 import type { ConfigView } from '../container/config-store.ts';
-import type { Engine, ImageRecord } from '../engine/engine.ts';
+import type { Engine, ImageRecord, RegistryCredentials } from '../engine/engine.ts';
 import { EngineError } from '../engine/engine-error.ts';
 import { type EventSink, type ImageProvider, PodStepError } from '../pod/pod-ports.ts';
 import type { SpecifiedContainer } from '../pod/pod-situation.ts';
 import { imageVolumesOf } from '../volume/image-volumes.ts';
+import { findImageFor, type ImageOwner, ownerOfPod } from './image-ownership.ts';
 import { ImagePulls } from './image-pulls.ts';
 import type { PrivateImages } from './private-images.ts';
-import { missingPullSecrets, registryCredentials } from './registry-credentials.ts';
+import { credentialsIn, missingPullSecrets, registryCredentials } from './registry-credentials.ts';
 
 const pullsAtOnce = 3;
 
@@ -65,20 +66,24 @@ export class EngineImageProvider implements ImageProvider {
   }
 
   async #ensureImage(pod: Pod, container: SpecifiedContainer, wanted: WantedImage, signal: AbortSignal): Promise<void> {
-    const { config, defaultRegistry, engine, events, onUse, privateImages, verifiesCredentials } = this.#options;
+    const { config, defaultRegistry, engine, events, onUse } = this.#options;
     const { name } = container.spec;
     const { reference: image, pullPolicy: imagePullPolicy = 'IfNotPresent' } = wanted;
     const credentials = registryCredentials(pod, image, defaultRegistry, config);
     const tell = (type: 'Normal' | 'Warning', reason: string, message: string) =>
       events.tell(pod, { type, container: name, role: container.role, reason, message });
-    const found = imagePullPolicy === 'Always' ? undefined : await this.#find(image);
-    if (found !== undefined && (verifiesCredentials !== true || (await privateImages?.mayUse(found.id, credentials)))) {
+    const isLoaded = imageNamespace(image) !== undefined;
+    const owner = ownerOfPod(pod, config);
+    const found = imagePullPolicy === 'Always' && !isLoaded ? undefined : await this.#find(image, owner);
+    if (found !== undefined && (isLoaded || (await this.#hasCredentialsFor(found, credentials)))) {
       onUse?.(found.id);
       tell('Normal', 'Pulled', `Container image "${image}" already present on machine`);
       return;
     }
-    if (imagePullPolicy === 'Never') {
-      const message = `Container image "${image}" is not present with pull policy of Never`;
+    if (imagePullPolicy === 'Never' || isLoaded) {
+      const message = isLoaded
+        ? `Container image "${image}" has not been loaded onto this node for the namespace ${owner.namespace}`
+        : `Container image "${image}" is not present with pull policy of Never`;
       tell('Warning', 'ErrImageNeverPull', message);
       throw new PodStepError('ErrImageNeverPull', message);
     }
@@ -104,9 +109,31 @@ export class EngineImageProvider implements ImageProvider {
     );
   }
 
-  async #find(image: string): Promise<ImageRecord | undefined> {
+  /** Finds a shared image for a deploy, before any pod needs it. Rejects with an `EngineError` when a pull fails. */
+  async provide(
+    { name, pull, pullSecrets }: ImageInspection,
+    owner: ImageOwner,
+    signal: AbortSignal,
+  ): Promise<ImageRecord | undefined> {
+    const { defaultRegistry, engine, onUse } = this.#options;
+    const credentials = credentialsIn(pullSecrets, name, defaultRegistry);
+    const found = pull === 'always' ? undefined : await findImageFor(engine, name, owner);
+    if (found !== undefined && (await this.#hasCredentialsFor(found, credentials))) return found;
+    if (pull === 'never') return undefined;
+    await this.#pulls.pull(name, credentials, signal);
+    const pulled = await findImageFor(engine, name, owner);
+    onUse?.(pulled?.id ?? '');
+    return pulled;
+  }
+
+  async #hasCredentialsFor({ id }: ImageRecord, credentials: readonly RegistryCredentials[]): Promise<boolean> {
+    const { privateImages, verifiesCredentials } = this.#options;
+    return verifiesCredentials !== true || (await privateImages?.mayUse(id, credentials)) === true;
+  }
+
+  async #find(image: string, owner: ImageOwner): Promise<ImageRecord | undefined> {
     try {
-      return await this.#options.engine.inspectImage(image);
+      return await findImageFor(this.#options.engine, image, owner);
     } catch (error) {
       if (!(error instanceof EngineError) || error.code !== 'invalid') throw error;
       const message = `Failed to apply default image tag "${image}": ${error.message}`;

@@ -20,10 +20,19 @@ export function registryCredentials(
   config: ConfigView,
 ): readonly RegistryCredentials[] {
   const namespace = pod.metadata.namespace ?? '';
+  const secrets = pullSecretNames(pod, config).map((name) => config.get('Secret', namespace, name)?.data ?? {});
+  return credentialsIn(secrets, image, defaultRegistry);
+}
+
+/** The same from the `data` of pull secrets. */
+export function credentialsIn(
+  secrets: readonly Readonly<Record<string, string>>[],
+  image: string,
+  defaultRegistry: string,
+): readonly RegistryCredentials[] {
   const repository = repositoryOf(image, defaultRegistry);
-  const found = pullSecretNames(pod, config).flatMap((name) => {
-    const entries = entriesOf(config.get('Secret', namespace, name)?.data ?? {});
-    return entries
+  const found = secrets.flatMap((data) => {
+    return entriesOf(data)
       .map(([address, entry]) => ({ place: placeOf(address, defaultRegistry), entry }))
       .filter(({ place }) => isAbout(place, repository))
       .sort((a, b) => b.place.length - a.place.length)

@@ -1,15 +1,14 @@
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Registry } from 'prom-client';
-import type { Engine } from '../engine/engine.ts';
-import { serveImages } from '../image/image-pages.ts';
+import { type ImagePagesOptions, serveImages } from '../image/image-pages.ts';
 
 export interface AgentPagesOptions {
   readonly registry: Registry;
   /** What keeps the agent from being ready, one sentence each; empty when it is. */
   readonly notReady: () => readonly string[];
   /** Absent where others than the cluster may ask. */
-  readonly engine?: Pick<Engine, 'inspectImage' | 'loadImages'>;
+  readonly images?: ImagePagesOptions;
 }
 
 export interface MetricsServerOptions extends AgentPagesOptions {
@@ -18,10 +17,10 @@ export interface MetricsServerOptions extends AgentPagesOptions {
 }
 
 /** What an agent tells of itself, not listening anywhere yet. */
-export function agentPages({ engine, notReady, registry }: AgentPagesOptions): Server {
+export function agentPages({ images, notReady, registry }: AgentPagesOptions): Server {
   return createServer((request, response) => {
-    if (engine !== undefined && /^\/images(?:\?|$)/.test(request.url ?? '')) {
-      void serveImages(engine, request, response);
+    if (images !== undefined && /^\/images(?:[/?]|$)/.test(request.url ?? '')) {
+      void serveImages(images, request, response);
       return;
     }
     const answer = (code: number, body: string, type = 'text/plain; charset=utf-8') => {

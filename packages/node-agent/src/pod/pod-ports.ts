@@ -22,6 +22,8 @@ export interface PodPorts {
   readonly devices: PodDevices;
   readonly served: ServedAddresses;
   readonly images: ImageProvider;
+  /** Saves what `berth.dev/volume-handover` names of a stopped container. */
+  readonly handOver: (pod: Pod, container: { readonly id: string; readonly name: string }) => Promise<void>;
   readonly hooks: HookRunner;
   readonly composer: ContainerComposer;
   readonly events: EventSink;

@@ -8,7 +8,7 @@ import type { VolumeAccess } from './files/volume-operations.ts';
 import type { PodFolders } from './pod-folders.ts';
 
 export interface FillRequest {
-  readonly engine: Engine;
+  readonly engine: Pick<Engine, 'imageFiles'>;
   readonly access: VolumeAccess;
   readonly folders: PodFolders;
   readonly image: string;
@@ -23,7 +23,10 @@ const turns = new Turns();
  * Gives an empty volume the files that the image has at its mount path, with their owners and modes, as Docker does for
  * its own volumes. Safe to repeat after an interruption, and to run on several nodes that share the volume.
  */
-export async function fillFromImage(request: FillRequest, { source, target }: BindMount): Promise<void> {
+export async function fillFromImage(
+  request: FillRequest,
+  { source, target }: Pick<BindMount, 'source' | 'target'>,
+): Promise<void> {
   const { access, engine, folders, image, labels } = request;
   const path = folders.own(source);
   const nodeKey = createHash('sha256').update(JSON.stringify(labels)).digest('hex').slice(0, 12);

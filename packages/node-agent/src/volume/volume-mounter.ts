@@ -1,5 +1,6 @@
 import {
   type NFSVolumeSource,
+  nfsOptionsOf,
   type PersistentVolume,
   type PersistentVolumeClaim,
   type Pod,
@@ -71,7 +72,11 @@ export class VolumeMounter {
     const origin = behind === undefined ? await this.#inline(use) : await this.#originOf(use, behind);
     if ('nfs' in origin) {
       await makeDirectory(folders.own(target));
-      await mounts.mountNfs(origin.nfs, target, behind?.spec?.mountOptions ?? []);
+      await mounts.mountNfs(
+        origin.nfs,
+        target,
+        behind === undefined ? nfsOptionsOf(pod, volume.name) : (behind.spec?.mountOptions ?? []),
+      );
       return;
     }
     const { fsGroup, fsGroupChangePolicy } = pod.spec.securityContext ?? {};

@@ -120,6 +120,7 @@ export class FakeNode implements AsyncDisposable {
       engine,
       containers,
       scope,
+      handOver: async () => undefined,
       restoreSandboxImage: async () => engine.addImage('sandbox', {}),
       groups: {
         limit: async () => undefined,

@@ -14,6 +14,8 @@ export interface VolumeClaim {
   readonly reason?: string;
   /** The storage driver that has the volume, or will make it. */
   readonly driver?: string;
+  /** While its volume group has no node: the `cpu` and `memory` that all pods of the group request. */
+  readonly groupRequests?: Readonly<Record<string, string>>;
 }
 
 /** A claim ready to be asked. */
@@ -23,6 +25,7 @@ export interface KnownClaim {
   readonly version: number;
   readonly reason: string | undefined;
   readonly driver: string | undefined;
+  readonly groupRequests: VolumeClaim['groupRequests'];
   reaches(node: NodeFacts): boolean;
 }
 
@@ -35,7 +38,7 @@ export class ClaimTable {
     return this.#claims.get(`${namespace}/${name}`);
   }
 
-  set({ namespace, name, state, nodeAffinity, reason, driver }: VolumeClaim): void {
+  set({ namespace, name, state, nodeAffinity, reason, driver, groupRequests }: VolumeClaim): void {
     const terms: readonly NodeSelection[] | undefined = nodeAffinity?.nodeSelectorTerms.map((term) =>
       compileTerm(term, false),
     );
@@ -44,6 +47,7 @@ export class ClaimTable {
       version: this.#versions++,
       reason,
       driver,
+      groupRequests,
       reaches: (node) => terms === undefined || terms.some((term) => term.matches(node)),
     });
   }

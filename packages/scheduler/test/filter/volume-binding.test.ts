@@ -98,3 +98,17 @@ test('a provisioner that is the driver of no node limits nothing', () => {
   addUser(session, 'p', 'p');
   expect(decide(session).placed.has('p')).toBe(true);
 });
+
+test.each([
+  ['1', 'a1'],
+  ['6', 'b1'],
+  ['9', '0/2 nodes are available: 2 Insufficient cpu for all pods of the volume group.'],
+])('the first pod of a volume group that needs %s CPUs: %s', (cpu, says) => {
+  const session = createSession({ nodeOrder: (name) => name.charCodeAt(0) });
+  session.upsertNode(node('a1', { cpu: '4' }));
+  session.upsertNode(node('b1', { cpu: '8' }));
+  session.upsertClaim({ namespace: 'default', name: 'data', state: 'waiting', groupRequests: { cpu } });
+  session.upsertPod(claiming);
+  const { placed, refused } = decide(session);
+  expect(placed.get('p') ?? mainClause(refused.get('p')?.message ?? '')).toBe(says);
+});

@@ -1,7 +1,7 @@
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 
 /** On a workload: a release that fails is undone. */
-const autoRollbackAnnotation = 'berth.dev/auto-rollback';
+export const autoRollbackAnnotation = 'berth.dev/auto-rollback';
 
 /** How long a new copy has to stay ready before it takes the place of an old one, if `true` is all that is said. */
 const monitorSecondsDefault = 30;

@@ -1,3 +1,4 @@
+import { isAbsolutePath, isFields, isListOf, isText, jsonAnnotation } from './json-annotation.ts';
 import type { Pod } from './pod.ts';
 
 /** Limits of the processes of a container, as `setrlimit` has them; -1 is none. */
@@ -16,6 +17,26 @@ export interface EngineSettings {
   readonly fill?: readonly string[];
   /** Mount paths of `hostPath` volumes that are devices: the container may use them. */
   readonly devices?: readonly string[];
+  /** By volume name: what fills the volume as long as it is empty. */
+  readonly seeds?: Readonly<Record<string, VolumeSeed>>;
+  /** Names that are looked up in the image. They replace its `USER`, so `runAsUser` and `runAsGroup` take precedence. */
+  readonly user?: string;
+  readonly group?: string;
+  /** Supplementary groups, by name or number. */
+  readonly groups?: readonly string[];
+}
+
+/** A directory in an image of the pod's namespace. */
+export interface VolumeSeed {
+  readonly image: string;
+  readonly path: string;
+  /** The pod that saves the image when it stops on the same node. The image is removed after use. */
+  readonly fromPod?: string;
+}
+
+/** The name or number of a user or group. */
+export function isAccountName(value: unknown): value is string {
+  return typeof value === 'string' && /^\w[\w.@$-]{0,63}$/.test(value);
 }
 
 export const engineSettingsPrefix = 'engine.berth.dev/';
@@ -26,7 +47,6 @@ export function engineSettingsKey(container: string): string {
 }
 
 const limitName = /^[a-z]{1,20}$/;
-const listMax = 100;
 
 /** Throws a sentence when the annotation is not what it should be. */
 export function engineSettingsOf({ metadata }: Pick<Pod, 'metadata'>, container: string): EngineSettings {
@@ -39,7 +59,7 @@ export function engineSettingsOf({ metadata }: Pick<Pod, 'metadata'>, container:
 }
 
 const expected =
-  'must be {"init": true, "ulimits": {"nofile": {"soft": 1024, "hard": 4096}}, "fill": ["/data"], "devices": ["/dev/dri"]} or a part of it';
+  'must be {"init": true, "ulimits": {"nofile": {"soft": 1024, "hard": 4096}}, "fill": ["/data"], "devices": ["/dev/dri"], "user": "app", "group": "app", "groups": ["video"], "seeds": {"VOLUME": {"image": "IMAGE", "path": "/files"}}} or a part of it';
 
 export function engineSettingsFault(text: string): string | undefined {
   return parseEngineSettings(text) === undefined ? expected : undefined;
@@ -47,38 +67,44 @@ export function engineSettingsFault(text: string): string | undefined {
 
 /** Undefined when the text is not valid. */
 export function parseEngineSettings(text: string): EngineSettings | undefined {
-  try {
-    const value: unknown = JSON.parse(text);
-    return isSettings(value) ? value : undefined;
-  } catch {
-    return undefined;
-  }
+  return jsonAnnotation(text, isSettings);
 }
 
 function isSettings(value: unknown): value is EngineSettings {
   if (!isFields(value)) return false;
-  const { devices = [], fill = [], init = false, ulimits = {}, ...others } = value;
+  const {
+    devices = [],
+    fill = [],
+    init = false,
+    ulimits = {},
+    seeds = {},
+    user,
+    group,
+    groups = [],
+    ...others
+  } = value;
   return (
     typeof init === 'boolean' &&
-    isPaths(fill) &&
-    isPaths(devices) &&
+    isListOf(fill, isAbsolutePath) &&
+    isListOf(devices, isAbsolutePath) &&
     isFields(ulimits) &&
     Object.entries(ulimits).every(([name, limit]) => limitName.test(name) && isLimit(limit)) &&
+    isFields(seeds) &&
+    Object.values(seeds).every(isSeed) &&
+    [user, group].every((name) => name === undefined || isAccountName(name)) &&
+    isListOf(groups, isAccountName) &&
     Object.keys(others).length === 0
   );
 }
 
-function isPaths(value: unknown): boolean {
-  if (!Array.isArray(value) || value.length > listMax) return false;
-  return value.every((path) => typeof path === 'string' && path.startsWith('/'));
+function isSeed(value: unknown): boolean {
+  if (!isFields(value)) return false;
+  const { fromPod = '-', image, path, ...others } = value;
+  return isText(image) && isAbsolutePath(path) && isText(fromPod) && Object.keys(others).length === 0;
 }
 
 function isLimit(value: unknown): value is ProcessLimit {
   return (
     isFields(value) && ['soft', 'hard'].every((end) => Number.isSafeInteger(value[end]) && Number(value[end]) >= -1)
   );
-}
-
-function isFields(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -25,7 +25,7 @@ export function waitsForWorkloads({ spec }: Pick<Pod, 'spec'>): boolean {
 }
 
 const dependencyKinds = ['Deployment', 'StatefulSet', 'DaemonSet', 'Job'] as const;
-const dependenciesMax = 20;
+const dependenciesMax = 100;
 
 export interface PodDependency {
   readonly kind: (typeof dependencyKinds)[number];

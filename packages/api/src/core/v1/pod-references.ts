@@ -1,5 +1,6 @@
 import type { Container } from './container.ts';
 import type { EnvFromSource, EnvVar } from './environment.ts';
+import { imageNamespace } from './namespace-images.ts';
 import type { Pod } from './pod.ts';
 import { podClaims } from './pod-claims.ts';
 import type { PodSpec } from './pod-spec.ts';
@@ -12,6 +13,7 @@ export type ConfigKind =
   | 'ClusterTrustBundle'
   | 'ConfigMap'
   | 'CSIDriver'
+  | 'Namespace'
   | 'PersistentVolume'
   | 'PersistentVolumeClaim'
   | 'PodCertificateRequest'
@@ -60,7 +62,22 @@ export function podReferences(
   for (const { name } of bundleProjections(pod)) if (name !== undefined) addHere(found, 'ClusterTrustBundle', name);
   for (const { csi } of spec.volumes ?? []) if (csi !== undefined) addHere(found, 'CSIDriver', csi.driver);
   if ((spec.runtimeClassName ?? '') !== '') addHere(found, 'RuntimeClass', spec.runtimeClassName ?? '');
+  // The agent tells the images of this namespace from those of an earlier one by its uid.
+  if (usesNamespaceImages(pod)) addHere(found, 'Namespace', namespace);
   return [...found.values()];
+}
+
+/** As the image of a container or volume, or in an annotation that seeds a volume or hands one over. */
+function usesNamespaceImages(pod: Pod): boolean {
+  const images = [
+    ...containersOf(pod).map(({ image }) => image),
+    ...(pod.spec.volumes ?? []).map(({ image }) => image?.reference),
+  ];
+  const annotations = Object.values(pod.metadata.annotations ?? {});
+  return (
+    images.some((image = '') => imageNamespace(image) !== undefined) ||
+    annotations.some((text) => text.includes('"berth.local/'))
+  );
 }
 
 export function bundleProjections({ spec }: Pod): readonly ClusterTrustBundleProjection[] {

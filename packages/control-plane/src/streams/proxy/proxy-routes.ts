@@ -5,6 +5,7 @@ import { stateOf } from '../../http/request-state.ts';
 import type { ServerParts } from '../../http/server-parts.ts';
 import { upgradeOf } from '../../http/upgrade.ts';
 import { clientPresence } from '../client-presence.ts';
+import { nodeImageRoutes } from '../node-image-routes.ts';
 import { rewriteLinks } from './link-rewriting.ts';
 import { isolatingHeaders } from './page-isolation.ts';
 import { exchange, unverified } from './proxy-exchange.ts';
@@ -26,6 +27,7 @@ export function proxyRoutes(app: FastifyInstance, server: ServerParts): void {
   const serve = (request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> => proxy(server, request, reply);
   for (const object of ['/api/v1/namespaces/:namespace/:plural/:name', '/api/v1/:plural/:name'])
     for (const url of [`${object}/proxy`, `${object}/proxy/*`]) app.route({ method, url, handler: serve });
+  nodeImageRoutes(app, server);
 }
 
 async function proxy(server: ServerParts, request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> {

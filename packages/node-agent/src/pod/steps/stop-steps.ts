@@ -1,5 +1,7 @@
+import { volumeHandoversOf } from '@berth/api';
+import { messageOf } from '../../engine/engine-error.ts';
 import type { PodAction } from '../pod-action.ts';
-import { specifiedContainers } from '../pod-situation.ts';
+import { isBeingDeleted, specifiedContainers } from '../pod-situation.ts';
 import { failureOf, type StepContext, tellContainer, tellPod } from './step-context.ts';
 
 type Step<K extends PodAction['kind']> = Extract<PodAction, { kind: K }>;
@@ -39,7 +41,27 @@ export async function sendSignal(context: StepContext, step: Step<'signal'>): Pr
   await ports.containers.refresh(containerId);
 }
 
-export async function removeContainer({ ports }: StepContext, { containerId }: Step<'remove'>): Promise<void> {
+/** Only the last run of a container of a deleted pod hands its data over. If that fails, the container stays and the step is tried again. */
+async function handOver(context: StepContext, containerId: string): Promise<void> {
+  const { pod, ports, uid } = context;
+  if (pod === undefined || !isBeingDeleted(pod) || volumeHandoversOf(pod).length === 0) return;
+  const runs = ports.containers
+    .ofPod(uid)
+    .flatMap(({ id, identity }) => (identity.role === 'sandbox' ? [] : [{ id, ...identity }]));
+  const own = runs.find(({ id }) => id === containerId);
+  if (own === undefined || runs.some(({ attempt, container }) => container === own.container && attempt > own.attempt))
+    return;
+  try {
+    await ports.handOver(pod, { id: containerId, name: own.container });
+  } catch (error) {
+    tellPod(context, { type: 'Warning', reason: 'FailedVolumeHandover', message: messageOf(error) });
+    throw error;
+  }
+}
+
+export async function removeContainer(context: StepContext, { containerId }: Step<'remove'>): Promise<void> {
+  const { ports } = context;
+  await handOver(context, containerId);
   await ports.engine.remove(containerId);
   ports.containers.forget(containerId);
 }

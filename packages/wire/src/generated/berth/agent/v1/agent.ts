@@ -430,7 +430,11 @@ export interface ServiceEntry {
     | number
     | undefined;
   /** Milliseconds since the Unix epoch, of a Service with external IPs or a load balancer: of two that ask for one address and port, the older gets it. */
-  createdAtMs?: number | undefined;
+  createdAtMs?:
+    | number
+    | undefined;
+  /** More DNS names within the namespace, separated by commas. Agents that do not know this field do not answer them. */
+  aliases?: string | undefined;
 }
 
 export interface ServicePort {
@@ -3623,6 +3627,7 @@ function createBaseServiceEntry(): ServiceEntry {
     sourceRanges: [],
     healthCheckNodePort: undefined,
     createdAtMs: undefined,
+    aliases: undefined,
   };
 }
 
@@ -3666,6 +3671,9 @@ export const ServiceEntry: MessageFns<ServiceEntry> = {
     }
     if (message.createdAtMs !== undefined) {
       writer.uint32(104).uint64(message.createdAtMs);
+    }
+    if (message.aliases !== undefined) {
+      writer.uint32(114).string(message.aliases);
     }
     return writer;
   },
@@ -3785,6 +3793,14 @@ export const ServiceEntry: MessageFns<ServiceEntry> = {
             }
 
             message.createdAtMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.aliases = reader.string();
             continue;
           }
         }

@@ -1,0 +1,25 @@
+import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
+
+/** On a Service: more names for it within its namespace, separated by commas. They may contain dots. */
+export const dnsAliasesAnnotation = 'berth.dev/dns-aliases';
+
+/** Every node holds the aliases of all Services. */
+const aliasesMax = 32;
+/** Leaves room for the namespace and the cluster's domain. */
+const aliasLengthMax = 160;
+
+export function isDnsAlias(name: string): boolean {
+  return name.length <= aliasLengthMax && name.split('.').every((label) => /^[a-z0-9][\w-]{0,62}$/.test(label));
+}
+
+export function dnsAliasesFault(text: string): string | undefined {
+  const names = text.split(',').map((name) => name.trim());
+  if (names.length <= aliasesMax && names.every(isDnsAlias)) return undefined;
+  return `must be at most ${aliasesMax} lower-case host names, separated by commas, such as "db.shop.internal"`;
+}
+
+/** Empty when the annotation is not valid. */
+export function dnsAliasesOf({ annotations }: ObjectMeta): readonly string[] {
+  const text = annotations?.[dnsAliasesAnnotation];
+  return text === undefined || dnsAliasesFault(text) !== undefined ? [] : text.split(',').map((name) => name.trim());
+}

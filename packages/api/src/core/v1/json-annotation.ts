@@ -1,0 +1,29 @@
+/** The JSON value of an annotation, if it is present, well-formed and accepted by `isValid`. */
+export function jsonAnnotation<T>(text: string | undefined, isValid: (value: unknown) => value is T): T | undefined {
+  if (text === undefined) return undefined;
+  try {
+    const value: unknown = JSON.parse(text);
+    return isValid(value) ? value : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+export function isFields(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+export function isListOf<T>(value: unknown, isItem: (item: unknown) => item is T): value is readonly T[] {
+  return Array.isArray(value) && value.length <= itemsMax && value.every(isItem);
+}
+
+/** Of a list in an annotation. */
+const itemsMax = 100;
+
+export function isText(value: unknown): value is string {
+  return typeof value === 'string' && value !== '';
+}
+
+export function isAbsolutePath(value: unknown): value is string {
+  return isText(value) && value.startsWith('/');
+}

@@ -1,0 +1,122 @@
+import type { PolicyRule } from '../../rbac/v1/policy-rule.ts';
+import type { Node } from './node.ts';
+
+/** Images that are loaded onto nodes for one namespace are named `berth.local/NAMESPACE/NAME:TAG`. No registry is ever asked for such a name. */
+const host = 'berth.local';
+
+/** The API group and resource of the permission to list, load and inspect the images of a namespace. */
+export const nodeImages = { group: 'images.berth.dev', plural: 'nodeimages' } as const;
+
+export const nodeImageRules: readonly PolicyRule[] = [
+  { apiGroups: [nodeImages.group], resources: ['nodeimages'], verbs: ['get', 'list'] },
+  { apiGroups: [nodeImages.group], resources: ['nodeimages/inspect', 'nodeimages/load'], verbs: ['create'] },
+];
+
+const component = '[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*';
+const repositoryAndTag = new RegExp(`^${component}(?:/${component})*:\\w[\\w.-]{0,127}$`);
+const nameMax = 255;
+
+/** The name of an image within a namespace. A registry in `image` becomes the first part of the path. */
+export function namespaceImage(namespace: string, image: string): string {
+  const own = imageNamespace(image) === undefined ? image : image.split('/').slice(2).join('/');
+  const [, repository = '', tag = ':latest'] = /^([^@]*?)(:[^:/@]*)?(?:@.*)?$/.exec(own) ?? [];
+  return `${host}/${namespace}/${repository.toLowerCase().replace(':', '_')}${tag}`;
+}
+
+/** The namespace that an image name belongs to; undefined for the name of a shared image. */
+export function imageNamespace(image: string): string | undefined {
+  return image.startsWith(`${host}/`) ? image.slice(host.length + 1).split(/[/:@]/, 1)[0] : undefined;
+}
+
+/** Whether a name is a complete, valid name within the namespace. */
+export function isNamespaceImage(namespace: string, image: string): boolean {
+  const prefix = `${host}/${namespace}/`;
+  return image.length <= nameMax && image.startsWith(prefix) && repositoryAndTag.test(image.slice(prefix.length));
+}
+
+/** A second name that nodes give to every loaded image. It records the uid of the namespace, and remains when the first name moves to a newer image. */
+export function ownerTagPrefix(namespace: string, uid = ''): string {
+  return `${host}/${namespace}:${uid}`;
+}
+
+/** A node as far as users who load images need to know it. */
+export interface ImageNode {
+  readonly name: string;
+  /** Tells a client whether the node is on its own machine. */
+  readonly address: string;
+  readonly ready: boolean;
+  readonly schedulable: boolean;
+}
+
+export function imageNodeOf({ metadata, spec, status }: Node): ImageNode {
+  return {
+    name: metadata.name ?? '',
+    address: status?.addresses?.find(({ type }) => type === 'InternalIP')?.address ?? '',
+    ready: status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True') === true,
+    schedulable: spec?.unschedulable !== true,
+  };
+}
+
+/** One name of an image on a node. */
+export interface ListedImage {
+  readonly name: string;
+  readonly id: string;
+  readonly sizeBytes: number;
+}
+
+/** The body of a request to `nodeimages/inspect`. */
+export interface ImageInspection {
+  readonly name: string;
+  readonly pull: 'always' | 'missing' | 'never';
+  /** The `data` of pull secrets. */
+  readonly pullSecrets: readonly Readonly<Record<string, string>>[];
+}
+
+/** The `HEALTHCHECK` of an image. Durations are in seconds; 0 means Docker's default. */
+export interface ImageHealthcheck {
+  readonly test: readonly string[];
+  readonly interval: number;
+  readonly timeout: number;
+  readonly startPeriod: number;
+  readonly startInterval: number;
+  readonly retries: number;
+}
+
+/** The answer of `nodeimages/inspect`. */
+export interface InspectedImage {
+  readonly id: string;
+  /** Its digests in registries, as `sha256:…`. */
+  readonly digests: readonly string[];
+  /** Paths of its `VOLUME` instructions. */
+  readonly volumes: readonly string[];
+  readonly healthcheck?: ImageHealthcheck;
+}
+
+/** The part of an OCI image configuration that a stack needs. Durations are in nanoseconds. */
+export interface ImageConfiguration {
+  readonly Volumes?: object | null | undefined;
+  readonly Healthcheck?:
+    | ({ readonly Test?: readonly string[] | null | undefined } & {
+        readonly [Key in 'Interval' | 'Timeout' | 'StartPeriod' | 'StartInterval' | 'Retries']?: number | undefined;
+      })
+    | null
+    | undefined;
+}
+
+export function imageDeclarations(
+  config: ImageConfiguration | undefined,
+): Pick<InspectedImage, 'volumes' | 'healthcheck'> {
+  const volumes = Object.keys(config?.Volumes ?? {}).sort();
+  const check = config?.Healthcheck;
+  if (check === undefined || check === null) return { volumes };
+  const seconds = (nanoseconds = 0): number => nanoseconds / 1e9;
+  const healthcheck = {
+    test: check.Test ?? [],
+    interval: seconds(check.Interval),
+    timeout: seconds(check.Timeout),
+    startPeriod: seconds(check.StartPeriod),
+    startInterval: seconds(check.StartInterval),
+    retries: check.Retries ?? 0,
+  };
+  return { volumes, healthcheck };
+}

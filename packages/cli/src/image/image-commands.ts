@@ -1,0 +1,97 @@
+import { type ImageNode, imageNamespace, type ListedImage, namespaceImage } from '@berth/api';
+import type { World } from '@berth/world';
+import type { ApiClient } from '../client/api-client.ts';
+import { cellText } from '../terminal/plain-text.ts';
+import { formatTable } from '../terminal/table.ts';
+import type { Terminal } from '../terminal/terminal.ts';
+import { inParallel, megabytes, outgoingImage, sendImages } from './image-transfer.ts';
+import { docker, localImage, repositoryOf, shortId } from './local-images.ts';
+import { clusterImages, isForbidden, NamespaceImages, type NodeImages } from './node-images.ts';
+
+export interface ImageFlags {
+  readonly namespace?: string;
+  readonly node?: readonly string[];
+}
+
+interface ImageContext {
+  readonly client: ApiClient;
+  readonly terminal: Terminal;
+  readonly world: World;
+}
+
+interface Scope {
+  /** Undefined: the whole cluster. */
+  readonly namespace: string | undefined;
+  readonly images: NodeImages;
+  readonly nodes: readonly ImageNode[];
+}
+
+const listsAtOnce = 8;
+
+/** `berth image load`: sends images of this machine's Docker Engine to the nodes, and prints the names that pods use for them. */
+export async function loadImages(context: ImageContext, names: readonly string[], flags: ImageFlags): Promise<number> {
+  for (const given of names) {
+    if (given.includes('@')) throw new Error(`${given} has a digest, which an archive does not keep: use a tag`);
+    const local = await localImage(given);
+    const scope = await scopeOf(context.client, { ...flags, namespace: flags.namespace ?? imageNamespace(given) });
+    if (!scope.nodes.some(({ ready }) => ready)) throw new Error('no node is ready: see `berth status`');
+    const tagged = repositoryOf(given) === given ? `${given}:latest` : given;
+    const name = scope.namespace === undefined ? tagged : namespaceImage(scope.namespace, given);
+    // Nodes that share this engine need no more than the name.
+    if (name !== tagged) await docker('tag', '--', given, name);
+    await sendImages(context, scope.images, [{ ...outgoingImage(name, local), id: local.id }], scope.nodes);
+    const count = scope.nodes.filter(({ ready }) => ready).length;
+    const users = scope.namespace === undefined ? 'all namespaces' : `the namespace ${scope.namespace}`;
+    context.terminal.line(`${name} is on ${count} ${count === 1 ? 'node' : 'nodes'}, for pods of ${users}`);
+    if (scope.namespace === undefined && name.endsWith(':latest'))
+      context.terminal.error('Warning: pods pull the tag latest by default; set `imagePullPolicy: IfNotPresent`');
+  }
+  return 0;
+}
+
+/** `berth image ls`: one row for each name and content. Exit code 1 when a ready node did not answer. */
+export async function listImages({ client, terminal }: ImageContext, flags: ImageFlags): Promise<number> {
+  const { images, nodes } = await scopeOf(client, flags);
+  const found: (ListedImage & { readonly node: string })[] = [];
+  let code = 0;
+  await inParallel(nodes, listsAtOnce, async ({ name: node, ready }) => {
+    const listed = ready ? await images.list(node).catch((error: Error) => error) : new Error('it is not ready');
+    if (Array.isArray(listed)) {
+      found.push(...listed.map((image: ListedImage) => ({ ...image, node })));
+      return;
+    }
+    terminal.error(
+      `Warning: the images of ${node} are not listed: ${listed instanceof Error ? listed.message : 'its agent is too old'}`,
+    );
+    if (ready) code = 1;
+  });
+  const rows = [...Map.groupBy(found, ({ id, name }) => `${name} ${id}`)]
+    .sort(([one], [other]) => (one < other ? -1 : 1))
+    .flatMap(([, [first, ...others]]) => {
+      if (first === undefined) return [];
+      const holders = [first, ...others].map(({ node }) => node).sort();
+      const where = holders.length === nodes.length && nodes.length > 1 ? `all ${nodes.length}` : holders.join(',');
+      return [[first.name, shortId(first.id), `${megabytes(first.sizeBytes)} MB`, where].map(cellText)];
+    });
+  if (rows.length === 0) terminal.error('No images found');
+  else for (const line of formatTable([['IMAGE', 'ID', 'SIZE', 'NODES'], ...rows])) terminal.line(line);
+  return code;
+}
+
+/** Without a namespace: the whole cluster for users who may list nodes, and the namespace of the current context for others. */
+async function scopeOf(
+  client: ApiClient,
+  { namespace, node: chosen }: { readonly namespace?: string | undefined; readonly node?: readonly string[] },
+): Promise<Scope> {
+  const images = namespace === undefined ? clusterImages(client) : new NamespaceImages(client, namespace);
+  let all: readonly ImageNode[];
+  try {
+    all = await images.nodes();
+  } catch (error) {
+    if (namespace !== undefined || !isForbidden(error)) throw error;
+    return await scopeOf(client, { namespace: client.namespace, ...(chosen && { node: chosen }) });
+  }
+  const unknown = chosen?.find((wanted) => !all.some(({ name }) => name === wanted));
+  if (unknown !== undefined) throw new Error(`--node: there is no node ${unknown}`);
+  return { namespace, images, nodes: all.filter(({ name }) => chosen?.includes(name) ?? true) };
+}

@@ -1,0 +1,57 @@
+import { spawn } from 'node:child_process';
+import { PassThrough, type Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { type ImageConfiguration, type InspectedImage, imageDeclarations } from '@berth/api';
+import { run } from '../dev/machine-command.ts';
+
+/** An image in the Docker Engine of this machine. */
+export interface LocalImage extends InspectedImage {
+  readonly sizeBytes: number;
+}
+
+interface Inspection {
+  readonly Id: string;
+  readonly Size: number;
+  readonly RepoDigests?: readonly string[] | null;
+  readonly Config?: ImageConfiguration;
+}
+
+export async function docker(...args: readonly string[]): Promise<string> {
+  return (await run('docker', ...args)).trim();
+}
+
+/** Rejects with Docker's message when there is no such image. */
+export async function localImage(name: string): Promise<LocalImage> {
+  const found = JSON.parse(await docker('image', 'inspect', '--format', '{{json .}}', '--', name)) as Inspection;
+  const digests = (found.RepoDigests ?? []).map((each) => each.slice(each.indexOf('@') + 1));
+  return { id: found.Id, sizeBytes: found.Size, digests, ...imageDeclarations(found.Config) };
+}
+
+/** The output of `docker save`. It ends with an error if that fails, so that half an archive is never taken for a whole one. */
+export function savedImage(name: string): Readable {
+  const archive = new PassThrough();
+  const child = spawn('docker', ['save', '--', name], { stdio: ['ignore', 'pipe', 'pipe'] });
+  const errors = text(child.stderr).catch(() => '');
+  child.stdout.pipe(archive, { end: false });
+  child.on('error', (error) => archive.destroy(error));
+  child.on('close', (code) => {
+    if (code === 0) archive.end();
+    else void errors.then((message) => archive.destroy(new Error(`docker save ${name}: ${message.trim()}`)));
+  });
+  archive.on('close', () => {
+    child.kill();
+    child.stdout.destroy();
+  });
+  return archive;
+}
+
+/** The name without its tag and digest. The port of a registry is not a tag. */
+export function repositoryOf(image: string): string {
+  return image.replace(/@.*$/, '').replace(/:[^:/]*$/, '');
+}
+
+const shortIdLength = 12;
+
+export function shortId(id: string): string {
+  return id.replace(/^sha256:/, '').slice(0, shortIdLength);
+}

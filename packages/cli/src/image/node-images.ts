@@ -1,0 +1,120 @@
+import type { Readable } from 'node:stream';
+import {
+  type ImageInspection,
+  type ImageNode,
+  type InspectedImage,
+  imageNodeOf,
+  type ListedImage,
+  type Node,
+  nodeImages,
+} from '@berth/api';
+import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+
+/** `image`: an archive as `docker save` writes it. `files`: a tar archive that becomes the only layer of an image. */
+export type ArchiveContent = 'image' | 'files';
+
+/** The images on the nodes of a cluster, either those of one namespace or all of them. */
+export interface NodeImages {
+  nodes(): Promise<readonly ImageNode[]>;
+  /** Undefined when the agent is too old to list its images. */
+  list(node: string): Promise<readonly ListedImage[] | undefined>;
+  load(node: string, name: string, archive: Readable, content: ArchiveContent): Promise<void>;
+}
+
+export function isForbidden(error: unknown): error is ApiFailure {
+  return error instanceof ApiFailure && error.code === 403;
+}
+
+/** Servers and agents of the first release answer 404 to the requests for a namespace. */
+function isUnknownRoute(error: unknown): boolean {
+  return error instanceof ApiFailure && error.code === 404;
+}
+
+const contentType = 'application/x-tar';
+
+/** All images, under any name. It needs the permissions `list nodes` and `nodes/proxy`. */
+export function clusterImages(client: ApiClient): NodeImages {
+  const pathAt = (node: string): string => `/api/v1/nodes/${encodeURIComponent(node)}/proxy/images`;
+  return {
+    async nodes() {
+      const { items } = await client.json<{ readonly items: readonly Node[] }>({ path: '/api/v1/nodes' });
+      return items.map(imageNodeOf);
+    },
+    async list(node) {
+      try {
+        return (await client.json<{ readonly items: readonly ListedImage[] }>({ path: pathAt(node) })).items;
+      } catch (error) {
+        if (error instanceof ApiFailure && error.code === 400) return undefined;
+        throw error;
+      }
+    },
+    async load(node, _name, stream, content) {
+      if (content === 'files')
+        throw new Error(`the agent of ${node} is too old to receive directories: upgrade it first`);
+      await client.text({ method: 'POST', path: pathAt(node), contentType, stream });
+    },
+  };
+}
+
+/** The images of one namespace. Where a server or agent is too old for that, an administrator's permissions still work. */
+export class NamespaceImages implements NodeImages {
+  readonly #client: ApiClient;
+  readonly #path: string;
+  readonly #cluster: NodeImages;
+  readonly #outdated = new Set<string>();
+
+  constructor(client: ApiClient, namespace: string) {
+    this.#client = client;
+    this.#path = `/apis/${nodeImages.group}/v1/namespaces/${namespace}/${nodeImages.plural}`;
+    this.#cluster = clusterImages(client);
+  }
+
+  async nodes(): Promise<readonly ImageNode[]> {
+    try {
+      return (await this.#client.json<{ readonly items: readonly ImageNode[] }>({ path: this.#path })).items;
+    } catch (error) {
+      if (!isUnknownRoute(error) && !isForbidden(error)) throw error;
+      return await this.#cluster.nodes().catch((second: unknown) => {
+        throw isForbidden(second) && isForbidden(error) ? error : second;
+      });
+    }
+  }
+
+  async list(node: string): Promise<readonly ListedImage[] | undefined> {
+    try {
+      return (await this.#client.json<{ readonly items: readonly ListedImage[] }>({ path: this.#at(node) })).items;
+    } catch (error) {
+      if (!isUnknownRoute(error) && !isForbidden(error)) throw error;
+      this.#outdated.add(node);
+      return await this.#cluster.list(node).then(
+        () => undefined,
+        (second: unknown) => {
+          if (!isForbidden(second)) throw second;
+          throw isForbidden(error)
+            ? error
+            : new Error(
+                `the agent of ${node} or the server is too old to load images for a namespace: upgrade it first`,
+              );
+        },
+      );
+    }
+  }
+
+  /** `list` has to come first: an archive cannot be sent twice. */
+  async load(node: string, name: string, stream: Readable, content: ArchiveContent): Promise<void> {
+    if (this.#outdated.has(node)) return await this.#cluster.load(node, name, stream, content);
+    const query = { name, content };
+    await this.#client.text({ method: 'POST', path: `${this.#at(node)}/load`, query, contentType, stream });
+  }
+
+  /** Undefined when the node does not have the image and was not asked to pull it. */
+  async inspect(node: string, body: ImageInspection, signal?: AbortSignal): Promise<InspectedImage | undefined> {
+    const request = { method: 'POST', path: `${this.#at(node)}/inspect`, body, ...(signal && { signal }) } as const;
+    const text = await this.#client.text(request);
+    return text === '' ? undefined : (JSON.parse(text) as InspectedImage);
+  }
+
+  #at(node: string): string {
+    return `${this.#path}/${encodeURIComponent(node)}`;
+  }
+}

@@ -1,0 +1,115 @@
+import { type ApiObject, type ConfigMap, deepEqual, type PodSpec, type Secret, type Volume } from '@berth/api';
+import { type Workload, withPodAnnotations, withTemplate } from '@berth/compose';
+import type { World } from '@berth/world';
+
+export type Content = (ConfigMap | Secret) & ApiObject;
+
+/** On the immutable version of a config or secret: the name of the object that it is a version of. */
+const versionLabel = 'berth.dev/version-of';
+/** On pods: the versions of external configs and secrets. Another value makes new pods, because programs read their files when they start. */
+const contentsAnnotation = 'berth.dev/contents';
+
+const suffixLength = 8;
+
+export function isContent(object: ApiObject): boolean {
+  return object.kind === 'ConfigMap' || object.kind === 'Secret';
+}
+
+export function isVersion({ metadata }: ApiObject): boolean {
+  return metadata.labels?.[versionLabel] !== undefined;
+}
+
+/** `Secret/password`. */
+export function contentKey({ kind, metadata }: ApiObject): string {
+  return `${kind}/${metadata.name}`;
+}
+
+/** The key of the object that a version is a copy of. */
+export function plainKey({ kind, metadata }: ApiObject): string {
+  return `${kind}/${metadata.labels?.[versionLabel]}`;
+}
+
+/** The keys of the ConfigMaps and Secrets that a pod of a stack mounts or pulls images with. */
+export function contentsOf(spec: PodSpec | undefined): readonly string[] {
+  const keys = (spec?.imagePullSecrets ?? []).map(({ name }) => `Secret/${name}`);
+  for (const volume of spec?.volumes ?? []) {
+    renamed(volume, (kind, name) => {
+      keys.push(`${kind}/${name}`);
+      return name;
+    });
+  }
+  return keys;
+}
+
+export interface VersionedContents {
+  /** The immutable copies that the workloads mount. */
+  readonly versions: readonly Content[];
+  readonly workloads: readonly Workload[];
+}
+
+/**
+ * Makes workloads mount an immutable copy of each config and secret of the stack, so that a rollback to an earlier pod template brings the earlier
+ * content back. A copy with the same content is reused. The suffix of a new one is random: users who may see pods but not Secrets could check guesses
+ * against a hash.
+ */
+export function withContentVersions(
+  workloads: readonly Workload[],
+  { present, wanted }: { readonly wanted: readonly Content[]; readonly present: readonly Content[] },
+  { random }: Pick<World, 'random'>,
+): VersionedContents {
+  const versions = new Map<string, Content>();
+  const versionOf = (own: Content): Content => {
+    const { labels, name = '', namespace = '' } = own.metadata;
+    const marks = { ...labels, [versionLabel]: name };
+    const same = present.find(
+      (other) =>
+        other.kind === own.kind && deepEqual(other.metadata.labels, marks) && deepEqual(dataOf(other), dataOf(own)),
+    );
+    const chosen = same?.metadata.name ?? `${name}-${random.uuid().slice(0, suffixLength)}`;
+    return (
+      versions.get(contentKey(own)) ?? { ...own, metadata: { name: chosen, namespace, labels: marks }, immutable: true }
+    );
+  };
+  const converted = workloads.map((workload) => {
+    const external = new Set<string>();
+    const rename = (kind: string, name: string): string => {
+      const key = `${kind}/${name}`;
+      const own = wanted.find((object) => contentKey(object) === key);
+      if (own !== undefined) versions.set(key, versionOf(own));
+      else
+        external.add(
+          `${key}@${present.find((object) => contentKey(object) === key)?.metadata.resourceVersion ?? 'none'}`,
+        );
+      return versions.get(key)?.metadata.name ?? name;
+    };
+    const changed = withTemplate(workload, (template) => {
+      const { spec } = template;
+      if (spec?.volumes === undefined) return template;
+      return { ...template, spec: { ...spec, volumes: spec.volumes.map((volume) => renamed(volume, rename)) } };
+    });
+    return withPodAnnotations(
+      changed,
+      external.size === 0 ? {} : { [contentsAnnotation]: [...external].sort().join(' ') },
+    );
+  });
+  return { versions: [...versions.values()], workloads: converted };
+}
+
+function dataOf(content: Content): readonly object[] {
+  return [content.data ?? {}, ('binaryData' in content ? content.binaryData : undefined) ?? {}];
+}
+
+function renamed(volume: Volume, rename: (kind: string, name: string) => string): Volume {
+  const { configMap, projected, secret } = volume;
+  if (configMap !== undefined)
+    return { ...volume, configMap: { ...configMap, name: rename('ConfigMap', configMap.name ?? '') } };
+  if (secret !== undefined)
+    return { ...volume, secret: { ...secret, secretName: rename('Secret', secret.secretName ?? '') } };
+  if (projected?.sources === undefined) return volume;
+  const sources = projected.sources.map((source) =>
+    source.secret === undefined
+      ? source
+      : { secret: { ...source.secret, name: rename('Secret', source.secret.name ?? '') } },
+  );
+  return { ...volume, projected: { ...projected, sources } };
+}

@@ -1,0 +1,56 @@
+import { startDependencies } from '@berth/api';
+import { objectName, type Workload } from '@berth/compose';
+import { pathOf } from '../client/resources.ts';
+import { type FollowedService, rollOut } from './rollout.ts';
+import { exitCodes, reportRollout, type WaitOptions } from './rollout-report.ts';
+import { manifestOf, type StackPlace, targetOfObject } from './stack-objects.ts';
+import { type LiveService, liveServices } from './stack-view.ts';
+
+export async function patchWorkload(
+  { client, namespace }: StackPlace,
+  workload: Workload,
+  subresource: string,
+  body: object,
+): Promise<void> {
+  const { name, resource } = targetOfObject(manifestOf(workload), namespace);
+  const path = pathOf(resource, namespace, name) + subresource;
+  await client.json({ method: 'PATCH', path, contentType: 'application/merge-patch+json', body });
+}
+
+export async function deployedServices(place: StackPlace): Promise<ReadonlyMap<string, LiveService>> {
+  const live = await liveServices(place);
+  if (live.size === 0) throw new Error(`there is no stack ${place.stack} in the namespace ${place.namespace}`);
+  return live;
+}
+
+/** A service that shares the network of another one is found in that one's pod. */
+export function serviceNamed(name: string, live: ReadonlyMap<string, LiveService>, { stack }: StackPlace): LiveService {
+  const found = [...live.values()].find(({ workload }) =>
+    workload.spec.template.spec?.containers.some((container) => container.name === objectName(name)),
+  );
+  if (found === undefined)
+    throw new Error(`the stack ${stack} has no service ${name}; it has ${[...live.keys()].join(', ')}`);
+  return found;
+}
+
+export function followed({ workload }: LiveService): FollowedService {
+  const waitsFor = startDependencies(workload.spec.template).map(({ isOptional, kind, name, until }) => {
+    const usual = kind === 'Job' && until === undefined ? 'service_completed_successfully' : 'service_healthy';
+    return {
+      service: name,
+      condition: until === 'started' ? 'service_started' : usual,
+      isRequired: isOptional !== true,
+    } as const;
+  });
+  return { name: workload.metadata.name ?? '', workload, waitsFor };
+}
+
+export async function awaitServices(
+  place: StackPlace,
+  services: readonly FollowedService[],
+  options: WaitOptions,
+): Promise<number> {
+  if (!options.wait) return exitCodes.ready;
+  const result = await rollOut(place, services, { timeoutMs: options.timeoutSeconds * 1_000 });
+  return await reportRollout(place, result, options);
+}

@@ -1,0 +1,176 @@
+import { networkInterfaces } from 'node:os';
+import type { ImageInspection, ImageNode, InspectedImage, Pod } from '@berth/api';
+import { type ImageFacts, imageFactsAnnotation, type ServiceImage, type StackService } from '@berth/compose';
+import { inParallel } from '../image/image-transfer.ts';
+import { localImage } from '../image/local-images.ts';
+import { isForbidden, NamespaceImages } from '../image/node-images.ts';
+import { terminalSteps } from '../terminal/steps.ts';
+import type { StackPlace } from './stack-objects.ts';
+import type { LiveService } from './stack-view.ts';
+
+/** The nodes of the cluster; undefined for a user who may not know them. */
+export async function knownNodes({
+  client,
+  namespace,
+}: Pick<StackPlace, 'client' | 'namespace'>): Promise<readonly ImageNode[] | undefined> {
+  try {
+    return await new NamespaceImages(client, namespace).nodes();
+  } catch (error) {
+    if (isForbidden(error)) return undefined;
+    throw error;
+  }
+}
+
+/** Whether all nodes are on this machine. Nodes that are cordoned or not ready count: they may come back. */
+export function areLocal(nodes: readonly ImageNode[] | undefined): boolean {
+  const own = new Set(Object.values(networkInterfaces()).flatMap((all) => (all ?? []).map(({ address }) => address)));
+  return nodes?.every(({ address }) => address === '' || own.has(address)) === true;
+}
+
+export interface SurveyRequest {
+  readonly services: readonly StackService[];
+  readonly live: ReadonlyMap<string, LiveService>;
+  readonly nodes: readonly ImageNode[];
+  /** By the name in the file: the name that pods use for a built image. */
+  readonly references: ReadonlyMap<string, string>;
+  readonly pullSecrets: ImageInspection['pullSecrets'];
+  /** Absent: nothing is pulled. */
+  readonly pullTimeoutMs?: number;
+}
+
+/** What the nodes say about the images of a stack. */
+export interface Survey {
+  /** By the name in the file. */
+  readonly images: ReadonlyMap<string, ImageFacts>;
+  /** By the name in the file: why nothing is known of an image. */
+  readonly failures: ReadonlyMap<string, string>;
+  /** By workload name: the id of an image whose name no longer means what its pods run. */
+  readonly newer: ReadonlyMap<string, string>;
+  /** Nodes that could not be asked. */
+  readonly silentNodes: ReadonlySet<string>;
+}
+
+const imagesAtOnce = 3;
+/** More nodes are not asked about one image. */
+const nodesMax = 10;
+
+/** Inspects every image on the nodes that run it, or on others, and has one of them pull it if needed. */
+export async function surveyImages(place: StackPlace, request: SurveyRequest): Promise<Survey> {
+  const inspector = new Inspector(place, request);
+  const images = new Map<string, ImageFacts>();
+  const failures = new Map<string, string>();
+  const newer = new Map<string, string>();
+  const uses = request.services.flatMap(({ images: own, workload }) =>
+    own.map((image) => ({ image, workload: workload.metadata.name ?? '' })),
+  );
+  await inParallel([...Map.groupBy(uses, ({ image }) => image.name)], imagesAtOnce, async ([name, same]) => {
+    const reference = request.references.get(name);
+    let failure = 'no node is ready';
+    for (const { image, workload } of same) {
+      const live = request.live.get(workload);
+      const pods = (live?.allPods ?? []).filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+      const wanted = reference === undefined ? image : ({ ...image, name: reference, pull: 'missing' } as const);
+      const found = await inspector.find(wanted, pods).catch((error: Error) => {
+        failure = error.message;
+      });
+      const facts = found ?? recordedFacts(live, name);
+      if (facts !== undefined && (found !== undefined || !images.has(name))) {
+        const { healthcheck, volumes } = facts;
+        images.set(name, { volumes, ...(healthcheck && { healthcheck }) });
+      }
+      const id = inspector.newerId(wanted, pods);
+      if (id !== undefined) newer.set(workload, id);
+    }
+    if (!images.has(name)) failures.set(name, failure);
+  });
+  return { images, failures, newer, silentNodes: inspector.silentNodes };
+}
+
+function recordedFacts(live: LiveService | undefined, image: string): ImageFacts | undefined {
+  const text = live?.workload.metadata.annotations?.[imageFactsAnnotation];
+  try {
+    const facts = (JSON.parse(text ?? '{}') as Readonly<Record<string, ImageFacts>>)[image];
+    return Array.isArray(facts?.volumes) ? facts : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Asks each node about each image at most once. */
+class Inspector {
+  readonly silentNodes = new Set<string>();
+  readonly #place: StackPlace;
+  readonly #request: SurveyRequest;
+  readonly #images: NamespaceImages;
+  readonly #answers = new Map<string, InspectedImage | undefined>();
+  readonly #pulled = new Set<string>();
+
+  constructor(place: StackPlace, request: SurveyRequest) {
+    this.#place = place;
+    this.#request = request;
+    this.#images = new NamespaceImages(place.client, place.namespace);
+  }
+
+  /** Rejects with the reason when no node has the image or can pull it. */
+  async find({ name, pull }: ServiceImage, pods: readonly Pod[]): Promise<InspectedImage> {
+    const { nodes, pullTimeoutMs } = this.#request;
+    const own = pods.flatMap(({ spec }) => spec.nodeName ?? []);
+    const others = nodes.filter(({ ready, schedulable }) => ready && schedulable).map((node) => node.name);
+    const candidates = [...new Set([...own, ...others])].slice(0, nodesMax);
+    let found: InspectedImage | undefined;
+    for (const node of candidates)
+      if (found === undefined || own.includes(node)) found = (await this.#inspect(node, name)) ?? found;
+    const node = candidates.find((each) => !this.silentNodes.has(each));
+    const isDue = pull === 'always' || (pull === 'missing' && found === undefined);
+    if (isDue && node !== undefined && pullTimeoutMs !== undefined && !this.#pulled.has(name)) {
+      this.#pulled.add(name);
+      found = await this.#pull(node, { name, pull, pullSecrets: this.#request.pullSecrets }, pullTimeoutMs);
+    }
+    if (found !== undefined) return found;
+    throw new Error(
+      candidates.length === 0 ? 'no node is ready' : node === undefined ? 'no node can be asked' : 'no node has it',
+    );
+  }
+
+  /** The id that the name has now on the node of a pod, if that pod runs something else under the same name. */
+  newerId({ container, name }: ServiceImage, pods: readonly Pod[]): string | undefined {
+    for (const { spec, status } of pods) {
+      const running = status?.containerStatuses?.find((each) => each.name === container)?.imageID ?? '';
+      if (running === '' || spec.containers.find((each) => each.name === container)?.image !== name) continue;
+      const now = this.#answers.get(`${spec.nodeName} ${name}`);
+      if (now !== undefined && ![now.id, ...now.digests].some((id) => running.endsWith(id))) return now.id;
+    }
+    return undefined;
+  }
+
+  async #inspect(node: string, name: string): Promise<InspectedImage | undefined> {
+    const key = `${node} ${name}`;
+    if (this.#answers.has(key)) return this.#answers.get(key);
+    const { nodes, pullSecrets } = this.#request;
+    const isReady = nodes.some((each) => each.name === node && each.ready);
+    if (!isReady) this.silentNodes.add(node);
+    let answer: InspectedImage | undefined;
+    if (!this.silentNodes.has(node)) {
+      answer = await this.#images.inspect(node, { name, pull: 'never', pullSecrets }).catch(() => {
+        this.silentNodes.add(node);
+        return undefined;
+      });
+    }
+    // An old agent on this machine shares its engine.
+    if (isReady && this.silentNodes.has(node) && areLocal(nodes))
+      answer = await localImage(name).catch(() => undefined);
+    this.#answers.set(key, answer);
+    return answer;
+  }
+
+  async #pull(node: string, inspection: ImageInspection, timeoutMs: number): Promise<InspectedImage | undefined> {
+    const { terminal, world } = this.#place;
+    const late = new AbortController();
+    using _limit = world.timers.after(timeoutMs, () => late.abort());
+    const answer = await terminalSteps(terminal, world.clock).run(`pull ${inspection.name} on ${node}`, () =>
+      this.#images.inspect(node, inspection, late.signal),
+    );
+    this.#answers.set(`${node} ${inspection.name}`, answer);
+    return answer;
+  }
+}

@@ -1,0 +1,144 @@
+import { type ApiObject, type ImageNode, namespaceImage, type PersistentVolumeClaim, resources } from '@berth/api';
+import { type ClusterFacts, type Stack, withPodAnnotations } from '@berth/compose';
+import { repositoryOf } from '../image/local-images.ts';
+import { type Content, isContent, withContentVersions } from './content-versions.ts';
+import type { BuiltImage } from './image-builds.ts';
+import { type Survey, surveyImages } from './image-survey.ts';
+import { accountPullSecrets, registryAuth } from './registry-auth.ts';
+import { objectsOf, type StackObject, type StackPlace } from './stack-objects.ts';
+import type { ReadStack } from './stack-project.ts';
+import { type LiveService, liveServices } from './stack-view.ts';
+
+export interface PlanOptions {
+  readonly nodes: readonly ImageNode[];
+  /** Absent when nothing is built: services then keep the images that were built last. */
+  readonly built?: ReadonlyMap<string, BuiltImage>;
+  /** Whether the user's `docker login` is stored for the pods. */
+  readonly registryAuth: boolean;
+  /** Absent: no node pulls anything. */
+  readonly pullTimeoutMs?: number;
+}
+
+/** A stack as it has to be written into this cluster. */
+export interface StackPlan extends Stack {
+  readonly live: ReadonlyMap<string, LiveService>;
+}
+
+/** On pods: changes when the name of an image has come to mean another image, so that new pods are made. */
+const imageIdAnnotation = 'berth.dev/image-id';
+
+/** Converts the stack again with what the cluster has and what its images declare. Undefined when that finds a refusal, which is printed. */
+export async function planStack(
+  place: StackPlace,
+  read: ReadStack,
+  options: PlanOptions,
+): Promise<StackPlan | undefined> {
+  const { nodes, pullTimeoutMs } = options;
+  const live = await liveServices(place);
+  const references = builtReferences(place, read, live, options.built);
+  const names = read.services.flatMap(({ images }) => images.map(({ name }) => name));
+  // A built image needs credentials only if it is in a registry, where its digest names it.
+  const pulled = names.filter((name) => references.get(name)?.includes('@') ?? true);
+  const auth = options.registryAuth ? await registryAuth(place, pulled) : undefined;
+  const secrets = [...(auth === undefined ? [] : [auth.secret]), ...(await accountPullSecrets(place))];
+  const survey = await surveyImages(place, {
+    services: read.services,
+    live,
+    nodes,
+    references,
+    pullSecrets: secrets.map(({ data = {} }) => data),
+    ...(pullTimeoutMs !== undefined && { pullTimeoutMs }),
+  });
+  const claims = await objectsOf<StackObject & PersistentVolumeClaim>(place, resources.persistentVolumeClaims);
+  const stack = read.convertFor({
+    workloads: deployedWorkloads(live),
+    claims: new Map(claims.map((claim) => [claim.metadata.name, claim])),
+    images: imageFacts(place, survey, options),
+    references,
+    outdatedNodes: survey.silentNodes,
+    ...(auth && { pullSecret: { name: auth.secret.metadata.name ?? '', images: auth.images } }),
+  });
+  if (stack === undefined) return undefined;
+  const present = await Promise.all(
+    [resources.configMaps, resources.secrets].map((kind) => objectsOf<StackObject & Content>(place, kind)),
+  );
+  const { versions, workloads } = withContentVersions(
+    stack.services.map(({ workload }) => workload),
+    { wanted: stack.shared.filter((object): object is Content => isContent(object)), present: present.flat() },
+    place.world,
+  );
+  const services = stack.services.map((service, index) => {
+    const { name = '' } = service.workload.metadata;
+    const id =
+      survey.newer.get(name) ?? live.get(name)?.workload.spec.template.metadata?.annotations?.[imageIdAnnotation];
+    const workload = withPodAnnotations(
+      workloads[index] ?? service.workload,
+      id === undefined ? {} : { [imageIdAnnotation]: id },
+    );
+    return { ...service, workload };
+  });
+  const shared: readonly ApiObject[] = [...(auth === undefined ? [] : [auth.secret]), ...stack.shared, ...versions];
+  return { ...stack, shared, services, live };
+}
+
+function deployedWorkloads(live: ReadonlyMap<string, LiveService>): ClusterFacts['workloads'] {
+  const entries = [...live].map(([name, { allPods, workload }]) => {
+    const pods = allPods.flatMap(({ metadata, spec, status }) => {
+      // An evicted pod of a Deployment has been replaced; the last pod of a Job is where its data is.
+      const isOver =
+        metadata.deletionTimestamp !== undefined || (workload.kind !== 'Job' && status?.phase === 'Failed');
+      return isOver || !spec.nodeName ? [] : [{ name: metadata.name ?? '', node: spec.nodeName }];
+    });
+    return [name, { workload, pods }] as const;
+  });
+  return new Map(entries);
+}
+
+function imageFacts(
+  { terminal }: StackPlace,
+  { failures, images }: Survey,
+  { built, pullTimeoutMs }: PlanOptions,
+): ClusterFacts['images'] {
+  const facts = new Map(images);
+  for (const [name, { image }] of built ?? []) {
+    const { healthcheck, volumes } = image;
+    facts.set(name, { volumes, ...(healthcheck && { healthcheck }) });
+  }
+  for (const [name, why] of failures) {
+    if (!facts.has(name) && pullTimeoutMs !== undefined)
+      terminal.error(
+        `Warning: ${name} cannot be inspected (${why}); data in its VOLUMEs is not kept until a later deploy can`,
+      );
+  }
+  return facts;
+}
+
+/** Without a build, the images that run: whether a build would give others is known only after it. */
+function builtReferences(
+  { namespace }: StackPlace,
+  { builds, services }: Stack,
+  live: ReadonlyMap<string, LiveService>,
+  built: PlanOptions['built'],
+): ReadonlyMap<string, string> {
+  if (built !== undefined) return new Map([...built].map(([name, { reference }]) => [name, reference]));
+  const references = new Map<string, string>();
+  for (const { images, workload } of services) {
+    const running = live.get(workload.metadata.name ?? '')?.workload.spec.template.spec?.containers ?? [];
+    for (const { container, name } of images.filter((each) => builds.some(({ image }) => image === each.name))) {
+      const present = running.find((each) => each.name === container)?.image ?? '';
+      const repositories = [name, namespaceImage(namespace, name)].map(repositoryOf);
+      if (repositories.includes(repositoryOf(present))) references.set(name, present);
+    }
+  }
+  return references;
+}
+
+export function objectsIn({ services, shared }: Stack): readonly ApiObject[] {
+  return [...shared, ...services.map(({ workload }) => workload)];
+}
+
+/** The objects of a stack whose namespace does not exist yet; its warnings are printed. */
+export function objectsOfNewStack(read: ReadStack): readonly ApiObject[] {
+  const empty = { workloads: new Map(), claims: new Map(), images: new Map(), outdatedNodes: new Set<string>() };
+  return objectsIn(read.convertFor(empty) ?? read);
+}

@@ -1,0 +1,81 @@
+import { resources } from '@berth/api';
+import { anonymousVolumeAnnotation, type Workload } from '@berth/compose';
+import { awaitServices, deployedServices, followed, patchWorkload, serviceNamed } from './deployed-services.ts';
+import type { WaitOptions } from './rollout-report.ts';
+import { objectsOf, type StackPlace } from './stack-objects.ts';
+import type { LiveService } from './stack-view.ts';
+
+export interface ScaleOptions extends WaitOptions {
+  /** Multiplies the replicas of all services. */
+  readonly factor?: number;
+}
+
+/** `berth stack scale`: `SERVICE=REPLICAS`, or all services by a factor. Nothing is changed unless every named service can be scaled. */
+export async function scaleStack(given: StackPlace, words: readonly string[], options: ScaleOptions): Promise<number> {
+  const { factor } = options;
+  if ((words.length === 0) === (factor === undefined))
+    throw new Error('give either SERVICE=REPLICAS, such as web=3, or --factor for all services');
+  const place = { ...given, client: given.client.patient(given.world) };
+  const live = await deployedServices(place);
+  const claims = await objectsOf(place, resources.persistentVolumeClaims);
+  const anonymous = new Map(
+    claims.map(({ metadata }) => [metadata.name, metadata.annotations?.[anonymousVolumeAnnotation]]),
+  );
+  const targets =
+    factor === undefined
+      ? words.map((word) => parseTarget(word, live, place))
+      : [...live.values()].map((service) => ({ service, replicas: multiplied(replicasOf(service.workload), factor) }));
+  const scaled = targets.filter(({ replicas, service: { workload } }) => {
+    const obstacle = obstacleOf(workload, replicas, anonymous);
+    if (obstacle !== undefined && factor === undefined)
+      throw new Error(`${workload.metadata.name} cannot be scaled: ${obstacle}`);
+    if (obstacle !== undefined) place.terminal.line(`${workload.metadata.name} is not scaled: ${obstacle}`);
+    return obstacle === undefined;
+  });
+  for (const { replicas, service } of scaled) {
+    const { workload } = service;
+    await patchWorkload(place, workload, '/scale', { spec: { replicas } });
+    place.terminal.line(`${workload.metadata.name} scaled from ${replicasOf(workload)} to ${replicas}`);
+    if (replicas > 1 && replicasOf(workload) <= 1 && claimsOf(workload).length > 0)
+      place.terminal.error(`Warning: the replicas of ${workload.metadata.name} share its volumes and run on one node`);
+  }
+  return await awaitServices(
+    given,
+    scaled.map(({ service }) => followed(service)),
+    options,
+  );
+}
+
+function parseTarget(word: string, live: ReadonlyMap<string, LiveService>, place: StackPlace) {
+  const [, name, count] = /^([^=]+)=(\d{1,9})$/.exec(word) ?? [];
+  if (name === undefined) throw new Error(`wanted SERVICE=REPLICAS, such as web=3, got ${JSON.stringify(word)}`);
+  return { service: serviceNamed(name, live, place), replicas: Number(count) };
+}
+
+/** Only the factor 0 stops a service. */
+function multiplied(replicas: number, factor: number): number {
+  return replicas * factor === 0 ? 0 : Math.max(1, Math.round(replicas * factor));
+}
+
+function replicasOf(workload: Workload): number {
+  return workload.kind === 'Deployment' ? (workload.spec.replicas ?? 1) : 1;
+}
+
+function claimsOf({ spec }: Workload): readonly string[] {
+  return (spec.template.spec?.volumes ?? []).flatMap(
+    ({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? [],
+  );
+}
+
+/** `anonymous`: by claim name, the `SERVICE:PATH` of an anonymous volume. */
+function obstacleOf(
+  workload: Workload,
+  replicas: number,
+  anonymous: ReadonlyMap<string, string | undefined>,
+): string | undefined {
+  if (workload.kind === 'Job') return 'it is a Job';
+  if (workload.kind === 'DaemonSet') return 'it runs once on every node';
+  const [own] = claimsOf(workload).flatMap((claim) => anonymous.get(claim) ?? []);
+  if (own === undefined || replicas <= 1 || replicasOf(workload) > 1) return undefined;
+  return `its replicas would share the anonymous volume ${own.slice(own.indexOf(':') + 1)}; set deploy.replicas in the file instead`;
+}

@@ -1,0 +1,59 @@
+import { type Pod, waitsForWorkloads } from '@berth/api';
+import { realWorld } from '@berth/world';
+import type { ApiClient } from '../src/client/api-client.ts';
+
+/** `done`: of a Job; `over`: of a Deployment whose container may end. */
+export type PodState = 'well' | 'unwell' | 'done' | 'over' | 'crashing';
+
+/** Stands in for the nodes: as soon as a pod may be scheduled, its containers are as `stateOf` says. */
+export function playNodes(
+  client: ApiClient,
+  namespace: string,
+  stateOf: (pod: Pod) => PodState,
+  idOf: (image: string) => string = (image) => image,
+): Disposable {
+  const look = async (): Promise<void> => {
+    const path = `/api/v1/namespaces/${namespace}/pods`;
+    const { items } = await client.json<{ items: Pod[] }>({ path });
+    for (const pod of items) {
+      // The scheduler, which knows of no node, may have had the last word.
+      const isPlaced = pod.status?.conditions?.some(({ status, type }) => type === 'PodScheduled' && status === 'True');
+      if (isPlaced === true || waitsForWorkloads(pod)) continue;
+      const body = { status: statusOf(pod, stateOf(pod), idOf) };
+      const request = { method: 'PATCH', contentType: 'application/merge-patch+json', body } as const;
+      await client.json({ path: `${path}/${pod.metadata.name}/status`, ...request }).catch(() => undefined);
+    }
+  };
+  return realWorld.timers.every(50, () => void look().catch(() => undefined));
+}
+
+function statusOf(pod: Pod, state: PodState, idOf: (image: string) => string): Pod['status'] {
+  const isReady = state === 'well' || state === 'over';
+  const status = isReady ? 'True' : 'False';
+  const ended = { exitCode: state === 'crashing' ? 3 : 0, reason: 'Error' };
+  const containers = pod.spec.containers.map(({ image = '', name }) => ({
+    name,
+    image,
+    imageID: `docker://${idOf(image)}`,
+    ready: isReady,
+    restartCount: state === 'crashing' ? 9 : 0,
+    state: {
+      well: { running: {} },
+      unwell: { running: {} },
+      done: { terminated: ended },
+      over: { terminated: ended },
+      crashing: { waiting: { reason: 'CrashLoopBackOff' } },
+    }[state],
+    ...(state === 'crashing' && { lastState: { terminated: ended } }),
+  }));
+  return {
+    startTime: '2026-01-01T00:00:00Z',
+    phase: state === 'done' ? 'Succeeded' : 'Running',
+    conditions: ['PodScheduled', 'Ready', 'ContainersReady'].map((type) => ({
+      type,
+      status: type === 'PodScheduled' ? 'True' : status,
+      lastTransitionTime: '2026-01-01T00:00:00Z',
+    })),
+    containerStatuses: containers,
+  };
+}

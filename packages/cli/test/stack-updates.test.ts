@@ -1,0 +1,280 @@
+import { chmod } from 'node:fs/promises';
+import { delimiter, dirname } from 'node:path';
+import type { ConfigMap, Deployment, ImageInspection, InspectedImage, Job, Pod, Secret } from '@berth/api';
+import { realWorld } from '@berth/world';
+import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
+import { ApiClient, type ApiRequest } from '../src/client/api-client.ts';
+import { loadKubeconfig } from '../src/client/kubeconfig.ts';
+import { type DeployOptions, deploy } from '../src/stack/deploy.ts';
+import { areLocal } from '../src/stack/image-survey.ts';
+import { showChanges } from '../src/stack/stack-changes.ts';
+import type { StackPlace } from '../src/stack/stack-objects.ts';
+import { readStack } from '../src/stack/stack-project.ts';
+import { removeStack } from '../src/stack/stack-removal.ts';
+import { restartStack } from '../src/stack/stack-restart.ts';
+import { scaleStack } from '../src/stack/stack-scaling.ts';
+import { type ClusterFixture, openCluster, paper } from './cluster-fixture.ts';
+import { type PodState, playNodes } from './played-nodes.ts';
+
+/** Answers for the agent of one node, n1, on which every pod is said to run. */
+class ClientWithImages extends ApiClient {
+  readonly images = new Map<string, InspectedImage>();
+  readonly inspections: ImageInspection[] = [];
+
+  override patient(): ApiClient {
+    return this;
+  }
+
+  override async text(wanted: ApiRequest): Promise<string> {
+    if (wanted.path.endsWith('/nodeimages'))
+      return JSON.stringify({ items: [{ name: 'n1', address: '', ready: true, schedulable: true }] });
+    if (wanted.path.endsWith('/nodeimages/n1/inspect')) {
+      const inspection = wanted.body as ImageInspection;
+      this.inspections.push(inspection);
+      return JSON.stringify(this.images.get(inspection.name) ?? { id: inspection.name, digests: [], volumes: [] });
+    }
+    const text = await super.text(wanted);
+    return wanted.path.endsWith('/pods') ? text.replaceAll('"containers":', '"nodeName":"n1","containers":') : text;
+  }
+}
+
+let cluster: ClusterFixture;
+let client: ClientWithImages;
+const terminal = paper();
+beforeAll(async () => {
+  cluster = await openCluster();
+  client = new ClientWithImages(loadKubeconfig(cluster.kubeconfig));
+});
+afterEach(() => void vi.unstubAllEnvs());
+afterAll(async () => {
+  client[Symbol.dispose]();
+  await cluster[Symbol.asyncDispose]();
+});
+
+const placeOf = (stack: string): StackPlace => ({ client, terminal, world: realWorld, stack, namespace: stack });
+const waiting = { wait: true, timeoutSeconds: 60 };
+const atOnce = { ...waiting, wait: false };
+const check = 'healthcheck: {test: "true"}';
+const nodes = (namespace: string, stateOf: (pod: Pod) => PodState = () => 'well') =>
+  playNodes(cluster.client, namespace, stateOf, (image) => client.images.get(image)?.id ?? image);
+
+async function read(stack: string, content: string, profile: readonly string[] = []) {
+  const flags = { composeFile: [await cluster.file(`${stack}.yaml`, content)], profile };
+  const result = await readStack(stack, flags, terminal, { hasLocalNodes: true });
+  if (result === undefined) throw new Error(terminal.take().err.join('\n'));
+  return result;
+}
+
+async function deployed(stack: string, content: string, options: Partial<DeployOptions> & { profile?: string[] } = {}) {
+  terminal.take();
+  const project = await read(stack, content, options.profile);
+  const code = await deploy(placeOf(stack), project, { dryRun: false, push: false, ...waiting, ...options });
+  return { code, ...terminal.take() };
+}
+
+async function listed<T>(namespace: string, plural: string): Promise<readonly T[]> {
+  const root = { deployments: '/apis/apps', jobs: '/apis/batch' }[plural] ?? '/api';
+  return (await cluster.client.json<{ items: T[] }>({ path: `${root}/v1/namespaces/${namespace}/${plural}` })).items;
+}
+
+const names = async (namespace: string, plural: string) =>
+  (await listed<Pod>(namespace, plural)).map(({ metadata }) => metadata.name);
+const uids = async (namespace: string, plural: string) =>
+  (await listed<Pod>(namespace, plural)).map(({ metadata }) => metadata.uid);
+
+test('what has become external survives deploy and rm --volumes', async () => {
+  const file = (volume: string, content: string) => `
+services: {db: {image: a, volumes: ["rows:/data"], secrets: [word]}}
+volumes: {rows: ${volume}}
+secrets: {word: ${content}, unused: ${content}}`;
+  await deployed('external', file('{}', '{environment: HOME}'), atOnce);
+  await deployed('external', file('{external: true}', '{external: true}'), atOnce);
+  await removeStack(placeOf('external'), { volumes: true });
+  expect([await names('external', 'secrets'), await names('external', 'persistentvolumeclaims')]).toEqual([
+    ['unused', 'word'],
+    ['rows'],
+  ]);
+});
+
+test('a deploy leaves the services of other profiles alone, with their names, ports and configs', async () => {
+  const file = `
+services: {web: {image: a}, backup: {image: a, profiles: [nightly], ports: ["8080:80"], container_name: saver, configs: [plan]}}
+configs: {plan: {content: daily}}`;
+  const all = () => Promise.all(['deployments', 'services'].map((plural) => uids('profiles', plural)));
+  const plans = async () => (await names('profiles', 'configmaps')).filter((name) => name?.startsWith('plan'));
+  await deployed('profiles', file, { ...atOnce, profile: ['nightly'] });
+  const before = [await all(), await plans()];
+  await deployed('profiles', file, atOnce);
+  expect([await all(), await plans()]).toEqual(before);
+  await deployed('profiles', 'services: {web: {image: a}}', atOnce);
+  expect([await names('profiles', 'services'), await plans()]).toEqual([['web'], []]);
+});
+
+test('the controllers keep the start order when nobody waits', async () => {
+  let isMigrated = false;
+  const file =
+    'services: {web: {image: web, depends_on: {migrate: {condition: service_completed_successfully}}}, migrate: {image: migrate}}';
+  await deployed('order', file, atOnce);
+  const web = async () => (await listed<Pod>('order', 'pods')).find(({ metadata }) => metadata.name?.startsWith('web'));
+  await expect
+    .poll(async () => JSON.stringify((await web())?.status), { timeout: 30_000 })
+    .toContain('job/migrate is not complete');
+  using _nodes = nodes('order', ({ metadata }) => {
+    if (metadata.name?.startsWith('web')) return isMigrated ? 'well' : 'crashing';
+    isMigrated = true;
+    return 'done';
+  });
+  await expect.poll(async () => (await web())?.status?.containerStatuses?.[0]?.ready, { timeout: 30_000 }).toBe(true);
+});
+
+test('a rollback brings configs and secrets back, also when nobody waits for it', async () => {
+  const file = `
+services: {web: {image: a, ${check}, configs: [app], secrets: [key], deploy: {update_config: {failure_action: rollback}}}}
+configs: {app: {content: "\${CONTENT}"}}
+secrets: {key: {environment: CONTENT}}`;
+  let good: string | undefined;
+  using _nodes = nodes('back', ({ spec }) => {
+    good ??= JSON.stringify(spec.volumes);
+    return JSON.stringify(spec.volumes) === good ? 'well' : 'crashing';
+  });
+  const mounted = async () => {
+    const pods = await listed<Pod>('back', 'pods');
+    const volumes = JSON.stringify(pods.map(({ spec }) => spec.volumes));
+    const contents = [...(await listed<ConfigMap>('back', 'configmaps')), ...(await listed<Secret>('back', 'secrets'))];
+    return contents.filter(({ metadata }) => volumes.includes(`"name":"${metadata.name}"`)).map(({ data }) => data);
+  };
+  const working = [{ app: 'good' }, { key: btoa('good') }];
+  vi.stubEnv('CONTENT', 'good');
+  expect((await deployed('back', file)).code).toBe(0);
+  expect(await showChanges(placeOf('back'), await read('back', file))).toBe(0);
+
+  vi.stubEnv('CONTENT', 'broken');
+  expect((await deployed('back', file)).code).toBe(3);
+  expect(await mounted()).toEqual(working);
+  expect((await listed<ConfigMap>('back', 'configmaps')).find(({ metadata }) => metadata.name === 'app')?.data).toEqual(
+    working[0],
+  );
+
+  const before = await uids('back', 'pods');
+  expect((await deployed('back', file, atOnce)).out).toContain(
+    'deployment.apps/web is unchanged but was not running: it is started again',
+  );
+  await expect.poll(() => uids('back', 'pods'), { timeout: 30_000 }).not.toEqual(before);
+  await expect.poll(mounted, { timeout: 30_000 }).toEqual(working);
+});
+
+test('the same deploy runs a failed Job again, and a server that has exited, but no Job that is done', async () => {
+  const file =
+    'services: {migrate: {image: migrate, restart: "no"}, seed: {image: seed, restart: "no"}, api: {image: api, restart: "no", expose: [80]}}';
+  let isDatabaseUp = false;
+  using _nodes = nodes('again', ({ spec }) =>
+    spec.containers[0]?.image === 'migrate' && !isDatabaseUp ? 'crashing' : 'done',
+  );
+  expect((await deployed('again', file)).code).toBe(1);
+  const before = await uids('again', 'jobs');
+  isDatabaseUp = true;
+  expect((await deployed('again', file)).code).toBe(0);
+  const kept = (await listed<Job>('again', 'jobs')).filter(({ metadata }) => before.includes(metadata.uid));
+  expect(kept.map(({ metadata }) => metadata.name)).toEqual(['seed']);
+});
+
+test('pods are replaced when their tag has come to name another image, and only then', async () => {
+  const file = `services: {web: {image: "moving:latest", ${check}}}`;
+  using _nodes = nodes('tag');
+  const running = async (id: string) => {
+    client.images.set('moving:latest', { id, digests: [], volumes: [] });
+    expect((await deployed('tag', file)).code).toBe(0);
+    const [pod] = await listed<Pod>('tag', 'pods');
+    expect(pod?.status?.containerStatuses?.[0]?.imageID).toBe(`docker://${id}`);
+    return pod?.metadata.uid;
+  };
+  await running('sha256:1');
+  expect(await running('sha256:2')).toBe(await running('sha256:2'));
+});
+
+test('a VOLUME of the image becomes a claim, which stays when no node can inspect the image', async () => {
+  client.images.set('postgres', { id: 'p', digests: [], volumes: ['/data'] });
+  await deployed('volume', 'services: {db: {image: postgres}}', atOnce);
+  expect(await names('volume', 'persistentvolumeclaims')).toEqual([expect.stringMatching(/^db-data-/)]);
+  const withoutNodes = { ...placeOf('volume'), client: cluster.client };
+  expect(await showChanges(withoutNodes, await read('volume', 'services: {db: {image: postgres}}'))).toBe(0);
+  await expect(scaleStack(placeOf('volume'), ['db=2'], atOnce)).rejects.toThrow(
+    'would share the anonymous volume /data',
+  );
+});
+
+test("private images get the user's docker login for their registries only, and a user without one does not remove it", async () => {
+  const helper = await cluster.file(
+    'docker-credential-test',
+    '#!/bin/sh\necho "{\\"Username\\": \\"$(cat)\\", \\"Secret\\": \\"s\\"}"\n',
+  );
+  await chmod(helper, 0o755);
+  const auths = { 'https://plain.example/v2/': { auth: btoa('ann:p') }, 'unrelated.example': { auth: btoa('ann:q') } };
+  await cluster.file('config.json', JSON.stringify({ auths, credHelpers: { 'helped.example:5000': 'test' } }));
+  vi.stubEnv('DOCKER_CONFIG', dirname(helper));
+  vi.stubEnv('PATH', `${dirname(helper)}${delimiter}${process.env['PATH']}`);
+  const file =
+    'services: {a: {image: plain.example/a}, b: {image: "helped.example:5000/b"}, c: {image: public.example/c}}';
+  const stored = async () =>
+    (await listed<Secret>('private', 'secrets')).map(({ data }) => JSON.parse(atob(data?.['.dockerconfigjson'] ?? '')));
+  const wanted = [
+    {
+      auths: {
+        'helped.example:5000': { auth: btoa('helped.example:5000:s') },
+        'https://plain.example/v2/': { auth: btoa('ann:p') },
+      },
+    },
+  ];
+  await deployed('private', file, { ...atOnce, registryAuth: false });
+  expect(await stored()).toEqual([]);
+  await deployed('private', file, atOnce);
+  expect(await stored()).toEqual(wanted);
+  expect(client.inspections.at(-1)?.pullSecrets).toHaveLength(1);
+  vi.stubEnv('DOCKER_CONFIG', '/nonexistent');
+  await deployed('private', file, atOnce);
+  expect(await stored()).toEqual(wanted);
+  const secrets = (await listed<Deployment>('private', 'deployments')).map(
+    ({ spec }) => spec.template.spec?.imagePullSecrets?.length,
+  );
+  expect(secrets).toEqual([1, 1, undefined]);
+});
+
+test('restart replaces pods and runs a named Job again; a deploy afterwards changes nothing', async () => {
+  const file = `services: {my_web: {image: web, ${check}}, seed: {image: seed, restart: "no"}}`;
+  using _nodes = nodes('restart', ({ spec }) => (spec.containers[0]?.image === 'seed' ? 'done' : 'well'));
+  await deployed('restart', file);
+  const replaced = async (services: readonly string[]) => {
+    const before = await uids('restart', 'pods');
+    expect(await restartStack(placeOf('restart'), services, waiting)).toBe(0);
+    const pods = await listed<Pod>('restart', 'pods');
+    return pods.filter(({ metadata }) => !before.includes(metadata.uid)).map(({ spec }) => spec.containers[0]?.image);
+  };
+  expect([await replaced([]), await replaced(['seed'])]).toEqual([['web'], ['seed']]);
+  expect(await showChanges(placeOf('restart'), await read('restart', file))).toBe(0);
+  await expect(replaced(['my_web', 'none'])).rejects.toThrow(
+    'the stack restart has no service none; it has my-web, seed',
+  );
+});
+
+test('scale sets the replicas of some services, or multiplies those of all', async () => {
+  await deployed('scale', 'services: {a: {image: a}, b: {image: b, scale: 4}, job: {image: c, restart: "no"}}', atOnce);
+  const scaled = async (words: readonly string[], factor?: number) => {
+    await scaleStack(placeOf('scale'), words, { ...atOnce, ...(factor !== undefined && { factor }) });
+    return (await listed<Deployment>('scale', 'deployments')).map(({ spec }) => spec.replicas);
+  };
+  expect([await scaled([], 2), await scaled([], 0.2), await scaled(['a=3', 'b=0'])]).toEqual([
+    [2, 8],
+    [1, 2],
+    [3, 0],
+  ]);
+  await expect(scaled(['a=5', 'job=2'])).rejects.toThrow('job cannot be scaled: it is a Job');
+  await expect(scaled(['a'])).rejects.toThrow('wanted SERVICE=REPLICAS, such as web=3, got "a"');
+  await expect(scaled(['a=1'], 2)).rejects.toThrow('give either');
+  expect(await scaled([], 1)).toEqual([3, 0]);
+});
+
+test('a node on another machine counts although it is cordoned or not ready', () => {
+  const here = { name: 'n1', address: '127.0.0.1', ready: true, schedulable: true };
+  const away = { name: 'n2', address: '192.0.2.200', ready: false, schedulable: false };
+  expect([areLocal([here]), areLocal([here, away]), areLocal(undefined)]).toEqual([true, false, false]);
+});

@@ -1,0 +1,52 @@
+import type { ImageHealthcheck, PersistentVolumeClaim, Volume } from '@berth/api';
+import type { Workload } from './workloads.ts';
+
+/** What an image declares that a Compose file does not show. */
+export interface ImageFacts {
+  /** Paths of its `VOLUME` instructions. */
+  readonly volumes: readonly string[];
+  readonly healthcheck?: ImageHealthcheck;
+}
+
+/** A workload of the stack as it is in the cluster. */
+export interface DeployedWorkload {
+  readonly workload: Workload;
+  /** Its pods that have a node and are not being deleted. */
+  readonly pods: readonly { readonly name: string; readonly node: string }[];
+}
+
+/** The state of the cluster that a conversion depends on, so that a deploy keeps the data that is there. */
+export interface ClusterFacts {
+  /** By workload name. */
+  readonly workloads: ReadonlyMap<string, DeployedWorkload>;
+  /** All claims of the namespace, by name. */
+  readonly claims: ReadonlyMap<string, PersistentVolumeClaim>;
+  /** By the name of the image in the file. An image that could not be inspected is absent. */
+  readonly images: ReadonlyMap<string, ImageFacts>;
+  /** For images that the stack builds: the name that pods use in place of the one in the file. */
+  readonly references?: ReadonlyMap<string, string>;
+  /** Nodes whose agent cannot hand the data of a pod over to its successor. */
+  readonly outdatedNodes: ReadonlySet<string>;
+  /** The Secret with registry credentials, and the images that it has credentials for. */
+  readonly pullSecret?: { readonly name: string; readonly images: ReadonlySet<string> };
+}
+
+/** On a workload: the `ImageFacts` of its images as JSON. A later deploy uses them when no node can inspect an image. */
+export const imageFactsAnnotation = 'berth.dev/image-facts';
+
+/** The volume that a container of a deployed workload mounts at a path. */
+export function mountedVolume({ workload }: DeployedWorkload, container: string, path: string): Volume | undefined {
+  const { containers = [], volumes = [] } = workload.spec.template.spec ?? {};
+  const mounts = containers.find(({ name }) => name === container)?.volumeMounts ?? [];
+  const mount = mounts.find(({ mountPath }) => mountPath.replace(/(?<=.)\/+$/, '') === path);
+  return volumes.find(({ name }) => name === mount?.name);
+}
+
+/** The volumes of all deployed workloads of the stack. */
+export function deployedVolumes(cluster: ClusterFacts | undefined): readonly Volume[] {
+  return [...(cluster?.workloads.values() ?? [])].flatMap(({ workload }) => workload.spec.template.spec?.volumes ?? []);
+}
+
+export function isBound(claim: PersistentVolumeClaim | undefined): boolean {
+  return claim?.spec?.volumeName !== undefined;
+}

@@ -1,0 +1,165 @@
+import type { Origin } from '../document/compose-value.ts';
+import type { Fields } from '../document/fields.ts';
+import { hostPath, resolvePath } from '../syntax/file-path.ts';
+import { parseBytes } from '../syntax/units.ts';
+import { checkContainerPath } from './commands.ts';
+import { type ComposeService, type Conversion, imageName } from './object-parts.ts';
+
+interface MountBase {
+  /** Absolute and normalized. */
+  readonly target: string;
+  /** The same as the file writes it. Pods keep that spelling, so that those of earlier deploys are not replaced. */
+  readonly written?: string;
+  readonly readOnly: boolean;
+  readonly at: Origin;
+}
+
+export interface BindMount extends MountBase {
+  readonly type: 'bind';
+  readonly item: Fields;
+  /** Absolute. */
+  readonly path: string;
+  /** The file gives the path relative to itself, so it means a file of this machine and not one of the node. */
+  readonly isRelative: boolean;
+}
+
+export interface NamedMount extends MountBase {
+  readonly type: 'volume';
+  readonly source: string;
+  readonly subPath: string | undefined;
+  readonly isFilled: boolean;
+}
+
+/** A volume without a name, from the file or from a `VOLUME` of the image. */
+export interface AnonymousMount extends MountBase {
+  readonly type: 'anonymous';
+  /** The service that declares it. Others get it through `volumes_from`. */
+  readonly owner: string;
+  readonly isFilled: boolean;
+}
+
+interface TmpfsMount extends MountBase {
+  readonly type: 'tmpfs';
+  readonly bytes: number | undefined;
+}
+
+/** A mount as Docker would make it, before it is decided what it becomes in the cluster. */
+export type DeclaredMount = BindMount | NamedMount | AnonymousMount | TmpfsMount;
+
+/** The mounts of a service, one for each path. Its own override those of `volumes_from`, and both override the `VOLUME`s of its image. */
+export function declaredMounts(
+  service: ComposeService,
+  conversion: Conversion,
+  chain: readonly string[] = [],
+): readonly DeclaredMount[] {
+  const { fields, name } = service;
+  const tmpfs = (target: string, bytes: number | undefined, at: Origin): DeclaredMount => {
+    return { type: 'tmpfs', target: resolvePath('/', target), readOnly: false, at, bytes: bytes || undefined };
+  };
+  const shared = fields.bytes('shm_size');
+  const given = [
+    ...inherited(service, conversion, [...chain, name]),
+    ...fields.items('volumes').flatMap((item) => declaredMount(item, name, conversion)),
+    ...fields.texts('tmpfs').map(({ at, text }) => {
+      const [path = '', options = ''] = text.split(':');
+      return tmpfs(path, parseBytes(/(?:^|,)size=([^,]+)/.exec(options)?.[1] ?? ''), at);
+    }),
+    ...(shared ? [tmpfs('/dev/shm', shared, fields.at('shm_size'))] : []),
+  ];
+  const byTarget = new Map(given.map((mount) => [mount.target, mount]));
+  for (const path of conversion.cluster?.images.get(imageName(service, conversion))?.volumes ?? []) {
+    const target = resolvePath('/', path);
+    const hasSecrets = target === '/run/secrets' && fields.list('secrets').length > 0;
+    if (byTarget.has(target) || hasSecrets) continue;
+    const at = fields.at(fields.has('image') ? 'image' : 'build');
+    byTarget.set(target, { type: 'anonymous', target, readOnly: false, at, owner: name, isFilled: true });
+  }
+  return [...byTarget.values()];
+}
+
+function declaredMount(item: Fields, owner: string, { directory, project }: Conversion): readonly DeclaredMount[] {
+  const written = checkContainerPath(item, 'target');
+  if (written === undefined) return [];
+  const source = item.text('source') ?? '';
+  const type = item.oneOf('type', ['volume', 'bind', 'tmpfs', 'cluster', 'npipe', 'image']) ?? 'volume';
+  const base = {
+    target: resolvePath('/', written),
+    written,
+    readOnly: item.flag('read_only') === true,
+    at: item.value.at,
+  };
+  switch (type) {
+    case 'bind': {
+      const path = resolvePath(directory, hostPath(item.at('source'), source, project.variables));
+      return [{ ...base, type, item, path, isRelative: !/^(?:\/|~(?:\/|$))/.test(source) }];
+    }
+    case 'tmpfs':
+      return [{ ...base, type, bytes: item.fields('tmpfs')?.bytes('size') || undefined }];
+    case 'volume': {
+      const options = item.fields('volume');
+      const isFilled = options?.flag('nocopy') !== true && !base.readOnly;
+      if (source === '') return [{ ...base, type: 'anonymous', owner, isFilled }];
+      if (project.top.fields('volumes')?.value.entries.has(source) !== true) {
+        item.refuse('source', `the file has no volumes.${source}; a path begins with ./ or /`);
+        return [];
+      }
+      const volume = project.top.fields('volumes')?.fields(source);
+      const subPath = options?.text('subpath');
+      return [
+        relativeDevice(volume, subPath, { ...base, item }, directory) ?? { ...base, type, source, subPath, isFilled },
+      ];
+    }
+    default:
+      item.refuse('type', `not served: ${type}; volume, bind and tmpfs are`);
+      return [];
+  }
+}
+
+/** A named volume with `o: bind` and a relative `device` is a bind mount of that directory. */
+function relativeDevice(
+  volume: Fields | undefined,
+  subPath: string | undefined,
+  base: MountBase & { readonly item: Fields },
+  directory: string,
+): BindMount | undefined {
+  const options = volume?.fields('driver_opts');
+  const device = options?.text('device') ?? '';
+  if (options === undefined || !/(?:^|,)r?bind(?:,|$)/.test(options.text('o') ?? '') || /^[/~]|^$/.test(device))
+    return undefined;
+  const root = resolvePath(directory, resolvePath(options.at('device').source.folder, device));
+  return { ...base, type: 'bind', path: resolvePath(root, subPath ?? '.'), isRelative: true };
+}
+
+/** The service that an entry of `volumes_from` names, and whether its volumes are mounted read-only. */
+export function volumesFromEntry(
+  text: string,
+  { services }: Conversion['project'],
+): { readonly service: ComposeService; readonly readOnly: boolean } | undefined {
+  const [, container, wanted, mode] = /^(container:)?([^:]+)(?::(ro|rw))?$/.exec(text) ?? [];
+  const [name, fields] =
+    [...services].find(([each, own]) => (container === undefined ? each : own.text('container_name')) === wanted) ?? [];
+  const isFound = wanted !== undefined && name !== undefined && fields !== undefined;
+  return isFound ? { service: { name, fields }, readOnly: mode === 'ro' } : undefined;
+}
+
+function inherited(
+  { fields }: ComposeService,
+  conversion: Conversion,
+  chain: readonly string[],
+): readonly DeclaredMount[] {
+  return fields.texts('volumes_from').flatMap(({ at, text }) => {
+    const from = volumesFromEntry(text, conversion.project);
+    if (from === undefined || chain.includes(from.service.name)) {
+      conversion.problems.refuse(at, `wanted the name of another service, got ${JSON.stringify(text)}`);
+      return [];
+    }
+    return declaredMounts(from.service, conversion, chain)
+      .filter(({ type }) => type !== 'tmpfs')
+      .map((mount) => ({
+        ...mount,
+        readOnly: mount.readOnly || from.readOnly,
+        // Only the image of the service that declares a volume fills it.
+        ...('isFilled' in mount && { isFilled: false }),
+      }));
+  });
+}

@@ -1,0 +1,176 @@
+import {
+  cpuMillis,
+  hostnameLabel,
+  podTemplateHash,
+  type VolumePlacement,
+  volumePlacementAnnotation,
+  volumePlacementOf,
+  wholeAmount,
+} from '@berth/api';
+import { pathBelow } from '../syntax/file-path.ts';
+import { isBound } from './cluster-facts.ts';
+import { type ComposeService, objectName, present } from './object-parts.ts';
+import { bytesText } from './resources.ts';
+import type { StackStorage } from './stack-storage.ts';
+import { claimOf } from './volume-sources.ts';
+import { hasSeveralReplicas, type Workload, withTemplate } from './workloads.ts';
+
+/** A workload and the service that it is named after. */
+export interface PlacedService {
+  readonly service: ComposeService;
+  readonly workload: Workload;
+}
+
+interface NodePath {
+  readonly path: string;
+  readonly isWritten: boolean;
+}
+
+/** Every node has its own, and they hold no data of an application. */
+const systemPath =
+  /^\/(?:(?:dev|proc|sys|run|var\/run|(?:usr\/)?lib\/modules)(?:\/.*)?|etc\/(?:localtime|timezone)|)$|\.sock$/;
+
+/** The class of directories on nodes: its volumes tie their pods to one node. */
+const nodeClass = 'standard';
+const pinBytes = 2 ** 20;
+
+/**
+ * Compose files assume one machine. A service with data in a bind mount gets an empty claim that keeps it on its node, and the claims of services that
+ * share data are marked as one group, which the scheduler puts on a node with capacity for all of them. Returns the workloads; the claims are changed
+ * in `storage`.
+ */
+export function placeWithData(given: readonly PlacedService[], storage: StackStorage): readonly Workload[] {
+  const paths = new Map(given.map((each) => [each, mayBePinned(each) ? nodePaths(each.workload) : []]));
+  const shares = (one: PlacedService, other: PlacedService): boolean =>
+    (paths.get(one) ?? []).some((own) => (paths.get(other) ?? []).some((theirs) => overlap(own, theirs)));
+  // A service that writes a path shares it with itself.
+  const placed = given.map((each) => {
+    const hasData = given.some((other) => shares(each, other));
+    const workload = hasData ? pinned(each, storage) : each.workload;
+    return { each, workload, claims: workload.kind === 'DaemonSet' ? [] : ownClaims(workload, storage) };
+  });
+  const groups = connected(
+    placed.filter(({ claims }) => claims.length > 0),
+    (one, other) => shares(one.each, other.each) || one.claims.some((claim) => other.claims.includes(claim)),
+  );
+  for (const group of groups) {
+    const together =
+      group.length > 1
+        ? groupPlacement(
+            group.map(({ workload }) => workload),
+            storage,
+          )
+        : {};
+    for (const name of new Set(group.flatMap(({ claims }) => claims))) annotate(name, together, storage);
+  }
+  return placed.map(({ workload }) => workload);
+}
+
+/** False where the file itself says which nodes the replicas run on, or where they cannot share a node. */
+function mayBePinned({ service: { fields }, workload }: PlacedService): boolean {
+  if (workload.kind === 'DaemonSet' || fields.flag('x-berth-pin') === false) return false;
+  const { containers = [], hostNetwork, topologySpreadConstraints } = workload.spec.template.spec ?? {};
+  if (requirementsOf(workload).some(({ key, operator }) => key === hostnameLabel && operator === 'In')) return false;
+  const hasNodePorts = containers.some(({ ports = [] }) => ports.some(({ hostPort }) => hostPort !== undefined));
+  const isSpread = hostNetwork === true || hasNodePorts || topologySpreadConstraints !== undefined;
+  return !(isSpread && hasSeveralReplicas(fields));
+}
+
+function nodePaths({ spec: { template } }: Workload): readonly NodePath[] {
+  const mounts = (template.spec?.containers ?? []).flatMap(({ volumeMounts = [] }) => volumeMounts);
+  return (template.spec?.volumes ?? []).flatMap(({ hostPath, name }) => {
+    if (hostPath === undefined || systemPath.test(hostPath.path)) return [];
+    const isWritten = mounts.some((mount) => mount.name === name && mount.readOnly !== true);
+    return [{ path: hostPath.path, isWritten }];
+  });
+}
+
+function overlap(one: NodePath, other: NodePath): boolean {
+  const isNested = (pathBelow(one.path, other.path) ?? pathBelow(other.path, one.path)) !== undefined;
+  return isNested && (one.isWritten || other.isWritten);
+}
+
+/** The workload with a claim that no container mounts. It is bound with the first pod, or to the node where the service already runs. */
+function pinned({ service, workload }: PlacedService, storage: StackStorage): Workload {
+  const { cluster, problems, stack } = storage.conversion;
+  const { name = '' } = workload.metadata;
+  const claimName = `${objectName(name.slice(0, 40))}-node-${podTemplateHash([stack, name])}`;
+  const nodes = [...new Set(cluster?.workloads.get(name)?.pods.map(({ node }) => node))];
+  if (nodes.length > 1 && cluster?.claims.has(claimName) !== true) {
+    const found = `the replicas run on ${nodes.join(', ')}, and each node has its own data in the bind mounts`;
+    problems.warn(service.fields.at('volumes'), `${found}; set \`x-berth-pin: false\` if that is intended`);
+    return workload;
+  }
+  const claim = claimOf(claimName, storage.conversion, { bytes: pinBytes });
+  storage.claims.set(claimName, { ...claim, spec: { ...claim.spec, storageClassName: nodeClass } });
+  if (nodes[0] !== undefined) storage.claimNodes.set(claimName, nodes[0]);
+  return withTemplate(workload, ({ spec, ...rest }) => {
+    const volumes = [...(spec?.volumes ?? []), { name: 'node', persistentVolumeClaim: { claimName } }];
+    return { ...rest, spec: { containers: [], ...spec, volumes } };
+  });
+}
+
+function ownClaims({ spec }: Workload, { claims }: StackStorage): readonly string[] {
+  const names = (spec.template.spec?.volumes ?? []).flatMap((volume) => volume.persistentVolumeClaim?.claimName ?? []);
+  return names.filter((name) => claims.has(name));
+}
+
+function connected<T>(items: readonly T[], areLinked: (one: T, other: T) => boolean): readonly (readonly T[])[] {
+  const left = new Set(items);
+  const groups: T[][] = [];
+  for (const first of left) {
+    const group = [first];
+    left.delete(first);
+    for (const member of group)
+      for (const other of left) if (areLinked(member, other) && left.delete(other)) group.push(other);
+    groups.push(group);
+  }
+  return groups;
+}
+
+function groupPlacement(workloads: readonly Workload[], { conversion }: StackStorage): VolumePlacement {
+  const [first] = workloads.map(({ metadata }) => metadata.name).toSorted();
+  const cpu = totalRequest(workloads, (requests) => cpuMillis(requests['cpu'] ?? '0'));
+  const memory = totalRequest(workloads, (requests) => wholeAmount(requests['memory'] ?? '0'));
+  const requests = { ...(cpu > 0 && { cpu: `${cpu}m` }), ...(memory > 0 && { memory: bytesText(memory) }) };
+  const requirements = workloads.flatMap(requirementsOf);
+  return {
+    group: `${conversion.stack}.${first}`,
+    ...(cpu + memory > 0 && { requests }),
+    ...(requirements.length > 0 && { requirements }),
+  };
+}
+
+/** Jobs are expected to finish, so they count only where they need more than the services that keep running. */
+function totalRequest(
+  workloads: readonly Workload[],
+  amountOf: (requests: Readonly<Record<string, string>>) => number,
+): number {
+  const totals = workloads.map(({ kind, spec }) => {
+    const replicas = ('replicas' in spec ? spec.replicas : 'parallelism' in spec ? spec.parallelism : 1) ?? 1;
+    const containers = spec.template.spec?.containers ?? [];
+    return {
+      kind,
+      total: replicas * containers.reduce((sum, { resources }) => sum + amountOf(resources?.requests ?? {}), 0),
+    };
+  });
+  const lasting = totals.reduce((sum, { kind, total }) => sum + (kind === 'Job' ? 0 : total), 0);
+  return Math.max(lasting, ...totals.map(({ total }) => total));
+}
+
+function requirementsOf({ spec }: Workload): NonNullable<VolumePlacement['requirements']> {
+  const selector = spec.template.spec?.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
+  return selector?.nodeSelectorTerms[0]?.matchExpressions ?? [];
+}
+
+/** The node of an earlier deploy stays in the annotation: the pod that it was taken from may be gone by now. */
+function annotate(name: string, together: VolumePlacement, storage: StackStorage): void {
+  const claim = storage.claims.get(name);
+  const existing = storage.conversion.cluster?.claims.get(name);
+  const earlier = existing === undefined ? undefined : volumePlacementOf(existing)?.node;
+  const node = isBound(existing) ? earlier : (storage.claimNodes.get(name) ?? earlier);
+  const placement = present({ ...together, node });
+  if (claim === undefined || Object.keys(placement).length === 0) return;
+  const annotations = { ...claim.metadata.annotations, [volumePlacementAnnotation]: JSON.stringify(placement) };
+  storage.claims.set(name, { ...claim, metadata: { ...claim.metadata, annotations } });
+}

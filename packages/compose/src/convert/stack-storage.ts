@@ -1,0 +1,81 @@
+import type { ConfigMap, PersistentVolumeClaim, VolumeSeed, VolumeSource } from '@berth/api';
+import { type DeclaredMount, declaredMounts } from './declared-mounts.ts';
+import type { ComposeService, Conversion } from './object-parts.ts';
+import type { PodGroup } from './pods.ts';
+
+/** What a declared mount becomes in a pod. */
+export interface ResolvedMount {
+  /** Start of the name of the volume. */
+  readonly hint: string;
+  readonly source: VolumeSource;
+  /** Tells apart volumes with equal sources, such as two `emptyDir`s. */
+  readonly identity?: string;
+  readonly subPath?: string | undefined;
+  /** The source cannot be written, whatever the file says. */
+  readonly readOnly?: boolean;
+  /** What fills the volume in place of the image of the container. */
+  readonly seed?: VolumeSeed | undefined;
+  readonly nfsOptions?: readonly string[];
+}
+
+/** A file or directory of this machine that has to be sent to the nodes as an image before pods start. */
+export interface DirectoryCopy {
+  /** Absolute. */
+  readonly path: string;
+  readonly image: string;
+}
+
+/** Data in a running container that its node has to save as an image when the pod stops, so that the next pod gets it in a claim. */
+export interface Handover {
+  readonly pod: string;
+  readonly container: string;
+  readonly path: string;
+  readonly image: string;
+}
+
+/** The mounts of all services, and the objects and transfers that resolving them has called for so far. */
+export class StackStorage {
+  readonly conversion: Conversion;
+  /** The claims that the stack owns, by name. */
+  readonly claims: Map<string, PersistentVolumeClaim> = new Map();
+  /** By claim name: the node that has its data, although the claim is not bound yet. */
+  readonly claimNodes: Map<string, string> = new Map();
+  readonly configMaps: Map<string, ConfigMap> = new Map();
+  /** By image name. */
+  readonly copies: Map<string, DirectoryCopy> = new Map();
+  /** By image name. */
+  readonly handovers: Map<string, Handover> = new Map();
+  /** Services whose old pod has to stop before the new one starts, because it hands data over. */
+  readonly stoppedFirst: Set<string> = new Set();
+  readonly #mounts = new Map<string, readonly DeclaredMount[]>();
+  readonly #mains = new Map<string, ComposeService>();
+
+  constructor(groups: readonly PodGroup[], conversion: Conversion) {
+    this.conversion = conversion;
+    for (const { main, members } of groups) {
+      for (const service of [main, ...members]) {
+        this.#mounts.set(service.name, declaredMounts(service, conversion));
+        this.#mains.set(service.name, main);
+      }
+    }
+  }
+
+  get allMounts(): readonly DeclaredMount[] {
+    return [...this.#mounts.values()].flat();
+  }
+
+  mountsOf(service: string): readonly DeclaredMount[] {
+    return this.#mounts.get(service) ?? [];
+  }
+
+  /** The service whose pod this one runs in. */
+  mainOf(service: string): ComposeService | undefined {
+    return this.#mains.get(service);
+  }
+
+  /** How many workloads have a mount that passes the test. */
+  workloadsWith(test: (mount: DeclaredMount) => boolean): number {
+    const users = [...this.#mounts].filter(([, mounts]) => mounts.some(test));
+    return new Set(users.map(([service]) => this.#mains.get(service))).size;
+  }
+}

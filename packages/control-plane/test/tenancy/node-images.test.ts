@@ -1,0 +1,39 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { joinScriptedNode } from '../server/server-with-node.ts';
+import { openTeamCluster, type TeamCluster } from './team-cluster.ts';
+
+let cluster: TeamCluster;
+const open = new AsyncDisposableStack();
+const imagesOf = (namespace: string): string => `/apis/images.berth.dev/v1/namespaces/${namespace}/nodeimages`;
+
+beforeAll(async () => {
+  cluster = open.use(await openTeamCluster());
+  open.use(await joinScriptedNode(cluster, 'n1'));
+  for (const name of ['team', 'others']) await cluster.createNamespace(name);
+  await cluster.grant('team', 'editor', 'edit');
+  await cluster.grant('team', 'viewer', 'view');
+});
+afterAll(() => open.disposeAsync());
+
+test('the role edit learns which nodes there are, but cannot read them or reach their agents directly', async () => {
+  const editor = await cluster.user('editor');
+  await editor.until(imagesOf('team'), ({ status }) => status === 200);
+  expect((await editor.send(imagesOf('team'), {})).body).toEqual({
+    items: [{ name: 'n1', address: expect.any(String), ready: expect.any(Boolean), schedulable: true }],
+  });
+  for (const path of ['/api/v1/nodes', '/api/v1/nodes/n1/proxy/images'])
+    expect((await editor.send(path, {})).status).toBe(403);
+});
+
+test.each([
+  ['editor', 'team', 404],
+  ['editor', 'others', 403],
+  ['viewer', 'team', 403],
+])('%s gets for the images of %s on a node that does not exist: %i', async (user, namespace, status) => {
+  const client = await cluster.user(user);
+  expect((await client.send(`${imagesOf(namespace)}/none`, {})).status).toBe(status);
+  for (const action of ['load', 'inspect'])
+    expect((await client.send(`${imagesOf(namespace)}/none/${action}`, { method: 'POST', body: {} })).status).toBe(
+      status,
+    );
+});

@@ -1,0 +1,191 @@
+import { createHash } from 'node:crypto';
+import { once } from 'node:events';
+import { posix } from 'node:path';
+import { Readable, type Transform } from 'node:stream';
+import { createGunzip, createZstdDecompress } from 'node:zlib';
+import { extract, type Pack, pack } from 'tar-stream';
+
+/** An archive that is not what `docker save` writes for one image. */
+export class ArchiveError extends Error {}
+
+/** Of one upload, and of its layers after decompression. Beyond that it is refused. */
+const archiveBytesMax = 20 * 1024 * 1024 * 1024;
+const entriesMax = 2_000;
+/** Manifests and configurations are kept in memory. */
+const documentBytesMax = 16 * 1024 * 1024;
+
+interface Blob {
+  /** Its name in the archive that the engine gets. */
+  readonly path: string;
+  /** Of its content after decompression. */
+  readonly digest: string;
+  readonly document: Buffer | undefined;
+}
+
+/**
+ * Rewrites the output of `docker save` so that loading it can create one image with one name and nothing else. Every file is renamed, so that no
+ * `index.json` or `repositories` reaches the engine, and the manifest is written anew at the end, once everything has been checked. The result fails with an
+ * `ArchiveError` otherwise.
+ */
+export function confinedArchive(upload: AsyncIterable<Buffer>, name: string): Readable {
+  const output = pack();
+  rewrite(upload, output, name).then(
+    () => output.finalize(),
+    (error: Error) => output.destroy(error),
+  );
+  return Readable.from(output);
+}
+
+/** The chunks of an upload, which fails when it gets too large. */
+export async function* bounded(upload: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  let bytes = 0;
+  for await (const chunk of upload) {
+    bytes += chunk.length;
+    if (bytes > archiveBytesMax) throw new ArchiveError(`the archive has more than ${archiveBytesMax} bytes`);
+    yield chunk;
+  }
+}
+
+async function rewrite(upload: AsyncIterable<Buffer>, output: Pack, name: string): Promise<void> {
+  const entries = extract();
+  const source = Readable.from(bounded(upload)).on('error', (error) => entries.destroy(error));
+  source.pipe(entries);
+  const blobs = new Map<string, Blob>();
+  const links = new Map<string, string>();
+  const budget = { entries: entriesMax, documentBytes: documentBytesMax, layerBytes: archiveBytesMax };
+  try {
+    for await (const entry of entries) {
+      const { linkname, name: written, size = 0, type } = entry.header;
+      const own = posix.normalize(written);
+      if (--budget.entries < 0) throw new ArchiveError(`the archive has more than ${entriesMax} entries`);
+      // Docker writes a layer that an image has twice as a link.
+      if (type === 'symlink') links.set(own, posix.join(posix.dirname(own), linkname ?? ''));
+      if (type !== 'file') entry.resume();
+      else
+        blobs.set(
+          own,
+          await copy(entry as AsyncIterable<Buffer>, output, { path: `blobs/${budget.entries}`, size }, budget),
+        );
+    }
+  } catch (error) {
+    if (error instanceof ArchiveError || output.destroyed) throw error;
+    throw new ArchiveError(`the archive cannot be read as the output of docker save: ${(error as Error).message}`);
+  } finally {
+    source.destroy();
+  }
+  const blobAt = (path: unknown): Blob => {
+    const own = posix.normalize(String(path));
+    const blob = blobs.get(links.get(own) ?? own);
+    if (blob === undefined) throw new ArchiveError(`the archive has no file ${JSON.stringify(path)}`);
+    return blob;
+  };
+  output.entry({ name: 'manifest.json' }, JSON.stringify([{ ...checkedImage(blobAt), RepoTags: [name] }]));
+}
+
+/** The engine skips a layer whose digest it knows, so without this check an archive could name the layers of somebody else's image without having them. */
+function checkedImage(blobAt: (path: unknown) => Blob): {
+  readonly Config: string;
+  readonly Layers: readonly string[];
+} {
+  const manifest = parsed(blobAt('manifest.json'));
+  const images = (Array.isArray(manifest) ? manifest : []) as readonly ({
+    Config?: unknown;
+    Layers?: unknown;
+  } | null)[];
+  const count = new Set(images.map((image) => image?.Config)).size;
+  if (count !== 1) throw new ArchiveError(`the archive must contain one image, found ${count}`);
+  const config = blobAt(images[0]?.Config);
+  const listed = images[0]?.Layers;
+  const layers = (Array.isArray(listed) ? listed : []).map(blobAt);
+  const digests = layers.map(({ digest }) => digest);
+  const { rootfs } = (parsed(config) ?? {}) as { readonly rootfs?: { readonly diff_ids?: unknown } | null };
+  if (JSON.stringify(rootfs?.diff_ids ?? []) !== JSON.stringify(digests) || listsLayersTwice(config, rootfs?.diff_ids))
+    throw new ArchiveError('the layers of the archive do not match the digests in the configuration of its image');
+  return { Config: config.path, Layers: layers.map(({ path }) => path) };
+}
+
+/** The engine's parser merges repeated keys and ignores their case, so it could find another list of layers than the one that was checked. */
+function listsLayersTwice({ document }: Blob, checked: unknown): boolean {
+  const strings = [...(document?.toString() ?? '').matchAll(/("(?:[^"\\]|\\.)*")\s*(:)?/g)];
+  const keys = strings.flatMap(([, text = '', colon]) => (colon ? [String(JSON.parse(text)).toUpperCase()] : []));
+  return keys.filter((key) => key === 'DIFF_IDS').length !== (checked === undefined ? 0 : 1);
+}
+
+function parsed({ document }: Blob): unknown {
+  try {
+    return JSON.parse(document?.toString() ?? '');
+  } catch {
+    throw new ArchiveError('the manifest or the configuration in the archive is not JSON');
+  }
+}
+
+/** Enough to tell the format of a file. */
+const headBytes = 4;
+
+async function copy(
+  content: AsyncIterable<Buffer>,
+  output: Pack,
+  { path, size }: { readonly path: string; readonly size: number },
+  budget: { documentBytes: number; layerBytes: number },
+): Promise<Blob> {
+  const sink = output.entry({ name: path, size });
+  sink.on('error', () => undefined);
+  const hash = createHash('sha256');
+  let kept: Buffer[] | undefined;
+  let decompressor: Transform | undefined;
+  let finished: Promise<unknown> = Promise.resolve();
+  let isFirst = true;
+  for await (const chunk of withHead(content)) {
+    if (isFirst) {
+      isFirst = false;
+      kept = /^\s*[[{]/.test(chunk.toString('latin1', 0, headBytes)) && size <= budget.documentBytes ? [] : undefined;
+      budget.documentBytes -= kept === undefined ? 0 : size;
+      decompressor = decompressorFor(chunk)?.on('data', (bytes: Buffer) => {
+        budget.layerBytes -= bytes.length;
+        if (budget.layerBytes < 0)
+          decompressor?.destroy(new ArchiveError(`the layers have more than ${archiveBytesMax} bytes`));
+        hash.update(bytes);
+      });
+      finished = decompressor === undefined ? finished : once(decompressor, 'end');
+      finished.catch(() => undefined);
+    }
+    kept?.push(chunk);
+    if (decompressor === undefined) hash.update(chunk);
+    else await Promise.race([new Promise((resolve) => decompressor?.write(chunk, resolve)), finished]);
+    if (!sink.write(chunk)) await drained(sink);
+    if (sink.destroyed) throw new Error('the engine has stopped reading the archive');
+  }
+  decompressor?.end();
+  await finished;
+  sink.end(undefined);
+  return { path, digest: `sha256:${hash.digest('hex')}`, document: kept && Buffer.concat(kept) };
+}
+
+/** The same bytes, with a first chunk of at least `headBytes` if there are so many. */
+async function* withHead(content: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  let head: Buffer | undefined = Buffer.alloc(0);
+  for await (const chunk of content) {
+    const joined: Buffer = head === undefined ? chunk : Buffer.concat([head, chunk]);
+    head = head !== undefined && joined.length < headBytes ? joined : undefined;
+    if (head === undefined) yield joined;
+  }
+  if (head !== undefined && head.length > 0) yield head;
+}
+
+function decompressorFor(head: Buffer): Transform | undefined {
+  const magic = head.toString('hex', 0, headBytes);
+  return magic.startsWith('1f8b') ? createGunzip() : magic === '28b52ffd' ? createZstdDecompress() : undefined;
+}
+
+function drained(sink: ReturnType<Pack['entry']>): Promise<void> {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  if (sink.destroyed) resolve();
+  const done = (): void => {
+    sink.off('drain', done);
+    sink.off('close', done);
+    resolve();
+  };
+  sink.on('drain', done);
+  sink.on('close', done);
+  return promise;
+}

@@ -1,0 +1,73 @@
+import { Readable } from 'node:stream';
+import { imageNamespace, isNamespaceImage, type Pod, type VolumeSeed, volumeHandoversOf } from '@berth/api';
+import type { Engine } from '../engine/engine.ts';
+import { findImageFor, type ImageOwner, markOwner } from '../image/image-ownership.ts';
+import { filesImage } from '../image/image-pages.ts';
+import { parseIdentity } from '../pod/container-identity.ts';
+import { PodStepError } from '../pod/pod-ports.ts';
+import { type FillRequest, fillFromImage } from './image-files.ts';
+import { volumePath } from './pod-files.ts';
+
+type SeedRequest = Omit<FillRequest, 'image' | 'engine'> & { readonly engine: Engine; readonly owner: ImageOwner };
+
+/** Fills the empty volumes of a pod from images of its namespace. It has to run before sub-paths are created in them. */
+export async function seedVolumes(
+  request: SeedRequest,
+  pod: Pod,
+  seeds: Readonly<Record<string, VolumeSeed>>,
+): Promise<void> {
+  for (const [name, seed] of Object.entries(seeds)) {
+    const volume = pod.spec.volumes?.find((each) => each.name === name);
+    const claim = volume?.persistentVolumeClaim;
+    if (volume === undefined || (volume.emptyDir === undefined && (claim === undefined || claim.readOnly === true)))
+      throw new PodStepError(
+        'CreateContainerConfigError',
+        `seeds: volume "${name}" must be an emptyDir or a writable claim of the pod`,
+      );
+    if (imageNamespace(seed.image) !== request.owner.namespace)
+      throw new PodStepError('CreateContainerConfigError', `seeds: ${seed.image} must be an image of the namespace`);
+    await seedVolume(request, volumePath(request.folders, pod, volume), seed);
+  }
+}
+
+async function seedVolume(request: SeedRequest, source: string, { fromPod, image, path }: VolumeSeed): Promise<void> {
+  const { engine, labels, owner } = request;
+  // A pod may count as finished before its containers are removed, which is when it hands its data over.
+  if (
+    fromPod !== undefined &&
+    (await engine.list(labels)).some((record) => belongsTo(record.labels, owner.namespace, fromPod))
+  )
+    throw new PodStepError('ContainerCreating', `waiting for pod ${fromPod} to hand its data over`);
+  let usedId: string | undefined;
+  const imageFiles: Engine['imageFiles'] = async (...args) => {
+    usedId = (await findImageFor(engine, image, owner))?.id;
+    if (usedId !== undefined) return await engine.imageFiles(...args);
+    // The pod had nothing to hand over.
+    if (fromPod !== undefined) return undefined;
+    throw new Error('this node does not have the image: deploy the stack again');
+  };
+  await fillFromImage({ ...request, engine: { imageFiles }, image }, { source, target: path });
+  if (fromPod !== undefined && usedId !== undefined) await engine.removeImage(usedId);
+}
+
+function belongsTo(labels: Readonly<Record<string, string>>, namespace: string, pod: string): boolean {
+  const identity = parseIdentity(labels);
+  return identity?.namespace === namespace && identity.pod === pod;
+}
+
+/** Saves what `berth.dev/volume-handover` names of a stopped container. The container must not be removed unless this succeeds. */
+export async function handOver(
+  engine: Engine,
+  pod: Pod,
+  container: { readonly id: string; readonly name: string },
+  owner: ImageOwner,
+): Promise<void> {
+  for (const { container: name, image, path } of volumeHandoversOf(pod)) {
+    if (name !== container.name || !isNamespaceImage(owner.namespace, image)) continue;
+    if ((await findImageFor(engine, image, owner)) !== undefined) continue;
+    const files = await engine.containerFiles(container.id, path);
+    if (files === undefined) continue;
+    await engine.importImage(Readable.from(files), image, filesImage);
+    await markOwner(engine, image, owner);
+  }
+}
