@@ -220,6 +220,7 @@ export type { Service } from './core/v1/service.ts';
 export { service } from './core/v1/service.ts';
 export type { ServiceAccount } from './core/v1/service-account.ts';
 export { serviceAccount } from './core/v1/service-account.ts';
+export { getsNodePorts, needsHealthCheckPort } from './core/v1/service-defaults.ts';
 export type { ClientIPConfig, ServicePort, ServiceSpec, SessionAffinityConfig } from './core/v1/service-spec.ts';
 export type { LoadBalancerIngress, LoadBalancerStatus, PortStatus, ServiceStatus } from './core/v1/service-status.ts';
 export { type Taint, type Toleration, tolerates } from './core/v1/taint.ts';
@@ -329,8 +330,10 @@ export {
   validateSpecPart,
   validateStatusUpdate,
   validateUpdate,
+  validateVersion,
+  withoutFaultsOfOwner,
 } from './kind/object-validation.ts';
-export { objectWarnings } from './kind/object-warnings.ts';
+export { creationWarnings, objectWarnings } from './kind/object-warnings.ts';
 export { type OpenApiDocument, openApiDocument } from './kind/openapi-document.ts';
 export { patchMediaTypes } from './kind/patch-media-types.ts';
 export { decodeProtobufBody } from './kind/protobuf-envelope.ts';
@@ -354,6 +357,7 @@ export type { Table, TableColumnDefinition, TableRow } from './meta/v1/table.ts'
 export { type NodeMetrics, nodeMetrics } from './metrics/v1beta1/node-metrics.ts';
 export { type PodMetrics, podMetrics } from './metrics/v1beta1/pod-metrics.ts';
 export type * from './networking/v1/ingress.ts';
+export { ingressClassAnnotation } from './networking/v1/ingress.ts';
 export type * from './networking/v1/ingress-backend.ts';
 export type * from './networking/v1/ingress-class.ts';
 export type * from './networking/v1/ip-address.ts';

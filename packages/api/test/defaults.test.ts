@@ -272,7 +272,12 @@ const plain: readonly (readonly [Kind, object, object])[] = [
     {
       metadata: {},
       spec: {},
-      status: { capacity: { cpu: '4' }, allocatable: { cpu: '4' }, daemonEndpoints: { kubeletEndpoint: { Port: 0 } } },
+      status: {
+        capacity: { cpu: '4' },
+        allocatable: { cpu: '4' },
+        daemonEndpoints: { kubeletEndpoint: { Port: 0 } },
+        nodeInfo: expect.objectContaining({ bootID: '' }),
+      },
     },
   ],
   [

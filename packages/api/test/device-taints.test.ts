@@ -10,7 +10,7 @@ test.each([
   [{ taint, deviceSelector: { pool: 'node-1//rack' } }, /^spec\.deviceSelector\.pool: Invalid value/],
   [{ taint: { ...taint, effect: 'PreferNoSchedule' } }, /^spec\.taint\.effect: Unsupported value/],
   [{ taint: { effect: 'None' } }, /^spec\.taint\.key: Required value/],
-  [{}, /^spec\.taint: Required value/],
+  [{}, /^spec\.taint\.key: Required value/],
 ])('a rule that taints devices: %j', (spec, fault) => {
   expect(createFaults(resources.deviceTaintRules, { metadata: { name: 'broken' }, spec }).join('\n')).toMatch(fault);
 });

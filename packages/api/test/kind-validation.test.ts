@@ -276,7 +276,7 @@ const faulty: readonly (readonly [Kind, object, string])[] = [
   [
     endpointSlice,
     { metadata, addressType: 'IPv4', endpoints: [{ addresses: ['x'] }] },
-    'endpoints[0].addresses[0]: Invalid value: "x": must be an IPv4 address',
+    'endpoints[0].addresses[0]: Invalid value: "x": must be a valid IP address',
   ],
   [
     endpointSlice,

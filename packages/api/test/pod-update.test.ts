@@ -67,7 +67,7 @@ test.each<[string, object, string]>([
     'spec: Forbidden: pod updates may not change fields other than `spec.containers[*].image`',
   ],
   ['another command', { containers: [{ ...container, command: ['x'] }] }, 'changed: spec.containers'],
-  ['a container more', { containers: [container, { name: 'b', image: 'b' }] }, 'changed: spec.containers'],
+  ['a container more', { containers: [container, { name: 'b', image: 'b' }] }, 'may not add or remove containers'],
   [
     'a toleration less',
     { tolerations: [] },
@@ -86,7 +86,7 @@ test.each<[string, object, string]>([
   [
     'a gate',
     { nodeName: undefined, schedulingGates: [{ name: 'g' }] },
-    "spec.schedulingGates: Forbidden: only deletion is allowed, but found new scheduling gate 'g'",
+    "spec.schedulingGates[0].name: Forbidden: only deletion is allowed, but found new scheduling gate 'g'",
   ],
 ])('%s is refused', (_title, spec, fault) => {
   expect(update(spec).faults.join('\n')).toContain(fault);
@@ -127,9 +127,9 @@ test('a write to the status takes the status and nothing else', () => {
 });
 
 test('the status is checked too', () => {
-  const next: Pod = { ...stored, status: { phase: 'Sleeping', qosClass: 'Guaranteed' } };
+  const next: Pod = { ...stored, status: { nominatedNodeName: 'a b', qosClass: 'Guaranteed' } };
   expect(validateStatusUpdate(pod, next, stored).map(faultText)).toEqual([
-    'status.phase: Unsupported value: "Sleeping": supported values: "Failed", "Pending", "Running", "Succeeded", "Unknown"',
+    expect.stringContaining('status.nominatedNodeName: Invalid value: "a b"'),
     'status.qosClass: Invalid value: "Guaranteed": field is immutable',
   ]);
 });
@@ -149,6 +149,6 @@ test.each<[string, unknown]>([
     [withIt, without],
   ] as const) {
     const { faults } = updated(pod, { ...stored, spec: madeObject(pod, before).spec }, after);
-    expect(faults).toEqual([expect.stringContaining(`changed: spec.${field}`)]);
+    expect(faults).toEqual([expect.stringMatching(`(?:^|changed: )spec.${field}`)]);
   }
 });

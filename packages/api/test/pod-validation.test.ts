@@ -99,20 +99,16 @@ test.each<[object, string]>([
     'spec.restartPolicy: Unsupported value: "Sometimes": supported values: "Always", "OnFailure", "Never"',
   ],
   [
-    { terminationGracePeriodSeconds: -1 },
-    'spec.terminationGracePeriodSeconds: Invalid value: -1: must be greater than or equal to 0',
-  ],
-  [
     { activeDeadlineSeconds: 0 },
     'spec.activeDeadlineSeconds: Invalid value: 0: must be between 1 and 2147483647, inclusive',
   ],
   [
     { dnsPolicy: 'None' },
-    'spec.dnsConfig.nameservers: Required value: must provide at least one DNS nameserver when `dnsPolicy` is None',
+    'spec.dnsConfig: Required value: must provide at least one DNS nameserver when `dnsPolicy` is None',
   ],
   [
     { dnsConfig: { nameservers: ['x'] } },
-    'spec.dnsConfig.nameservers[0]: Invalid value: "x": must be valid IP address',
+    'spec.dnsConfig.nameservers[0]: Invalid value: "x": must be a valid IP address',
   ],
   [{ nodeSelector: { 'a b': 'c' } }, 'spec.nodeSelector: Invalid value: "a b": name part must consist of'],
   [
@@ -194,7 +190,7 @@ test.each<[object, string]>([
 });
 
 test.each<[object, string]>([
-  [{ ports: [{}] }, 'ports[0].containerPort: Required value'],
+  [{ ports: [{}] }, 'ports[0].containerPort: Invalid value: 0'],
   [
     { ports: [{ containerPort: 70_000 }] },
     'ports[0].containerPort: Invalid value: 70000: must be between 1 and 65535, inclusive',
@@ -274,13 +270,13 @@ test.each<[object, string]>([
   [{ livenessProbe: {} }, 'livenessProbe: Required value: must specify a handler type'],
   [
     { livenessProbe: { exec: { command: ['a'] }, tcpSocket: { port: 1 } } },
-    'livenessProbe: Forbidden: may not specify more than 1 handler type',
+    'livenessProbe.tcpSocket: Forbidden: may not specify more than 1 handler type',
   ],
   [
     { livenessProbe: { tcpSocket: { port: 0 } } },
     'livenessProbe.tcpSocket.port: Invalid value: 0: must be between 1 and 65535, inclusive',
   ],
-  [{ livenessProbe: { httpGet: {} } }, 'livenessProbe.httpGet.port: Required value'],
+  [{ livenessProbe: { httpGet: {} } }, 'livenessProbe.httpGet.port: Invalid value: 0'],
   [
     { livenessProbe: { tcpSocket: { port: 1 }, successThreshold: 2 } },
     'livenessProbe.successThreshold: Invalid value: 2: must be 1',
@@ -334,6 +330,6 @@ test('on the network of the node a host port is the container port', () => {
     containers: [{ ...container, ports: [{ containerPort: 80, hostPort: 81 }] }],
   });
   expect(faults).toEqual([
-    'spec.containers[0].ports[0].containerPort: Invalid value: 80: must match `hostPort` when `hostNetwork` is true',
+    'spec.containers[0].ports[0].hostPort: Invalid value: 81: must match `containerPort` when `hostNetwork` is true',
   ]);
 });

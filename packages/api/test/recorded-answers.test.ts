@@ -7,7 +7,6 @@ import {
   compareQuantities,
   decodeObject,
   duplicateFields,
-  FaultList,
   formatQuantity,
   type LabelSelector,
   type Labels,
@@ -26,7 +25,7 @@ import {
 } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { printed } from '../src/core/v1/pod-amounts.ts';
-import { checkLabelSelector, checkLabelSelectorRequirement } from '../src/meta/v1/label-selector-validation.ts';
+import { isValidSelector } from '../src/meta/v1/label-selector.ts';
 import {
   checkDataKey,
   checkDns1035Label,
@@ -77,10 +76,7 @@ interface Selection {
 }
 
 function checked(selector: LabelSelector): LabelSelector {
-  const faults = new FaultList();
-  checkLabelSelector(selector, faults);
-  for (const each of selector.matchExpressions ?? []) checkLabelSelectorRequirement(each, faults);
-  expect(faults.faults).toEqual([]);
+  expect(isValidSelector(selector)).toBe(true);
   return selector;
 }
 

@@ -23,6 +23,7 @@ const mutatingPolicy = {
 const sampleBodies: Readonly<Record<string, object>> = {
   'events.k8s.io/v1 Event': {
     eventTime: '2026-05-02T10:00:00.000000Z',
+    type: 'Normal',
     reportingController: 'example.com/agent',
     reportingInstance: 'agent-1',
     action: 'Start',
@@ -107,7 +108,7 @@ const sampleBodies: Readonly<Record<string, object>> = {
   },
   ValidatingAdmissionPolicyBinding: { spec: { policyName: name, validationActions: ['Deny'] } },
   ValidatingWebhookConfiguration: { webhooks: [webhook] },
-  VolumeAttachment: { spec: { attacher: 'example.com/disk', nodeName: 'n1', source: { persistentVolumeName: 'pv' } } },
+  VolumeAttachment: { spec: { attacher: 'disk.example.com', nodeName: 'n1', source: { persistentVolumeName: 'pv' } } },
   VolumeAttributesClass: { driverName: 'example.com/disk' },
 };
 

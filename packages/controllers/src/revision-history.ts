@@ -102,7 +102,8 @@ export function revisionHistory(workload: Workload, view: View, live: ReadonlySe
     keeping.push({ kind: 'update', resource: controllerRevisions.resource, object });
   }
   const old = known.filter((revision) => revision.metadata.name !== name && !live.has(labelOf(revision)));
-  const surplus = old.slice(0, Math.max(0, old.length - (workload.spec.revisionHistoryLimit ?? 10)));
+  const limit = workload.spec.revisionHistoryLimit ?? 10;
+  const surplus = limit < 0 ? [] : old.slice(0, Math.max(0, old.length - limit));
   return {
     updateRevision: name,
     updateLabel,

@@ -7,10 +7,12 @@ import { annotationAdmission, appArmorAnnotations, type MayOverride } from './ad
 import { claimGrowth, defaultStorageClass } from './admission/claim-classes.ts';
 import { customResourceLifecycle } from './admission/custom-resource-lifecycle.ts';
 import type { DynamicAdmission } from './admission/dynamic-admission.ts';
+import { defaultIngressClass } from './admission/ingress-classes.ts';
 import { limitRanges } from './admission/limit-ranges.ts';
 import { namespaceLifecycle } from './admission/namespace-lifecycle.ts';
 import { type NetworkRanges, nodeAddressBlocks, serviceAddresses } from './admission/network-allocation.ts';
-import { podPriority, podServiceAccount } from './admission/pod-defaults.ts';
+import { newNodeTaint } from './admission/new-nodes.ts';
+import { podPriority, podServiceAccount, priorityClasses } from './admission/pod-defaults.ts';
 import { podDependencyGate } from './admission/pod-dependency-gate.ts';
 import { podSecurity, podSecurityLabels } from './admission/pod-security.ts';
 import { resourceQuotas } from './admission/resource-quotas.ts';
@@ -135,13 +137,16 @@ function builtInSteps(options: RegistryOptions): readonly AdmissionStep[] {
     namespaceLifecycle,
     customResourceLifecycle,
     podPriority,
+    priorityClasses,
     podServiceAccount,
     podDependencyGate,
     appArmorAnnotations,
     runtimeClasses,
     defaultStorageClass,
+    defaultIngressClass,
     claimGrowth,
     limitRanges,
+    newNodeTaint,
     nodeAddressBlocks(options, options.world),
     serviceAddresses(options),
     serviceEndpoints,

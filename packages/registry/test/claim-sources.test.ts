@@ -27,9 +27,24 @@ test.each(['dataSource', 'dataSourceRef'])(
 test.each([
   [{ dataSource: source, dataSourceRef: { ...source, name: 'weekly' } }, 'must match dataSourceRef'],
   [{ dataSource: source, dataSourceRef: { ...source, namespace: 'ops' } }, 'when dataSourceRef.namespace is specified'],
-  [{ dataSource: { kind: 'VolumeSnapshot', name: 'nightly' } }, "must be 'PersistentVolumeClaim'"],
+  [{ dataSourceRef: { kind: 'VolumeSnapshot', name: 'nightly' } }, "must be 'PersistentVolumeClaim'"],
 ])('a claim with %j is refused', async (sources, fault) => {
   await using engine = await openEngine();
   const claim = { metadata: { name: 'data' }, spec: { ...sized, ...sources } };
   await expect(engine.registry.create(resource, 'default', claim, admin)).rejects.toThrow(fault);
+});
+
+test('a dataSource that is neither a claim nor a snapshot is dropped, with a warning', async () => {
+  await using engine = await openEngine();
+  const warnings: string[] = [];
+  const claim = {
+    metadata: { name: 'data' },
+    spec: { ...sized, dataSource: { kind: 'VolumeSnapshot', name: 'nightly' } },
+  };
+  const made = await engine.registry.create(resource, 'default', claim, {
+    ...admin,
+    warn: (text) => warnings.push(text),
+  });
+  expect(made['spec']).toEqual({ ...sized, volumeMode: 'Filesystem' });
+  expect(warnings).toEqual([expect.stringContaining('spec.dataSource: is ignored, and the volume will be empty')]);
 });

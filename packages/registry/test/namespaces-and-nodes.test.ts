@@ -267,12 +267,11 @@ describe('the priority of a pod', () => {
     expect(await refusalOf(create({ priorityClassName: 'other' }, 'api'))).toMatchObject({ code: 403 });
   });
 
-  test('is the lowest of several defaults', async () => {
+  test('has only one default class', async () => {
     await priorityClass('a', 50, { globalDefault: true });
-    await priorityClass('b', 7, { globalDefault: true });
-    await priorityClass('c', 900, { globalDefault: true });
+    await expect(priorityClass('b', 7, { globalDefault: true })).rejects.toThrow('a is already marked as default');
     await priorityClass('d', 1);
-    expect(at(await create({}), 'spec')).toMatchObject({ priority: 7, priorityClassName: 'b' });
+    expect(at(await create({}), 'spec')).toMatchObject({ priority: 50, priorityClassName: 'a' });
   });
 
   test('is that of the default class where it names none', async () => {

@@ -216,6 +216,37 @@ const storageRules: readonly AnnotationRule[] = [
 ];
 
 const clusterRules: readonly AnnotationRule[] = [
+  option(
+    'ingressclass.kubernetes.io/is-default-class',
+    ['IngressClass'],
+    boolean,
+    'A new Ingress without a class gets this one.',
+  ),
+  option(
+    'kubernetes.io/ingress.class',
+    ['Ingress'],
+    anyText('a name'),
+    'The old way to name a class. The Ingress gets no default class.',
+  ),
+  option(
+    'kubernetes.io/enforce-mountable-secrets',
+    ['ServiceAccount'],
+    anyText('`true`'),
+    'Pods of the account may use only the Secrets that it lists.',
+  ),
+  option(
+    'service.beta.kubernetes.io/load-balancer-source-ranges',
+    ['Service'],
+    anyText('networks, separated by commas'),
+    'Is validated for other load balancers. Berth enforces only `spec.loadBalancerSourceRanges`.',
+  ),
+  option(
+    'service.kubernetes.io/topology-mode',
+    ['Service'],
+    anyText(),
+    'Has no effect. It must agree with its older name.',
+  ),
+  option('service.kubernetes.io/topology-aware-hints', ['Service'], anyText(), 'The older name of the same.'),
   podSecuritySetting('default-enforce', level, 'the level that is enforced in namespaces without a label.'),
   podSecuritySetting('default-warn', level, 'the same for warnings.'),
   podSecuritySetting('default-audit', level, 'the same for the audit log.'),

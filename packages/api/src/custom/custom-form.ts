@@ -62,7 +62,6 @@ export function customForm(schema: CustomSchema, definitionName: string): Object
       for (const name of Object.keys(draft)) if (!Object.hasOwn(completed, name)) delete draft[name];
       Object.assign(draft, completed);
     },
-    isComplete: () => true,
     check: (object, old, faults) => checkParts('whole', object as JsonObject, old as JsonObject | undefined, faults),
     checkStatus: (object, old, faults) => checkParts('status', object as JsonObject, old as JsonObject, faults),
     checkApplied: (object) => appliedFaults(schema, object as JsonObject),

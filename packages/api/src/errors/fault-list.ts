@@ -107,6 +107,18 @@ export class FaultList {
     this.#add('not-found', field, `Not found: ${shown(value)}`);
   }
 
+  /** Takes back the faults at and below a field, for a field that must not be there at all. */
+  discard(field: string): void {
+    const path = joinPath([...this.#place, field]);
+    const isBelow = (other: string): boolean => other.startsWith(path) && /^(?:$|[.[])/.test(other.slice(path.length));
+    this.#faults = this.#faults.filter((fault) => !isBelow(fault.path));
+  }
+
+  /** Reports `problem`, the answer of a syntax check, if there is one. */
+  invalidIf(field: string, value: unknown, problem: string | undefined): void {
+    if (problem !== undefined) this.invalid(field, value, problem);
+  }
+
   /** Takes back that a name was not found, which a rule further in could not know. */
   found(field: string): void {
     const path = joinPath([...this.#place, field]);

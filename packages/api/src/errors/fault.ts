@@ -1,5 +1,6 @@
 import type { StatusCause } from '../meta/v1/status.ts';
 import { ApiError } from './api-error.ts';
+import { kubernetesPath } from './kubernetes-paths.ts';
 
 export type FaultKind =
   | 'required'
@@ -55,10 +56,11 @@ export function invalid(
     name,
     ...(subject.group === '' ? {} : { group: subject.group }),
     kind: subject.kind,
-    causes: shown.map(toCause),
+    causes: shown.map((fault) => toCause(fault, kubernetesPath(subject, fault))),
   });
 }
 
-function toCause(fault: Fault): StatusCause {
-  return { reason: causeReasons[fault.kind], message: fault.body, field: fault.path };
+/** kubectl prints only the causes, so each of them names the exact place. */
+function toCause({ kind, path, body }: Fault, field: string): StatusCause {
+  return { reason: causeReasons[kind], message: field === path ? body : `${body} (at ${path})`, field };
 }

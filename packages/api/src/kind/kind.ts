@@ -1,5 +1,6 @@
 import type { FaultList } from '../errors/fault-list.ts';
 import { deepEqual } from '../schema/deep-equal.ts';
+import type { WarningList } from '../schema/field-warnings.ts';
 import type { Int64 } from '../schema/int64.ts';
 import type { Draft, Message } from '../schema/message.ts';
 import type { ApiObject } from './api-object.ts';
@@ -81,6 +82,8 @@ export interface KindRules<T extends ApiObject> extends GroupVersionKind {
   prepareForCreate?(object: Draft<T>): void;
   /** Takes over from `old` what an update may not touch, besides the status. */
   prepareForUpdate?(object: Draft<T>, old: T): void;
+  /** The status to store for a write to `/status`, where the server adds to it. `now` is a time stamp. */
+  completedStatus?(object: T, old: T, now: string): object | undefined;
   /** Bodies are JSON or YAML: there is no protobuf form. */
   readonly jsonOnly?: true;
   /** Made by a definition that somebody brought along: no strategic merge patches, and PUT wants a resourceVersion. */
@@ -97,9 +100,16 @@ export interface KindRules<T extends ApiObject> extends GroupVersionKind {
   specChanged?(object: T, old: T): boolean;
   /** Rules that hold for a new object alone. */
   checkCreate?(object: T, faults: FaultList): void;
+  /** Warnings for a new object alone. */
+  warnOfCreate?(object: T, warnings: WarningList): void;
   /** Rules about what may change. The new object was already checked by itself. */
   checkUpdate?(object: T, old: T, faults: FaultList): void;
   checkStatusUpdate?(object: T, old: T, faults: FaultList): void;
+  /**
+   * Rules about the consistency of a status that a client writes. Berth's own controllers are exempt: a rejected write
+   * would stop them for this object, and nobody could correct the request.
+   */
+  checkClientStatus?(object: T, old: T, faults: FaultList): void;
   /** What `checkUpdate` forbids and a sub-resource of this name is for. */
   readonly specParts?: Readonly<Record<string, SpecPart<T>>>;
   /** Writes to `/status` leave the labels alone; those of other kinds may change them. */

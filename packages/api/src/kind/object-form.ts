@@ -3,7 +3,7 @@ import type { Fault } from '../errors/fault.ts';
 import type { FaultList } from '../errors/fault-list.ts';
 import { canonicalOrder } from '../schema/canonical-order.ts';
 import { applyDefaults } from '../schema/defaulting.ts';
-import { isComplete, validateFields } from '../schema/field-validation.ts';
+import { validateFields } from '../schema/field-validation.ts';
 import { type WarningList, warnOfFields } from '../schema/field-warnings.ts';
 import { checkImmutableFields } from '../schema/immutability.ts';
 import type { Message } from '../schema/message.ts';
@@ -19,8 +19,6 @@ export interface ObjectForm {
   decode(body: unknown): Decoded<object>;
   /** Fills in place what absent fields are given. Done twice, it changes nothing more. */
   applyDefaults(object: object): void;
-  /** Whether all is there that rules over several fields count on. */
-  isComplete(object: object): boolean;
   /** The rules of single fields and messages; `old` is what the object is to replace. */
   check(object: object, old: object | undefined, faults: FaultList): void;
   /** The same for metadata and status alone. */
@@ -48,7 +46,7 @@ export function messageForm(message: Message<object>): ObjectForm {
   return {
     decode: (body) => structuralDecode(message, body),
     applyDefaults: (object) => applyDefaults(message, object),
-    isComplete: (object) => isComplete(message, object),
+
     check(object, old, faults) {
       validateFields(message, object, faults);
       if (old !== undefined) checkImmutableFields(message, object, old, faults);

@@ -1,4 +1,4 @@
-import type { ObjectMeta } from '../meta/v1/object-meta.ts';
+import type { ObjectMeta, OwnerReference } from '../meta/v1/object-meta.ts';
 import type { Draft } from '../schema/message.ts';
 import type { ApiObject } from './api-object.ts';
 import type { Kind } from './kind.ts';
@@ -11,16 +11,17 @@ export function applyObjectDefaults<T extends ApiObject>(kind: Kind<T>, object: 
 
 /**
  * Makes a defaulted object ready to be stored for the first time: takes away what only the server may say. The caller has set the
- * name, and sets uid and creationTimestamp. An incomplete object is left for validation to refuse.
+ * name, and sets uid and creationTimestamp.
  */
 export function prepareForCreate<T extends ApiObject>(kind: Kind<T>, object: Draft<T>): void {
   const metadata = metadataOf(object);
   delete metadata.deletionTimestamp;
   delete metadata.deletionGracePeriodSeconds;
   delete metadata.selfLink;
-  delete metadata.generation;
+  dropRepeatedOwners(metadata);
+
   if (kind.specChanged !== undefined) metadata.generation = 1;
-  if (kind.form.isComplete(object)) kind.prepareForCreate?.(object);
+  kind.prepareForCreate?.(object);
 }
 
 /** Makes a defaulted object ready to replace `old`: takes over what the server says, leaves the status as it is, moves the generation. */
@@ -34,9 +35,23 @@ export function prepareForUpdate<T extends ApiObject>(kind: Kind<T>, object: Dra
   metadata.deletionGracePeriodSeconds ??= before.deletionGracePeriodSeconds;
   metadata.generation = before.generation;
   dropUndefined(metadata);
+  dropRepeatedOwners(metadata);
   if (kind.hasStatus) takeStatus(object, old);
-  if (kind.form.isComplete(object)) kind.prepareForUpdate?.(object, old);
-  if (kind.specChanged?.(object as T, old) === true) metadata.generation = (before.generation ?? 0) + 1;
+  kind.prepareForUpdate?.(object, old);
+  const differsFrom = (other: T): boolean => kind.specChanged?.(object as T, other) === true;
+  if (differsFrom(old) && differsFrom(withCurrentDefaults(kind, old)))
+    metadata.generation = (before.generation ?? 0) + 1;
+}
+
+/**
+ * A stored object as this version would have stored it. An earlier version may have known fewer defaults, and an update
+ * that only gains those changes nothing. Custom resources get their defaults when they are read.
+ */
+export function withCurrentDefaults<T extends ApiObject>(kind: Kind<T>, stored: T): T {
+  if (kind.isCustom === true) return stored;
+  const copy = kind.form.decode(stored).value as Draft<T>;
+  applyObjectDefaults(kind, copy);
+  return copy as T;
 }
 
 /**
@@ -63,6 +78,14 @@ type LooseMeta = { -readonly [K in keyof ObjectMeta]: ObjectMeta[K] | undefined 
 
 function metadataOf(object: object): LooseMeta {
   return (object as { metadata: LooseMeta }).metadata;
+}
+
+function dropRepeatedOwners(metadata: LooseMeta): void {
+  const { ownerReferences: owners = [] } = metadata;
+  if (owners.length < 2) return;
+  const keyOf = ({ uid, apiVersion, kind, name, controller, blockOwnerDeletion }: OwnerReference): string =>
+    JSON.stringify([uid, apiVersion, kind, name, controller, blockOwnerDeletion]);
+  metadata.ownerReferences = [...new Map(owners.map((owner) => [keyOf(owner), owner])).values()];
 }
 
 function takeStatus(object: object, source: object): void {

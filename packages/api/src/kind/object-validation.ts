@@ -3,6 +3,7 @@ import { FaultList } from '../errors/fault-list.ts';
 import type { ObjectMeta } from '../meta/v1/object-meta.ts';
 import type { ApiObject } from './api-object.ts';
 import type { Kind } from './kind.ts';
+import { withCurrentDefaults } from './object-lifecycle.ts';
 
 /** A validation in steps, for who has others to serve between them: the faults come at the end. */
 export type ValidationSteps = Generator<void, readonly Fault[]>;
@@ -17,14 +18,65 @@ export function* creationChecks<T extends ApiObject>(kind: Kind<T>, object: T): 
   return faults.faults;
 }
 
-/** All broken rules of an object that is to replace `old`. */
+/** The rules that an object breaks which is to replace `old`, except those that `old` breaks in the same way. */
 export function* updateChecks<T extends ApiObject>(kind: Kind<T>, object: T, old: T): ValidationSteps {
+  const faults = updateFaults(kind, object, old);
+  yield;
+  return ratcheted(kind, faults, object, old, (next, before) => updateFaults(kind, next, before));
+}
+
+function updateFaults<T extends ApiObject>(kind: Kind<T>, object: T, old: T): readonly Fault[] {
   const faults = new FaultList();
   checkMetadataUpdate(object.metadata, old.metadata, faults);
+  faults.within('metadata', () => checkGenerateName(kind, object.metadata, faults));
+  return [...faults.faults, ...contentFaults(kind, object, old)];
+}
+
+/** The faults of an object without those of its name and identity. Without `old` it is a new object. */
+function contentFaults<T extends ApiObject>(kind: Kind<T>, object: T, old?: T): readonly Fault[] {
+  const faults = new FaultList();
   kind.form.check(object, old, faults);
-  yield;
-  if (faults.absentCount === 0) kind.checkUpdate?.(object, old, faults);
+  if (faults.absentCount > 0) return faults.faults;
+  if (old === undefined) kind.checkCreate?.(object, faults);
+  else kind.checkUpdate?.(object, old, faults);
   return faults.faults;
+}
+
+/** For an object in a version that is not stored: the stored version checks the rest after the conversion. */
+export function validateVersion<T extends ApiObject>(kind: Kind<T>, object: T, old: T | undefined): readonly Fault[] {
+  const faults = contentFaults(kind, object, old);
+  return old === undefined
+    ? faults
+    : ratcheted(kind, faults, object, old, (next, before) => contentFaults(kind, next, before));
+}
+
+/**
+ * The faults of an object that a controller made from a template of `owner`, without those that the template has too.
+ * A workload that an earlier version stored must still get its pods.
+ */
+export function withoutFaultsOfOwner(faults: readonly Fault[], kind: Kind, owner: ApiObject): readonly Fault[] {
+  const current = withCurrentDefaults(kind, owner);
+  const keyOf = ({ path, body }: Fault): string => `${path.slice(path.lastIndexOf('.'))}: ${body}`;
+  const inherited = new Set(contentFaults(kind, current, current).map(keyOf));
+  return faults.filter((fault) => !inherited.has(keyOf(fault)));
+}
+
+/**
+ * An earlier version may have stored what the rules now reject. Such an object must stay writable, so a fault is dropped
+ * when the stored object has it too, at any index of its list. Custom resources have their own ratcheting.
+ */
+function ratcheted<T extends ApiObject>(
+  kind: Kind<T>,
+  faults: readonly Fault[],
+  object: T,
+  old: T,
+  check: (object: T, old: T) => readonly Fault[],
+): readonly Fault[] {
+  if (faults.length === 0 || kind.isCustom === true) return faults;
+  const current = withCurrentDefaults(kind, old);
+  const keyOf = ({ path, body }: Fault): string => `${path.replace(/\[\d+\]/g, '[]')}: ${body}`;
+  const inherited = Map.groupBy(check(current, current), keyOf);
+  return check(object, current).filter((fault) => inherited.get(keyOf(fault))?.pop() === undefined);
 }
 
 export function validateCreate<T extends ApiObject>(kind: Kind<T>, object: T): readonly Fault[] {
@@ -42,41 +94,57 @@ function atOnce(steps: ValidationSteps): readonly Fault[] {
   }
 }
 
-/** All broken rules of a write to the sub-resource of one part of the specification. */
+/** The same for a write to the sub-resource of one part of the specification. */
 export function validateSpecPart<T extends ApiObject>(
-  { form, specParts }: Kind<T>,
+  kind: Kind<T>,
   part: string,
   object: T,
   old: T,
 ): readonly Fault[] {
+  const check = (next: T, before: T): readonly Fault[] => {
+    const faults = new FaultList();
+    checkMetadataUpdate(next.metadata, before.metadata, faults);
+    kind.form.check(next, undefined, faults);
+    return faults.faults;
+  };
   const faults = new FaultList();
-  checkMetadataUpdate(object.metadata, old.metadata, faults);
-  form.check(object, undefined, faults);
-  specParts?.[part]?.checkUpdate(object, old, faults);
-  return faults.faults;
+  kind.specParts?.[part]?.checkUpdate(object, old, faults);
+  return [...ratcheted(kind, check(object, old), object, old, check), ...faults.faults];
 }
 
-/** All broken rules of a write to `/status`. The rest of the object is not looked at again. */
-export function validateStatusUpdate<T extends ApiObject>(kind: Kind<T>, object: T, old: T): readonly Fault[] {
-  const faults = new FaultList();
-  checkMetadataUpdate(object.metadata, old.metadata, faults);
-  kind.form.checkStatus(object, old, faults);
-  kind.checkStatusUpdate?.(object, old, faults);
-  return faults.faults;
+/** The same for a write to `/status`. The rest of the object is not looked at again. `server`: Berth's controllers and agents. */
+export function validateStatusUpdate<T extends ApiObject>(
+  kind: Kind<T>,
+  object: T,
+  old: T,
+  writer: 'client' | 'server' = 'client',
+): readonly Fault[] {
+  const check = (next: T, before: T): readonly Fault[] => {
+    const faults = new FaultList();
+    checkMetadataUpdate(next.metadata, before.metadata, faults);
+    kind.form.checkStatus(next, before, faults);
+    kind.checkStatusUpdate?.(next, before, faults);
+    if (writer === 'client') kind.checkClientStatus?.(next, before, faults);
+    return faults.faults;
+  };
+  return ratcheted(kind, check(object, old), object, old, check);
 }
 
-function checkNames(kind: Kind, { name = '', generateName, namespace }: ObjectMeta, faults: FaultList): void {
+function checkGenerateName(kind: Kind, { generateName }: ObjectMeta, faults: FaultList): void {
+  // The random end follows, so a dash may stand last.
+  if (generateName !== undefined)
+    faults.invalidIf('generateName', generateName, kind.nameFault(generateName.replace(/-$/, 'a')));
+}
+
+function checkNames(kind: Kind, metadata: ObjectMeta, faults: FaultList): void {
+  const { name = '', namespace } = metadata;
   faults.enter('metadata');
   if (name === '') faults.required('name', 'name or generateName is required');
   else {
     const fault = kind.nameFault(name);
     if (fault !== undefined) faults.invalid('name', name, fault);
   }
-  if (generateName !== undefined) {
-    // The random end follows, so a dash may stand last.
-    const fault = kind.nameFault(generateName.replace(/-$/, 'a'));
-    if (fault !== undefined) faults.invalid('generateName', generateName, fault);
-  }
+  checkGenerateName(kind, metadata, faults);
   if (kind.namespaced && namespace === undefined) faults.required('namespace');
   if (!kind.namespaced && namespace !== undefined) faults.forbidden('namespace', 'not allowed on this type');
   faults.leave();

@@ -9,3 +9,13 @@ export function objectWarnings<T extends ApiObject>(kind: Kind<T>, object: T): r
   kind.form.warn(object, warnings);
   return warnings.texts;
 }
+
+/** The warnings for a new object as it was sent, before `prepareForCreate` drops anything. */
+export function creationWarnings<T extends ApiObject>(kind: Kind<T>, object: T): readonly string[] {
+  const warnings = new WarningList();
+  const uids = (object.metadata.ownerReferences ?? []).map(({ uid }) => uid);
+  if (new Set(uids).size < uids.length)
+    warnings.add('metadata.ownerReferences', 'contains duplicate entries; equal ones are dropped');
+  kind.warnOfCreate?.(object, warnings);
+  return warnings.texts;
+}

@@ -31,6 +31,14 @@ export function base64Length(text: string): number {
   return Math.max(0, (plain.length / 4) * 3 - padding);
 }
 
+/** The same bytes without line breaks, and with zeros in the unused bits at the end. Strict decoders accept nothing else. */
+export function canonicalBase64(text: string): string {
+  const plain = withoutLineBreaks(text);
+  if (!plain.endsWith('=')) return plain;
+  const end = btoa(atob(plain.slice(-4)));
+  return plain.endsWith(end) ? plain : plain.slice(0, -4) + end;
+}
+
 function withoutLineBreaks(text: string): string {
   return text.includes('\n') || text.includes('\r') ? text.replace(lineBreaks, '') : text;
 }

@@ -1,3 +1,4 @@
+import { formatQuantity, parseQuantity, roundUpToMilli } from '../quantity/quantity.ts';
 import type { Draft, Message, NamedField } from './message.ts';
 import type { ValueType } from './value-type.ts';
 
@@ -23,12 +24,21 @@ function descend(type: ValueType, value: unknown): void {
   if (type.kind === 'message') applyDefaults(type.message, value as object);
   else if (type.kind === 'list' && type.of.kind === 'message') {
     for (const element of value as readonly object[]) applyDefaults(type.of.message, element);
-  }
+  } else if (type.kind === 'map' && type.of.kind === 'quantity') roundAmounts(value as Record<string, string>);
+}
+
+/** Texts that cannot be finer than a thousandth, which spares the exact arithmetic. */
+const coarse = /^[0-9]+(?:m|k|M|G|T|P|E|Ki|Mi|Gi|Ti|Pi|Ei)?$/;
+
+/** In a list of resources, amounts finer than a thousandth are rounded up. */
+function roundAmounts(amounts: Record<string, string>): void {
+  for (const [name, amount] of Object.entries(amounts))
+    if (!coarse.test(amount)) amounts[name] = formatQuantity(roundUpToMilli(parseQuantity(amount)));
 }
 
 function initialValue(field: NamedField): unknown {
   if (field.default !== undefined) return copyOf(field.default);
-  return field.presence === 'filled' ? emptyValue(field.type) : undefined;
+  return field.presence === 'optional' || field.staysAbsent === true ? undefined : emptyValue(field.type);
 }
 
 function emptyValue(type: ValueType): unknown {
@@ -41,6 +51,7 @@ function emptyValue(type: ValueType): unknown {
     case 'text':
       return '';
     case 'integer':
+    case 'int-or-string':
       return 0;
     case 'boolean':
       return false;

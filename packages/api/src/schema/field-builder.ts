@@ -179,8 +179,8 @@ function listOf<Element>(
   of: ValueType,
   facts: FieldFacts<readonly Element[]> & ListFacts,
 ): Optional<readonly Element[]> {
-  const { listType, mapKeys, mergeKey, unique, itemsMax, ...rest } = facts;
-  const listFacts = given({ listType, mapKeys, mergeKey, unique, itemsMax });
+  const { listType, mapKeys, mergeKey, unique, mayRepeat, itemsMax, ...rest } = facts;
+  const listFacts = given({ listType, mapKeys, mergeKey, unique, mayRepeat, itemsMax });
   return optional(number, description, { kind: 'list', of, ...listFacts }, rest);
 }
 

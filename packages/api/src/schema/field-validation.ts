@@ -14,7 +14,7 @@ export function validateFields<T extends object>(message: Message<T>, value: T, 
   const absentBefore = faults.absentCount;
   for (const field of message.awaited) {
     if (field.presence !== 'required' || !isMissing(fields[field.name], field)) continue;
-    if (fields[field.name] === undefined) faults.absent(field.name);
+    if (fields[field.name] === undefined && field.staysAbsent !== true) faults.absent(field.name);
     else faults.required(field.name);
   }
   for (const name of Object.keys(fields)) {
@@ -23,23 +23,14 @@ export function validateFields<T extends object>(message: Message<T>, value: T, 
     if (field === undefined || given === undefined) continue;
     if (field.refused !== undefined && (message.union === true || asksForSomething(given)))
       faults.forbidden(name, field.refused);
-    else checkValue(field.type, name, given, faults);
+    else if (given !== '' || isEmptyTextChecked(field)) checkValue(field.type, name, given, faults);
   }
   if (faults.absentCount === absentBefore) message.check?.(value, faults);
 }
 
-/**
- * Whether the required fields of an object and of the objects right within it are there. Rules that count on them may only run then;
- * `validateFields` names those that are missing.
- */
-export function isComplete(message: Message<object>, value: object): boolean {
-  const fields = value as Fields;
-  if (message.awaited.some((field) => field.presence === 'required' && isMissing(fields[field.name], field)))
-    return false;
-  return Object.entries(fields).every(([name, given]) => {
-    const type = message.fieldsByName.get(name)?.type;
-    return type?.kind !== 'message' || given === undefined || isComplete(type.message, given as object);
-  });
+/** An optional field holds an empty text only where that differs from absence, so it must fit the format like any other. */
+function isEmptyTextChecked({ presence, mayBeEmpty }: NamedField): boolean {
+  return presence === 'optional' && mayBeEmpty !== true;
 }
 
 function isMissing(value: unknown, field: NamedField): boolean {
@@ -72,7 +63,6 @@ function checkValue(type: ValueType, step: string | number, value: unknown, faul
 }
 
 function checkText(type: TextType, step: string | number, value: string, faults: FaultList): void {
-  if (value === '') return;
   const place = placeOf(step);
   if (type.values !== undefined && !type.values.includes(value)) faults.unsupported(place, value, type.values);
   if (type.bytesMax !== undefined && utf8Length(value) > type.bytesMax) faults.tooLong(place, type.bytesMax);
@@ -106,6 +96,7 @@ function checkList(type: ListType, elements: readonly unknown[], faults: FaultLi
 }
 
 function uniqueKey(type: ListType, element: unknown): unknown {
+  if (type.mayRepeat === true) return undefined;
   if (type.unique !== undefined) return (element as Fields)[type.unique];
   return type.listType === 'set' ? element : undefined;
 }
@@ -122,4 +113,10 @@ export function utf8Length(text: string): number {
     if (unit > 0x7f) bytes += unit > 0x7ff && (unit < 0xd800 || unit > 0xdfff) ? 2 : 1;
   }
   return bytes;
+}
+
+/** The indexes of the values that stood earlier in the list already. */
+export function repeatedIndexes(values: readonly unknown[]): readonly number[] {
+  const seen = new Set<unknown>();
+  return values.flatMap((value, index) => (seen.size === seen.add(value).size ? [index] : []));
 }

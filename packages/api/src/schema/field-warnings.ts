@@ -22,6 +22,10 @@ export class WarningList {
     this.#texts.push(`${this.pathOf(field)}: ${text}`);
   }
 
+  addIf(field: string, text: string | undefined): void {
+    if (text !== undefined) this.add(field, text);
+  }
+
   /** A whole sentence that names its fields itself. */
   say(text: string): void {
     this.#texts.push(text);

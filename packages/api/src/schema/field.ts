@@ -1,7 +1,8 @@
 import type { ValueType } from './value-type.ts';
 
 /**
- * - `required`: a request without it is refused.
+ * - `required`: defaulting gives an absent one its zero value, as Go does. An empty text or list is then rejected; a number or
+ *   a message is judged by its own rules.
  * - `filled`: may be left out of a request; every stored object has it (an empty message if nothing else).
  * - `optional`: may be absent.
  */
@@ -30,8 +31,10 @@ export interface FieldFacts<Value> {
    * lists and maps, so that equal objects have equal bytes.
    */
   readonly keepZero?: boolean;
-  /** A required text or list may be given as empty. */
+  /** The empty text or list is valid, although the field is required or has a format. */
   readonly mayBeEmpty?: boolean;
+  /** A required field gets no zero value (a pointer in Go). The rules of its message must expect it to be absent. */
+  readonly staysAbsent?: boolean;
   /** May not change once the object exists. */
   readonly immutable?: boolean;
   /** Why asking for something with the field is refused, e.g. `NFS volumes are not served by Berth yet`. */
@@ -42,7 +45,7 @@ export interface FieldFacts<Value> {
   readonly patchStrategy?: PatchStrategy;
 }
 
-/** A field whose absence is refused. */
+/** A field that every valid object has. */
 export function required<Value>(field: Field<Value>): Field<Value, 'required'> {
   return { ...field, presence: 'required', keepZero: true };
 }

@@ -2,7 +2,7 @@ import { joinPath } from '../errors/fault-list.ts';
 import { canonicalQuantity, QuantityError } from '../quantity/quantity.ts';
 import { formatMicroTime, formatTime, parseTime } from '../text/time.ts';
 import { unreachable } from '../unreachable.ts';
-import { base64Fault } from './base64.ts';
+import { base64Fault, canonicalBase64 } from './base64.ts';
 import { type Int64, isNumeric } from './int64.ts';
 import type { Message, NamedField } from './message.ts';
 import type { IntegerType, JsonType, ValueType } from './value-type.ts';
@@ -67,7 +67,8 @@ class DecodeWalk {
   #value(type: ValueType, given: unknown): unknown {
     switch (type.kind) {
       case 'text':
-        return typeof given === 'string' ? given : this.#mistyped(given, 'string');
+        if (typeof given !== 'string') return this.#mistyped(given, 'string');
+        return type.format?.canonical?.(given) ?? given;
       case 'integer':
         return this.#integer(type, given);
       case 'boolean':
@@ -145,7 +146,7 @@ class DecodeWalk {
   #bytes(given: unknown): string | undefined {
     if (typeof given !== 'string') return this.#mistyped(given, '[]uint8');
     const fault = base64Fault(given);
-    return fault === undefined ? given : this.#fault(fault);
+    return fault === undefined ? canonicalBase64(given) : this.#fault(fault);
   }
 
   #json({ read }: JsonType, given: unknown): unknown {

@@ -1,22 +1,43 @@
-import { checkCidr, checkIpAddress } from '../text/ip-address.ts';
+import { checkCidr, checkIpAddress, isIpAddress, withoutLeadingZeros } from '../text/ip-address.ts';
 import {
   checkDnsLabel,
   checkDnsSubdomain,
+  checkDomainPrefixedPath,
+  checkDriverName,
   checkEnvironmentName,
   checkLabelValue,
+  checkPathSegment,
   checkPortName,
   checkQualifiedName,
 } from '../text/name-format.ts';
+import { checkNoStepUp } from '../text/relative-path.ts';
 import { checkSignalName } from '../text/signal-name.ts';
 import type { TextFormat } from './value-type.ts';
 
-/** Syntaxes as facts of fields. An empty text is never checked. */
+/** Syntaxes as facts of fields.  */
 export const dnsLabel: TextFormat = { name: 'RFC 1123 label', check: checkDnsLabel };
 export const dnsSubdomain: TextFormat = { name: 'RFC 1123 subdomain', check: checkDnsSubdomain };
 export const qualifiedName: TextFormat = { name: 'qualified name', check: checkQualifiedName };
 export const labelValue: TextFormat = { name: 'label value', check: checkLabelValue };
 export const portName: TextFormat = { name: 'IANA service name', check: checkPortName };
 export const environmentName: TextFormat = { name: 'environment variable name', check: checkEnvironmentName };
-export const ipAddress: TextFormat = { name: 'IP address', check: checkIpAddress };
-export const cidr: TextFormat = { name: 'CIDR', check: checkCidr };
+export const ipAddress: TextFormat = { name: 'IP address', check: checkIpAddress, canonical: withoutLeadingZeros };
+export const cidr: TextFormat = { name: 'CIDR', check: checkCidr, canonical: withoutLeadingZeros };
 export const signalName: TextFormat = { name: 'signal name', check: checkSignalName };
+
+export const pathSegment: TextFormat = { name: 'path segment', check: checkPathSegment };
+export const domainPrefixedPath: TextFormat = { name: 'domain-prefixed path', check: checkDomainPrefixedPath };
+export const driverName: TextFormat = { name: 'CSI driver name', check: checkDriverName };
+/** An address or network whose syntax a rule of its message checks. */
+export const addressText: TextFormat = { name: 'address', check: () => undefined, canonical: withoutLeadingZeros };
+
+export const hostName: TextFormat = {
+  name: 'host name',
+  check: (name) => (isIpAddress(name) ? 'must be a DNS name, not an IP address' : checkDnsSubdomain(name)),
+};
+
+export const pathWithoutStepUp: TextFormat = { name: 'path', check: checkNoStepUp };
+export const absolutePath: TextFormat = {
+  name: 'absolute path',
+  check: (path) => (path.startsWith('/') ? undefined : 'must be an absolute path'),
+};

@@ -5,6 +5,8 @@ export interface TextFormat {
   /** For OpenAPI and people. */
   readonly name: string;
   check(text: string): string | undefined;
+  /** The spelling that is stored, where several are accepted. */
+  canonical?(text: string): string;
 }
 
 /** What a value looks like in JSON, and how protobuf carries it. The walkers of this folder switch over `kind`. */
@@ -68,6 +70,8 @@ export interface ListFacts {
   readonly mergeKey?: string;
   /** Elements may not share the value of this field; validation says `Duplicate value`. */
   readonly unique?: string;
+  /** Validation accepts equal elements in this set. */
+  readonly mayRepeat?: boolean;
   readonly itemsMax?: number;
 }
 

@@ -32,6 +32,14 @@ export function checkCidr(text: string): string | undefined {
   return good ? undefined : 'must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)';
 }
 
+/**
+ * An IPv4 address or network without leading zeros; any other text as it is. Kubernetes reads `010` as ten, and other
+ * programs as eight, so nodes must never see it.
+ */
+export function withoutLeadingZeros(text: string): string {
+  return /^\d+(?:\.\d+){3}(?:\/\d+)?$/.test(text) ? text.replace(/\b0+(?=\d)/g, '') : text;
+}
+
 /** Groups of 16 bits on one side of `::`, or -1; a trailing IPv4 address counts as two. */
 function countGroups(half: string): number {
   if (half === '') return 0;

@@ -1,4 +1,4 @@
-import { isIpv4, isIpv6 } from './ip-address.ts';
+import { checkCidr, isIpv4, isIpv6 } from './ip-address.ts';
 
 /** An address as a number, to be masked and compared. */
 export interface IpNumber {
@@ -29,6 +29,23 @@ export function ipNumberText({ bits, value }: IpNumber): string {
   if (longest === '') return written;
   const at = ` ${written}`.search(new RegExp(`(?<=[ :])${longest}(?![^:])`)) - 1;
   return `${written.slice(0, at).replace(/:$/, '')}::${written.slice(at + longest.length).replace(/^:/, '')}`;
+}
+
+/** The first address and the prefix length of a network such as `10.0.0.0/8`; undefined when the text is none. */
+export function parseNetwork(text: string): (IpNumber & { readonly prefix: number }) | undefined {
+  const [address = '', length] = text.split('/');
+  const number = parseIpNumber(address);
+  if (number === undefined || checkCidr(text) !== undefined) return undefined;
+  const hostBits = BigInt(number.bits - Number(length));
+  return { bits: number.bits, value: (number.value >> hostBits) << hostBits, prefix: Number(length) };
+}
+
+/** What is unclear about a valid network whose address has bits set after the prefix. */
+export function ambiguityOfCidr(text: string): string | undefined {
+  const [network, address] = [parseNetwork(text), parseIpNumber(text.split('/')[0] ?? '')];
+  if (network === undefined || address === undefined || network.value === address.value) return undefined;
+  const meanings = `"${ipNumberText(network)}/${network.prefix}" or "${ipNumberText(address)}/${address.bits}"`;
+  return `CIDR value "${text}" is ambiguous in this context (should be ${meanings}?)`;
 }
 
 function groups(half: string): readonly bigint[] {

@@ -47,6 +47,19 @@ export function checkPathSegment(text: string): string | undefined {
   return forbidden === undefined ? undefined : `may not contain '${forbidden}'`;
 }
 
+/** Names of controllers, e.g. `example.com/ingress`. */
+export function checkDomainPrefixedPath(text: string): string | undefined {
+  const [, domain, path] = /^([^/]+)\/(.+)$/s.exec(text) ?? [];
+  if (domain === undefined || path === undefined) return 'must be a domain-prefixed path (such as "example.com/name")';
+  if (!/^[-A-Za-z0-9/._~%!$&'()*+,;=:]+$/.test(path)) return 'must have only characters of a URL path after the domain';
+  return checkDnsSubdomain(domain);
+}
+
+/** Names of CSI drivers: domain names in which case does not matter. */
+export function checkDriverName(text: string): string | undefined {
+  return text.length > 63 ? tooLong(63) : checkDnsSubdomain(text.toLowerCase());
+}
+
 /** Nearly all qualified names, in one look: an object may have tens of thousands. */
 const usualQualifiedName = /^(?:[a-z0-9]+(?:[-.][a-z0-9]+)*\/)?[A-Za-z0-9]+(?:[-._][A-Za-z0-9]+)*$/;
 

@@ -1,4 +1,4 @@
-import { FaultList, faultText, type Message, structuralDecode, validateFields } from '@berth/api';
+import { FaultList, faultText, type Message, type NodeStatus, structuralDecode, validateFields } from '@berth/api';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -56,7 +56,25 @@ function soundPart(message: Message<object>, name: string, part: unknown, leftOu
 function faultsOf(message: Message<object>, value: object): readonly string[] {
   const faults = new FaultList();
   validateFields(message, value, faults);
+  checkReported(value, faults);
   return faults.faults.map(faultText);
+}
+
+const phases = ['Failed', 'Pending', 'Running', 'Succeeded', 'Unknown'];
+const conditionStates = ['False', 'True', 'Unknown'];
+
+/** The API stores any text in these fields of a status, as Kubernetes does. An agent that reports one is faulty. */
+function checkReported(
+  { phase, conditions = [], addresses = [] }: Pick<NodeStatus, 'phase' | 'conditions' | 'addresses'>,
+  faults: FaultList,
+): void {
+  if (phase !== undefined && !phases.includes(phase)) faults.unsupported('phase', phase, phases);
+  for (const [index, { type, status }] of conditions.entries()) {
+    if (!type) faults.required(`conditions[${index}].type`);
+    if (!conditionStates.includes(status)) faults.unsupported(`conditions[${index}].status`, status, conditionStates);
+  }
+  for (const [index, { type, address }] of addresses.entries())
+    if (!type || !address) faults.required(`addresses[${index}]`, 'type and address');
 }
 
 function isAt(fault: string, field: string): boolean {

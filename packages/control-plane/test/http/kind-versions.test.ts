@@ -56,15 +56,19 @@ test('a version has rules of its own, and names its own fields in what it refuse
     'reportingController',
     'reportingInstance',
     'action',
+    'type',
   ]);
 });
 
 test('a patch is written in the fields of the version it is sent to', async () => {
   await server.call('POST', newEvents, started);
   const type = { 'content-type': 'application/merge-patch+json' };
-  const patched = await server.call('PATCH', `${newEvents}/web.1`, { note: 'It runs again.' }, type);
-  expect(patched.json.note).toBe('It runs again.');
-  expect((await server.call('GET', `${coreEvents}/web.1`)).json.message).toBe('It runs again.');
+  const series = { count: 2, lastObservedTime: '2026-05-02T10:00:01.000000Z' };
+  const patched = await server.call('PATCH', `${newEvents}/web.1`, { note: started.note, series }, type);
+  expect(patched.json).toMatchObject({ note: started.note, series });
+  expect((await server.call('GET', `${coreEvents}/web.1`)).json).toMatchObject({ message: started.note, series });
+  const changed = await server.call('PATCH', `${newEvents}/web.1`, { note: 'It runs again.' }, type);
+  expect(changed.json.message).toContain('"It runs again.": field is immutable');
 });
 
 test('a watch tells changes in the version that it follows', async () => {

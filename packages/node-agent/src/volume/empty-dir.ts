@@ -17,7 +17,9 @@ export interface EmptyDirPlace {
 export async function makeEmptyDir(place: EmptyDirPlace, source: EmptyDirVolumeSource): Promise<void> {
   const { folders, mounts, path, group } = place;
   const own = folders.own(path);
-  if (source.medium !== 'Memory') return await makeOpenDirectory(own, group);
+  if (source.medium === undefined) return await makeOpenDirectory(own, group);
+  if (source.medium !== 'Memory')
+    throw new Error(`unknown storage medium "${source.medium}": expected "Memory" or no value`);
   await makeDirectory(own);
   if (await mounts.isMounted(path)) return;
   const size = source.sizeLimit === undefined ? undefined : wholeAmount(source.sizeLimit);

@@ -38,12 +38,37 @@ export const podPriority: AdmissionStep = {
         name,
         `the integer value of priority (${spec.priority}) must not be provided in pod spec; priority admission controller computed ${priority} from the given PriorityClass name`,
       );
+    const policy = found?.preemptionPolicy ?? 'PreemptLowerPriority';
+    // A pod may give up preemption, but not gain it.
+    if (spec.preemptionPolicy !== undefined && spec.preemptionPolicy !== policy && spec.preemptionPolicy !== 'Never')
+      throw forbidden(
+        pods,
+        name,
+        `preemptionPolicy is ${JSON.stringify(spec.preemptionPolicy)}, but the PriorityClass gives ${policy}; leave the field out`,
+      );
     draft['spec'] = {
       ...spec,
       ...(found === undefined ? {} : { priorityClassName: found.name }),
       priority,
-      preemptionPolicy: spec.preemptionPolicy ?? found?.preemptionPolicy ?? 'PreemptLowerPriority',
+      preemptionPolicy: spec.preemptionPolicy ?? policy,
     };
+  },
+};
+
+/** Only one class may be the default. */
+export const priorityClasses: AdmissionStep = {
+  name: 'priority-classes',
+  concerns: ({ resource }, operation) =>
+    resource === resources.priorityClasses.resource && (operation === 'create' || operation === 'update'),
+  async admit(draft, { before, companions: { reader }, kind, name: { name } }) {
+    if (draft['globalDefault'] !== true || before?.['globalDefault'] === true) return;
+    const other = await defaultClass(reader);
+    if (other !== undefined)
+      throw forbidden(
+        { group: kind.group, resource: kind.plural },
+        name,
+        `PriorityClass ${other.name} is already marked as default. Only one default can exist`,
+      );
   },
 };
 
@@ -81,8 +106,10 @@ function foundClass({ metadata: { name }, preemptionPolicy, value }: Stored<Prio
  */
 export const podServiceAccount: AdmissionStep = {
   name: 'service-account',
-  concerns: concernsNewPods,
-  async complete(draft, { reader }) {
+  concerns: (kind, operation) =>
+    kind.resource === resources.pods.resource && (operation === 'create' || operation === 'update'),
+  async complete(draft, { operation, reader }) {
+    if (operation !== 'create') return;
     const spec = podSpecOf(draft);
     const { namespace = '', name = '', uid = '' } = draft.metadata;
     const account = spec.serviceAccountName ?? spec.serviceAccount ?? defaultServiceAccount;
@@ -102,7 +129,47 @@ export const podServiceAccount: AdmissionStep = {
       ...((spec.imagePullSecrets?.length ?? 0) === 0 && imagePullSecrets !== undefined ? { imagePullSecrets } : {}),
     };
   },
+  async admit(draft, { before, reader }) {
+    const spec = podSpecOf(draft);
+    // Of a pod that exists, only new debugging containers can name further Secrets.
+    if (
+      before !== undefined &&
+      (before['spec'] as PodSpec).ephemeralContainers?.length === spec.ephemeralContainers?.length
+    )
+      return;
+    const { namespace = '', name = '' } = draft.metadata;
+    const kv = await reader.get(
+      storageKey(resources.serviceAccounts, { namespace, name: spec.serviceAccountName ?? '' }),
+    );
+    const problem = kv === undefined ? undefined : unlistedSecret(spec, decodeStored<ServiceAccount>(kv));
+    if (problem !== undefined) throw forbidden(pods, name, problem);
+  },
 };
+
+/** An account with this annotation limits its pods to the Secrets that it lists. */
+const mountableAnnotation = 'kubernetes.io/enforce-mountable-secrets';
+
+function unlistedSecret(
+  spec: PodSpec,
+  { metadata, secrets = [], imagePullSecrets = [] }: ServiceAccount,
+): string | undefined {
+  if (!/^(?:1|t|true)$/i.test(metadata.annotations?.[mountableAnnotation] ?? '')) return undefined;
+  const containers = [...(spec.initContainers ?? []), ...spec.containers, ...(spec.ephemeralContainers ?? [])];
+  const used = [
+    ...(spec.volumes ?? []).map(({ secret }) => secret?.secretName),
+    ...containers.flatMap(({ env = [], envFrom = [] }) => [
+      ...env.map(({ valueFrom }) => valueFrom?.secretKeyRef?.name),
+      ...envFrom.map(({ secretRef }) => secretRef?.name),
+    ]),
+  ];
+  const pulledWith = (spec.imagePullSecrets ?? []).map(({ name }) => name);
+  const unlisted = (names: readonly (string | undefined)[], listed: readonly { readonly name?: string }[]) =>
+    names.find((wanted) => wanted !== undefined && !listed.some(({ name }) => name === wanted));
+  const secret = unlisted(used, secrets) ?? unlisted(pulledWith, imagePullSecrets);
+  return secret === undefined
+    ? undefined
+    : `the Secret ${secret} is not allowed because service account ${metadata.name} does not reference it`;
+}
 
 function podSpecOf(draft: ObjectDraft): PodSpec {
   return draft['spec'] as PodSpec;

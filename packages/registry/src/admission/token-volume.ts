@@ -7,17 +7,17 @@ const expirationSeconds = 3607;
 const namePrefix = 'kube-api-access-';
 
 /**
- * A pod, which may lack anything yet, with the volume by which its programs reach the API, mounted into every container that has nothing else in that place. The pod's own word
+ * A pod with the volume by which its programs reach the API, mounted into every container that has nothing else in that place. The pod's own word
  * counts more than that of its account; without any they get it.
  */
 export function withTokenVolume(
-  spec: Partial<PodSpec>,
+  spec: PodSpec,
   account: Pick<ServiceAccount, 'automountServiceAccountToken'> | undefined,
   podUid: string,
-): Partial<PodSpec> {
+): PodSpec {
   const isWanted = spec.automountServiceAccountToken ?? account?.automountServiceAccountToken ?? true;
   const { containers, initContainers } = spec;
-  if (!isWanted || [...(initContainers ?? []), ...(containers ?? [])].every(isMounted)) return spec;
+  if (!isWanted || [...(initContainers ?? []), ...containers].every(isMounted)) return spec;
   const present = spec.volumes?.find((volume) => volume.name.startsWith(namePrefix))?.name;
   const name = present ?? `${namePrefix}${suffixOf(podUid)}`;
   const mounted = (container: Container): Container =>
@@ -29,7 +29,7 @@ export function withTokenVolume(
     // A container that came later gets what the others have.
     volumes: [...(spec.volumes ?? []), ...(present === undefined ? [tokenVolume(name)] : [])],
     ...(initContainers === undefined ? {} : { initContainers: initContainers.map(mounted) }),
-    ...(containers === undefined ? {} : { containers: containers.map(mounted) }),
+    containers: containers.map(mounted),
   };
 }
 

@@ -1,4 +1,4 @@
-import type { FaultList, ServicePort, ServiceSpec } from '@berth/api';
+import { type FaultList, getsNodePorts, needsHealthCheckPort, type ServicePort, type ServiceSpec } from '@berth/api';
 import type { Companions } from '../write/companions.ts';
 import type { ClusterIpAllocation } from './cluster-ip-allocation.ts';
 import type { NodePortAllocation } from './node-port-allocation.ts';
@@ -60,25 +60,36 @@ async function allocatePorts(
   faults: FaultList,
 ): Promise<Spec> {
   const held = before === undefined ? new Set<number>() : nodePortsOf(before);
-  const kept = needsNodePorts(spec) ? nodePortsOf(spec) : new Set<number>();
-  for (const port of held) if (!kept.has(port)) pool.free(companions, port);
-  if (!needsNodePorts(spec)) return spec;
-  const used = new Set(kept);
+  const used = nodePortsOf(spec);
+  for (const port of held) if (!used.has(port)) pool.free(companions, port);
   const taken = new Set(held);
-  const ports: ServicePort[] = [];
-  for (const [index, port] of (spec.ports ?? []).entries()) {
-    const asked = port.nodePort ?? 0;
-    if (asked === 0) {
-      const nodePort = await pool.takeAny(companions, used);
-      used.add(nodePort);
-      ports.push({ ...port, nodePort });
-      continue;
-    }
-    if (!taken.has(asked)) await pool.takeThis(companions, asked, `spec.ports[${index}].nodePort`, faults);
-    taken.add(asked);
-    ports.push(port);
+  const take = async (asked: number | undefined, field: string): Promise<number> => {
+    const port = asked ?? (await pool.takeAny(companions, used));
+    if (asked !== undefined && !taken.has(asked)) await pool.takeThis(companions, asked, field, faults);
+    used.add(port);
+    taken.add(port);
+    return port;
+  };
+  const ports = [...(spec.ports ?? [])];
+  for (const [index, port] of ports.entries()) {
+    if (spec.type === 'ExternalName' || (port.nodePort === undefined && !getsNodePorts(spec))) continue;
+    ports[index] = {
+      ...port,
+      nodePort: await take(port.nodePort ?? sharedNodePort(port, ports), `spec.ports[${index}].nodePort`),
+    };
   }
-  return { ...spec, ports };
+  const allocated = spec.ports === undefined ? spec : { ...spec, ports };
+  if (!needsHealthCheckPort(spec)) return allocated;
+  const [asked, field] = [spec.healthCheckNodePort, 'spec.healthCheckNodePort'];
+  if (asked !== undefined && ports.some(({ nodePort }) => nodePort === asked))
+    faults.invalid(field, asked, 'provided port is already allocated');
+  return { ...allocated, healthCheckNodePort: await take(asked, field) };
+}
+
+/** The same port number in another protocol, such as 53/UDP beside 53/TCP, gets the same node port. */
+function sharedNodePort({ port, protocol }: ServicePort, ports: readonly ServicePort[]): number | undefined {
+  const nodePort = ports.find((other) => other.port === port && other.nodePort !== undefined)?.nodePort;
+  return ports.some((other) => other.nodePort === nodePort && other.protocol === protocol) ? undefined : nodePort;
 }
 
 /** `clusterIP` and the first of `clusterIPs` are one thing; clients may send either. */
@@ -93,10 +104,6 @@ function needsAddress(spec: Spec): boolean {
   return spec.type !== 'ExternalName';
 }
 
-function needsNodePorts(spec: Spec): boolean {
-  return spec.type === 'NodePort' || (spec.type === 'LoadBalancer' && spec.allocateLoadBalancerNodePorts !== false);
-}
-
 /** The allocated address; undefined for headless services and those that have none yet. */
 function addressOf(spec: Spec): string | undefined {
   if (!needsAddress(spec) || spec.clusterIP === 'None' || isBlank(spec.clusterIP)) return undefined;
@@ -104,8 +111,9 @@ function addressOf(spec: Spec): string | undefined {
 }
 
 function nodePortsOf(spec: Spec): Set<number> {
-  const ports = (spec.ports ?? []).map((port) => port.nodePort ?? 0);
-  return new Set(ports.filter((port) => port !== 0));
+  if (spec.type === 'ExternalName') return new Set();
+  const ports = [...(spec.ports ?? []).map(({ nodePort }) => nodePort), spec.healthCheckNodePort];
+  return new Set(ports.filter((port) => port !== undefined));
 }
 
 function isBlank(text: string | undefined): boolean {

@@ -9,6 +9,7 @@ import {
   type Kind,
   storedKind,
   strictDecodingError,
+  validateVersion,
 } from '@berth/api';
 import type { WriteContext } from '../registry.ts';
 import { type ObjectDraft, refuse } from '../write/object-draft.ts';
@@ -27,13 +28,7 @@ export async function draftOf(
   const sent = ownDraft(kind, value, context);
   const { conversion } = kind;
   if (conversion === undefined || isStored(kind)) return sent;
-  const faults = new FaultList();
-  kind.form.check(sent, before, faults);
-  if (faults.absentCount === 0) {
-    if (before === undefined) kind.checkCreate?.(sent, faults);
-    else kind.checkUpdate?.(sent, before, faults);
-  }
-  refuse(kind, sent, faults.faults);
+  refuse(kind, sent, validateVersion(kind, sent, before));
   const { stored } = conversion;
   const [answer = sent] = (await conversion.ask?.([sent], stored.apiVersion)) ?? [];
   return ownDraft(stored, conversion.store(answer), { ...context, fieldValidation: 'Ignore' });

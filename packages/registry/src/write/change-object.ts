@@ -4,6 +4,7 @@ import {
   encodeObject,
   type Fault,
   FaultList,
+  formatTime,
   invalid,
   type Kind,
   notFound,
@@ -26,7 +27,7 @@ import type { SubresourceForm } from './admission-subject.ts';
 import { isUnchanged, noteOwners } from './field-owners.ts';
 import { type Decision, guardedWrite } from './guarded-write.ts';
 import { Hearing } from './hearing.ts';
-import { type ObjectDraft, refuse, storing, storingInSteps, tellWarnings } from './object-draft.ts';
+import { type ObjectDraft, refuse, storing, storingInSteps, tellWarnings, writerOf } from './object-draft.ts';
 import { refuseOvergrown } from './object-size.ts';
 import { groupResource, type WriteParts } from './write-parts.ts';
 
@@ -174,6 +175,8 @@ async function changeStatus(
   const goOver = async (wanted: ObjectDraft): Promise<ObjectDraft> => {
     const draft = withStatus<ApiObject>(before, wanted, { labelsAndAnnotations }) as ObjectDraft;
     if (kind.statusKeepsLabels === true) keepLabels(draft, before);
+    const status = kind.completedStatus?.(draft, before, formatTime(parts.world.clock.wallMs()));
+    if (status !== undefined) draft['status'] = status;
     await admission.complete(draft, request);
     return draft;
   };
@@ -181,7 +184,7 @@ async function changeStatus(
   if (part !== 'status') draft.metadata.managedFields = sent.metadata.managedFields ?? [];
   noteOwners(parts, kind, draft, before, context);
   if (isUnchanged(draft, decodeStored(stored))) return { kind: 'keep' };
-  refuse(kind, draft, validateStatusUpdate(kind, draft, before));
+  refuse(kind, draft, validateStatusUpdate(kind, draft, before, writerOf(context)));
   await hearing.confirm(draft, stored);
   await admission.admit(draft, request);
   return storing(kind, draft);

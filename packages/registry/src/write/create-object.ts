@@ -3,21 +3,26 @@ import {
   type ApiObject,
   alreadyExists,
   badRequest,
+  kinds as builtInKinds,
   creationChecks,
+  creationWarnings,
   formatTime,
   generatedName,
   generateNameConflict,
   type Kind,
   nameSuffix,
   prepareForCreate,
+  withoutFaultsOfOwner,
 } from '@berth/api';
 import type { WriteContext } from '../registry.ts';
+import { storageKey } from '../stored/resource-key.ts';
+import { decodeStored } from '../stored/stored-object.ts';
 import type { Written } from '../stored/written.ts';
 import { draftOf, storage } from '../versions/sent-object.ts';
 import { noteOwners } from './field-owners.ts';
 import { guardedWrite } from './guarded-write.ts';
 import { Hearing } from './hearing.ts';
-import { type ObjectDraft, refuse, storingInSteps, tellWarnings } from './object-draft.ts';
+import { type ObjectDraft, refuse, storingInSteps, tellWarnings, writerOf } from './object-draft.ts';
 import { refuseOvergrown } from './object-size.ts';
 import { groupResource, type WriteParts } from './write-parts.ts';
 
@@ -35,16 +40,13 @@ export interface Creation<T extends ApiObject = ApiObject> {
 export async function createObject<T extends ApiObject>(parts: WriteParts, creation: Creation<T>): Promise<Written<T>> {
   const { kind, context } = creation;
   await parts.steps.next(context.sentBytes);
-  const draft = await draftOf(kind, creation.value, context);
-  refuseOvergrown(draft, context.sentBytes);
-  await parts.steps.next(context.sentBytes);
-  const { metadata } = draft;
-  place(creation, metadata);
-  metadata.creationTimestamp = formatTime(parts.world.clock.wallMs());
-  const base = metadata.generateName;
-  if (metadata.name !== undefined || base === undefined) return insert(parts, creation, draft);
+  let draft = await newDraft(parts, creation, context);
+  const base = draft.metadata.generateName;
+  if (draft.metadata.name !== undefined || base === undefined) return insert(parts, creation, draft);
   for (let attempt = 0; attempt < generatedNamesMax; attempt += 1) {
-    metadata.name = generatedName(
+    // The attempt before has written its name and uid into the draft. The client has been told of unknown fields.
+    if (attempt > 0) draft = await newDraft(parts, creation, { ...context, fieldValidation: 'Ignore' });
+    draft.metadata.name = generatedName(
       base,
       nameSuffix((below) => parts.world.random.integer(below)),
     );
@@ -55,6 +57,33 @@ export async function createObject<T extends ApiObject>(parts: WriteParts, creat
     }
   }
   throw generateNameConflict(groupResource(kind), base);
+}
+
+async function newDraft(parts: WriteParts, creation: Creation, context: WriteContext): Promise<ObjectDraft> {
+  const draft = await draftOf(creation.kind, creation.value, context);
+  refuseOvergrown(draft, context.sentBytes);
+  await parts.steps.next(context.sentBytes);
+  place(creation, draft.metadata);
+  draft.metadata.creationTimestamp = formatTime(parts.world.clock.wallMs());
+  return draft;
+}
+
+/** Rejects an invalid object. What a controller makes may keep the faults of the template that its owner was stored with. */
+async function validate(parts: WriteParts, kind: Kind, draft: ObjectDraft, context: WriteContext): Promise<void> {
+  let faults = await parts.steps.through(creationChecks(kind, draft), context.sentBytes);
+  const { namespace, ownerReferences } = draft.metadata;
+  const owner =
+    faults.length > 0 && writerOf(context) === 'server'
+      ? ownerReferences?.find(({ controller }) => controller === true)
+      : undefined;
+  const ownerKind =
+    owner && builtInKinds.find((each) => each.kind === owner.kind && each.apiVersion === owner.apiVersion);
+  if (owner !== undefined && ownerKind !== undefined && namespace !== undefined) {
+    const from = storageKey(ownerKind, { namespace, name: owner.name });
+    const [stored] = (await parts.store.range({ from, consistency: { kind: 'linearizable' } })).kvs;
+    if (stored !== undefined) faults = withoutFaultsOfOwner(faults, ownerKind, decodeStored(stored));
+  }
+  refuse(kind, draft, faults);
 }
 
 /** The namespace is that of the path; a body may repeat it. What belongs to the whole cluster has none, whatever a template wrote there. */
@@ -78,14 +107,14 @@ async function insert<T extends ApiObject>(
   const { admission, world } = parts;
   const uid = world.random.uuid();
   draft.metadata.uid = uid;
+  const warnings = context.warn === undefined ? [] : creationWarnings(kind, draft);
   prepareForCreate(kind, draft);
   const name = { ...(namespace === undefined ? {} : { namespace }), name: draft.metadata.name ?? '' };
   // A faulty name makes no key; and what needs no look at the cluster is refused without one.
   const asked = { operation: 'CREATE', kind: creation.kind as Kind, subresource: '', name, context } as const;
   const hearing = new Hearing(parts.dynamicAdmission, asked);
   const isCompleted = hearing.mutates || admission.completes(kind, 'create');
-  if (!isCompleted || kind.nameFault(name.name) !== undefined)
-    refuse(kind, draft, await parts.steps.through(creationChecks(kind, draft), context.sentBytes));
+  if (!isCompleted || kind.nameFault(name.name) !== undefined) await validate(parts, kind, draft, context);
   await parts.steps.next(context.sentBytes);
   const { written } = await guardedWrite(parts, {
     kind: storage(creation.kind),
@@ -107,7 +136,7 @@ async function insert<T extends ApiObject>(
         return changed;
       });
       await parts.steps.next(context.sentBytes);
-      if (isCompleted) refuse(kind, object, await parts.steps.through(creationChecks(kind, object), context.sentBytes));
+      if (isCompleted) await validate(parts, kind, object, context);
       await hearing.confirm(object, undefined);
       await admission.admit(object, request);
       // Last, as with Kubernetes: what is wrong with the object comes first, and a dry run stores nothing.
@@ -117,6 +146,7 @@ async function insert<T extends ApiObject>(
     },
   });
   await parts.steps.next(context.sentBytes);
+  for (const text of warnings) context.warn?.(text);
   tellWarnings(kind, draft, context);
   return written;
 }

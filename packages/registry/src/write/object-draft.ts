@@ -52,3 +52,8 @@ export function tellWarnings(kind: Kind, object: ApiObject, { warn }: WriteConte
 export function refuse(kind: Kind, draft: ApiObject, faults: readonly Fault[]): void {
   if (faults.length > 0) throw invalid(kind, draft.metadata.name ?? '', faults);
 }
+
+/** Only the requests of clients have a mode of field validation. */
+export function writerOf({ fieldValidation }: WriteContext): 'client' | 'server' {
+  return fieldValidation === undefined ? 'server' : 'client';
+}

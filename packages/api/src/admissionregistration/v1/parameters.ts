@@ -3,6 +3,7 @@ import { orNone } from '../../kind/table-column.ts';
 import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.ts';
 import { nested, text } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
+import { checkDns1035Label, checkDnsSubdomain, checkPathSegment } from '../../text/name-format.ts';
 
 export interface ParamKind {
   readonly apiVersion?: string;
@@ -18,8 +19,17 @@ export const paramKind: Message<ParamKind> = message({
     kind: text(2, 'The kind.'),
   },
   check({ apiVersion = '', kind = '' }, faults) {
+    const [version = '', group, ...more] = apiVersion.split('/').reverse();
     if (apiVersion === '') faults.required('apiVersion');
+    else if (more.length > 0) faults.invalid('apiVersion', apiVersion, 'must be VERSION or GROUP/VERSION');
+    else
+      faults.invalidIf(
+        'apiVersion',
+        apiVersion,
+        checkDns1035Label(version) ?? ((group ?? '') === '' ? undefined : checkDnsSubdomain(group ?? '')),
+      );
     if (kind === '') faults.required('kind');
+    else faults.invalidIf('kind', kind, checkDns1035Label(kind.toLowerCase()));
   },
 });
 
@@ -53,6 +63,7 @@ export const paramRef: Message<ParamRef> = message({
 
 function checkParamRef({ name = '', parameterNotFoundAction, selector }: ParamRef, faults: FaultList): void {
   if ((name === '') === (selector === undefined)) faults.required('', 'one of name or selector must be specified');
+  faults.invalidIf('name', name, checkPathSegment(name));
   if (parameterNotFoundAction === undefined) faults.required('parameterNotFoundAction');
 }
 

@@ -64,6 +64,7 @@ function checkRule(rule: RuleWithOperations, faults: FaultList): void {
     if (field !== 'resources' && values.length > 1 && values.includes('*'))
       faults.invalid(field, values, "if '*' is present, must not specify other values");
   }
+  if (rule.apiVersions?.includes('') === true) faults.required(`apiVersions[${rule.apiVersions.indexOf('')}]`);
   checkResources(rule.resources ?? [], faults);
 }
 

@@ -4,6 +4,7 @@ import { ageColumn, nameColumn, orNone, textColumn } from '../../kind/table-colu
 import { required } from '../../schema/field.ts';
 import { nested, text, texts } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
+import { dnsSubdomain } from '../../schema/text-formats.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { type MatchResources, matchResources } from './match-resources.ts';
 import { type ParamRef, paramRef, paramRefText } from './parameters.ts';
@@ -19,7 +20,7 @@ const validatingAdmissionPolicyBindingSpec: Message<ValidatingAdmissionPolicyBin
   name: 'admissionregistration.v1.ValidatingAdmissionPolicyBindingSpec',
   description: 'Where a policy holds, and what happens to what it does not allow.',
   fields: {
-    policyName: required(text(1, 'The policy.')),
+    policyName: required(text(1, 'The policy.', { format: dnsSubdomain })),
     paramRef: nested(2, 'Its settings.', paramRef),
     matchResources: nested(3, 'Only these of the requests that the policy is about.', matchResources),
     validationActions: required(
@@ -30,8 +31,6 @@ const validatingAdmissionPolicyBindingSpec: Message<ValidatingAdmissionPolicyBin
     ),
   },
   check({ validationActions }, faults) {
-    if (new Set(validationActions).size < validationActions.length)
-      faults.duplicate('validationActions', validationActions);
     if (validationActions.includes('Deny') && validationActions.includes('Warn'))
       faults.invalid(
         'validationActions',
@@ -68,6 +67,9 @@ export const validatingAdmissionPolicyBinding: Kind<ValidatingAdmissionPolicyBin
   subresources: [],
   nameFault: checkDnsSubdomain,
   checkCreate: ({ spec }, faults) => {
+    if (spec === undefined) faults.required('spec');
+  },
+  checkUpdate: ({ spec }, _old, faults) => {
     if (spec === undefined) faults.required('spec');
   },
   specChanged: specDiffers,

@@ -173,6 +173,9 @@ export const validatingAdmissionPolicy: Kind<ValidatingAdmissionPolicy> = kind({
   checkCreate: ({ spec }, faults) => {
     if (spec === undefined) faults.required('spec');
   },
+  checkUpdate: ({ spec }, _old, faults) => {
+    if (spec === undefined) faults.required('spec');
+  },
   specChanged: specDiffers,
   columns: [
     nameColumn,

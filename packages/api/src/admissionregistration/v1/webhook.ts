@@ -4,8 +4,9 @@ import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.
 import { required } from '../../schema/field.ts';
 import { int32, list, nested, text, texts } from '../../schema/field-builder.ts';
 import { atomicList, mergedBy } from '../../schema/field-facts.ts';
+import { repeatedIndexes } from '../../schema/field-validation.ts';
 import { type FieldsOf, type Message, message } from '../../schema/message.ts';
-import { checkDnsSubdomain } from '../../text/name-format.ts';
+import { checkDns1035Label, checkDnsSubdomain } from '../../text/name-format.ts';
 import { type MatchCondition, matchCondition, type RuleWithOperations, ruleWithOperations } from './rule.ts';
 import { checkClientConfig, clientConfigMessage, type WebhookClientConfig } from './webhook-client-config.ts';
 
@@ -96,6 +97,10 @@ function checkWebhook(webhook: ValidatingWebhook, faults: FaultList): void {
   if (fault !== undefined) faults.invalid('name', name, fault);
   else if (name.split('.').length < 3)
     faults.invalid('name', name, 'should be a domain with at least three segments separated by dots');
+  for (const [index, version] of admissionReviewVersions.entries())
+    faults.invalidIf(`admissionReviewVersions[${index}]`, version, checkDns1035Label(version));
+  for (const index of repeatedIndexes(admissionReviewVersions))
+    faults.duplicate(`admissionReviewVersions[${index}]`, admissionReviewVersions[index]);
   if (!admissionReviewVersions.some((version) => reviewVersions.includes(version)))
     faults.invalid(
       'admissionReviewVersions',

@@ -35,6 +35,9 @@ export const controllerRevision: Kind<ControllerRevision> = kind({
   verbs: allVerbs,
   subresources: [],
   nameFault: checkDnsSubdomain,
+  checkCreate: ({ data }, faults) => {
+    if (data === undefined) faults.required('data', 'data is mandatory');
+  },
   columns: [
     nameColumn,
     textColumn('Controller', 'The workload.', ({ metadata }) => {

@@ -14,6 +14,7 @@ import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { checkRolloutAnnotations } from './rollout-annotations.ts';
 import { templateColumns } from './template-columns.ts';
 import { fillDaemonSetStrategy } from './workload-defaults.ts';
+import { checkCollisionCount } from './workload-status.ts';
 import { checkDaemonSetSpec, checkDaemonSetStrategy } from './workload-validation.ts';
 
 const noDaemons = {
@@ -74,7 +75,7 @@ const daemonSetSpec: Message<DaemonSetSpec> = message({
   name: 'apps.v1.DaemonSetSpec',
   description: 'What pod every node is to have.',
   fields: {
-    selector: required(nested(1, 'The pods that belong to it.', labelSelector, { immutable: true })),
+    selector: required(nested(1, 'The pods that belong to it.', labelSelector, { immutable: true, staysAbsent: true })),
     template: required(nested(2, 'What new pods are made from.', podTemplateSpec)),
     updateStrategy: nested(3, 'How old pods are replaced.', daemonSetUpdateStrategy, { default: {} }),
     minReadySeconds: int32(4, 'How long a pod must be ready before it counts as available.', { min: 0 }),
@@ -99,8 +100,8 @@ const daemonSetCondition: Message<DaemonSetCondition> = message({
   name: 'apps.v1.DaemonSetCondition',
   description: 'One observation about a DaemonSet.',
   fields: {
-    type: required(text(1, 'What is observed.')),
-    status: required(text(2, 'Whether it is so.', { values: ['False', 'True', 'Unknown'] })),
+    type: filled(text(1, 'What is observed.')),
+    status: filled(text(2, 'Whether it is so: True, False or Unknown.')),
     lastTransitionTime: time(3, 'When status last changed.'),
     reason: text(4, 'Why, as one word.'),
     message: text(5, 'Why, in a sentence.'),
@@ -186,6 +187,7 @@ export const daemonSet: Kind<DaemonSet> = kind({
     metadata.annotations = { ...metadata.annotations, [templateGenerationAnnotation]: String(generation) };
   },
   specChanged: specDiffers,
+  checkClientStatus: checkCollisionCount,
   checkCreate: ({ metadata }, faults) => checkRolloutAnnotations(metadata, faults),
   checkUpdate: ({ metadata }, old, faults) => checkRolloutAnnotations(metadata, faults, old.metadata),
   columns: [

@@ -61,7 +61,7 @@ export const deploymentSpec: Message<DeploymentSpec> = message({
   description: 'How many pods of what kind there are to be, and how they are replaced.',
   fields: {
     replicas: int32(1, 'How many pods.', { keepZero: true, default: 1, min: 0 }),
-    selector: required(nested(2, 'The pods that belong to it.', labelSelector, { immutable: true })),
+    selector: required(nested(2, 'The pods that belong to it.', labelSelector, { immutable: true, staysAbsent: true })),
     template: required(nested(3, 'What new pods are made from.', podTemplateSpec)),
     strategy: nested(4, 'How old pods are replaced.', deploymentStrategy, { patchStrategy: 'retainKeys', default: {} }),
     minReadySeconds: int32(5, 'How long a pod must be ready before it counts as available.', { min: 0 }),

@@ -1,8 +1,9 @@
+import { warnOfPodNames } from '../../core/v1/pod-warnings.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, scaleSubresource, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, numberColumn, textColumn } from '../../kind/table-column.ts';
 import { deepEqual } from '../../schema/deep-equal.ts';
-import { filled, required } from '../../schema/field.ts';
+import { filled } from '../../schema/field.ts';
 import { int32, int64, list, nested, text, time } from '../../schema/field-builder.ts';
 import { mergedBy } from '../../schema/field-facts.ts';
 import type { Int64 } from '../../schema/int64.ts';
@@ -11,7 +12,7 @@ import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { type DeploymentSpec, deploymentSpec } from './deployment-spec.ts';
 import { checkRolloutAnnotations } from './rollout-annotations.ts';
 import { templateColumns } from './template-columns.ts';
-import { checkDeploymentStatus } from './workload-validation.ts';
+import { checkCollisionCount, checkReplicaCounts } from './workload-status.ts';
 
 export interface DeploymentCondition {
   readonly type: string;
@@ -26,8 +27,8 @@ const deploymentCondition: Message<DeploymentCondition> = message({
   name: 'apps.v1.DeploymentCondition',
   description: 'One observation about a Deployment.',
   fields: {
-    type: required(text(1, 'What is observed: Available, Progressing, ReplicaFailure.')),
-    status: required(text(2, 'Whether it is so.', { values: ['False', 'True', 'Unknown'] })),
+    type: filled(text(1, 'What is observed: Available, Progressing, ReplicaFailure.')),
+    status: filled(text(2, 'Whether it is so: True, False or Unknown.')),
     reason: text(4, 'Why, as one word.'),
     message: text(5, 'Why, in a sentence.'),
     lastUpdateTime: time(6, 'When it was last confirmed.'),
@@ -61,7 +62,6 @@ const deploymentStatus: Message<DeploymentStatus> = message({
     collisionCount: int32(8, 'How often two templates met in one hash.', { keepZero: true, min: 0 }),
     terminatingReplicas: int32(9, 'Pods that are ending.', { keepZero: true, min: 0 }),
   },
-  check: checkDeploymentStatus,
 });
 
 export interface Deployment extends ApiObject {
@@ -101,6 +101,9 @@ export const deployment: Kind<Deployment> = kind({
   checkUpdate({ metadata }, old, faults) {
     checkRolloutAnnotations(metadata, faults, old.metadata);
   },
+  checkStatusUpdate: ({ status }, _old, faults) => checkReplicaCounts(status, ['updatedReplicas'], faults),
+  checkClientStatus: checkCollisionCount,
+  warnOfCreate: warnOfPodNames,
   statusKeepsLabels: true,
   // Annotations count: they are copied to the ReplicaSets, so the controller has to look.
   specChanged: (object, old) =>

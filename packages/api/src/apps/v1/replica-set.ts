@@ -1,4 +1,5 @@
 import { type PodTemplateSpec, podTemplateSpec } from '../../core/v1/pod-template.ts';
+import { warnOfPodNames } from '../../core/v1/pod-warnings.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, scaleSubresource, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, numberColumn } from '../../kind/table-column.ts';
@@ -10,6 +11,7 @@ import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { templateColumns } from './template-columns.ts';
+import { checkReplicaCounts } from './workload-status.ts';
 import { checkReplicaSetSpec } from './workload-validation.ts';
 
 export interface ReplicaSetCondition {
@@ -24,8 +26,8 @@ const replicaSetCondition: Message<ReplicaSetCondition> = message({
   name: 'apps.v1.ReplicaSetCondition',
   description: 'One observation about a ReplicaSet.',
   fields: {
-    type: required(text(1, 'What is observed, e.g. ReplicaFailure.')),
-    status: required(text(2, 'Whether it is so.', { values: ['False', 'True', 'Unknown'] })),
+    type: filled(text(1, 'What is observed, e.g. ReplicaFailure.')),
+    status: filled(text(2, 'Whether it is so: True, False or Unknown.')),
     lastTransitionTime: time(3, 'When status last changed.'),
     reason: text(4, 'Why, as one word.'),
     message: text(5, 'Why, in a sentence.'),
@@ -45,7 +47,7 @@ const replicaSetSpec: Message<ReplicaSetSpec> = message({
   fields: {
     replicas: int32(1, 'How many.', { keepZero: true, default: 1, min: 0 }),
     minReadySeconds: int32(4, 'How long a pod must be ready before it counts as available.', { min: 0 }),
-    selector: required(nested(2, 'The pods that belong to it.', labelSelector, { immutable: true })),
+    selector: required(nested(2, 'The pods that belong to it.', labelSelector, { immutable: true, staysAbsent: true })),
     template: nested(3, 'What new pods are made from.', podTemplateSpec, { default: {} }),
   },
   check: checkReplicaSetSpec,
@@ -107,6 +109,8 @@ export const replicaSet: Kind<ReplicaSet> = kind({
     object.status = { replicas: 0 };
   },
   specChanged: specDiffers,
+  checkClientStatus: ({ status }, _old, faults) => checkReplicaCounts(status, ['fullyLabeledReplicas'], faults),
+  warnOfCreate: warnOfPodNames,
   columns: [
     nameColumn,
     numberColumn('Desired', 'Pods that there are to be.', ({ spec }) => spec.replicas ?? 0),

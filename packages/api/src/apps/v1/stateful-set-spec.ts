@@ -5,6 +5,7 @@ import { filled, required } from '../../schema/field.ts';
 import { int32, intOrString, list, nested, text } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
+import { dnsLabel } from '../../schema/text-formats.ts';
 import { fillStatefulSetSpec, fillStatefulSetStrategy } from './workload-defaults.ts';
 import { checkStatefulSetSpec, checkStatefulSetStrategy } from './workload-validation.ts';
 
@@ -87,7 +88,7 @@ export const statefulSetSpec: Message<StatefulSetSpec> = message({
   description: 'How many pods there are to be, each with a name and storage of its own.',
   fields: {
     replicas: int32(1, 'How many.', { keepZero: true, default: 1, min: 0 }),
-    selector: required(nested(2, 'The pods that belong to it.', labelSelector, { immutable: true })),
+    selector: required(nested(2, 'The pods that belong to it.', labelSelector, { staysAbsent: true })),
     template: required(nested(3, 'What new pods are made from.', podTemplateSpec)),
     volumeClaimTemplates: list(
       4,
@@ -95,17 +96,20 @@ export const statefulSetSpec: Message<StatefulSetSpec> = message({
       persistentVolumeClaimMessage,
       atomicList,
     ),
-    serviceName: text(5, 'The headless Service that gives the pods their names.', { keepZero: true }),
+    serviceName: text(5, 'The headless Service that gives the pods their names.', {
+      keepZero: true,
+      default: '',
+      mayBeEmpty: true,
+      format: dnsLabel,
+    }),
     podManagementPolicy: text(6, 'One after the other, or all at once.', {
       default: 'OrderedReady',
       values: ['OrderedReady', 'Parallel'],
-      immutable: true,
     }),
     updateStrategy: nested(7, 'How old pods are replaced.', statefulSetUpdateStrategy, { default: {} }),
-    revisionHistoryLimit: int32(8, 'How many old states are kept for going back.', {
+    revisionHistoryLimit: int32(8, 'How many old revisions are kept for a rollback; all of them when negative.', {
       keepZero: true,
       default: 10,
-      min: 0,
     }),
     minReadySeconds: int32(9, 'How long a pod must be ready before it counts as available.', { min: 0 }),
     persistentVolumeClaimRetentionPolicy: nested(
@@ -117,4 +121,11 @@ export const statefulSetSpec: Message<StatefulSetSpec> = message({
   },
   fill: fillStatefulSetSpec,
   check: checkStatefulSetSpec,
+  warn({ revisionHistoryLimit = 0 }, warnings) {
+    if (revisionHistoryLimit < 0)
+      warnings.add(
+        'revisionHistoryLimit',
+        'a negative value retains all historical revisions; a value >= 0 is recommended',
+      );
+  },
 });

@@ -8,10 +8,11 @@ import { int32, int64, list, nested, text, time } from '../../schema/field-build
 import { mergedBy } from '../../schema/field-facts.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
-import { checkDnsSubdomain } from '../../text/name-format.ts';
+import { checkDnsLabel } from '../../text/name-format.ts';
 import { checkRolloutAnnotations } from './rollout-annotations.ts';
 import { type StatefulSetSpec, statefulSetSpec } from './stateful-set-spec.ts';
 import { templateColumns } from './template-columns.ts';
+import { checkCollisionCount, checkReplicaCounts } from './workload-status.ts';
 
 export interface StatefulSetCondition {
   readonly type: string;
@@ -25,8 +26,8 @@ const statefulSetCondition: Message<StatefulSetCondition> = message({
   name: 'apps.v1.StatefulSetCondition',
   description: 'One observation about a StatefulSet.',
   fields: {
-    type: required(text(1, 'What is observed.')),
-    status: required(text(2, 'Whether it is so.', { values: ['False', 'True', 'Unknown'] })),
+    type: filled(text(1, 'What is observed.')),
+    status: filled(text(2, 'Whether it is so: True, False or Unknown.')),
     lastTransitionTime: time(3, 'When status last changed.'),
     reason: text(4, 'Why, as one word.'),
     message: text(5, 'Why, in a sentence.'),
@@ -90,11 +91,16 @@ export const statefulSet: Kind<StatefulSet> = kind({
   message: statefulSetMessage,
   verbs: allVerbs,
   subresources: [statusSubresource, scaleSubresource],
-  nameFault: checkDnsSubdomain,
+  // The name is part of the host names of the pods.
+  nameFault: checkDnsLabel,
   prepareForCreate: (object) => {
     object.status = { replicas: 0, availableReplicas: 0 };
   },
   specChanged: specDiffers,
+  checkClientStatus(object, old, faults) {
+    checkReplicaCounts(object.status, ['currentReplicas', 'updatedReplicas'], faults);
+    checkCollisionCount(object, old, faults);
+  },
   checkCreate: ({ metadata }, faults) => checkRolloutAnnotations(metadata, faults),
   checkUpdate(object, old, faults) {
     checkStatefulSetUpdate(object, old, faults);

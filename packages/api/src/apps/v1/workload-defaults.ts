@@ -1,3 +1,4 @@
+import { fillClaim } from '../../core/v1/claim-validation.ts';
 import type { Draft } from '../../schema/message.ts';
 import type { DaemonSetUpdateStrategy } from './daemon-set.ts';
 import type { StatefulSetSpec, StatefulSetUpdateStrategy } from './stateful-set-spec.ts';
@@ -7,7 +8,7 @@ export function fillDaemonSetStrategy(strategy: Draft<DaemonSetUpdateStrategy>):
 }
 
 export function fillStatefulSetStrategy(strategy: Draft<StatefulSetUpdateStrategy>): void {
-  if ((strategy.type ?? 'RollingUpdate') === 'RollingUpdate') strategy.rollingUpdate ??= {};
+  if (strategy.type === undefined) strategy.rollingUpdate ??= {};
 }
 
 export function fillStatefulSetSpec(spec: Draft<StatefulSetSpec>): void {
@@ -15,6 +16,6 @@ export function fillStatefulSetSpec(spec: Draft<StatefulSetSpec>): void {
   for (const claim of spec.volumeClaimTemplates ?? []) {
     claim.kind = 'PersistentVolumeClaim';
     claim.apiVersion = 'v1';
-    claim.status ??= { phase: 'Pending' };
+    fillClaim(claim);
   }
 }

@@ -1,13 +1,12 @@
 import type { PodSpec } from '../../core/v1/pod-spec.ts';
 import type { PodTemplateSpec } from '../../core/v1/pod-template.ts';
 import type { FaultList } from '../../errors/fault-list.ts';
-import type { LabelSelector } from '../../meta/v1/label-selector.ts';
+import { isValidSelector, type LabelSelector } from '../../meta/v1/label-selector.ts';
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 import { percentOf } from '../../quantity/int-or-string.ts';
 import { matchesLabels } from '../../selector/label-requirement.ts';
 import { labelSelectorTerms } from '../../selector/label-selector-match.ts';
 import type { DaemonSetSpec, DaemonSetUpdateStrategy } from './daemon-set.ts';
-import type { DeploymentStatus } from './deployment.ts';
 import type { DeploymentSpec, DeploymentStrategy } from './deployment-spec.ts';
 import type { ReplicaSetSpec } from './replica-set.ts';
 import type { StatefulSetSpec, StatefulSetUpdateStrategy } from './stateful-set-spec.ts';
@@ -34,22 +33,9 @@ export function checkDeploymentStrategy({ type, rollingUpdate }: DeploymentStrat
   }
   const { maxUnavailable = 0, maxSurge = 0 } = rollingUpdate;
   checkShare('rollingUpdate.maxUnavailable', maxUnavailable, faults);
-  checkShare('rollingUpdate.maxSurge', maxSurge, faults);
+  checkCountOrPercent('rollingUpdate.maxSurge', maxSurge, faults);
   if (isNone(maxUnavailable) && isNone(maxSurge)) {
     faults.invalid('rollingUpdate.maxUnavailable', maxUnavailable, 'may not be 0 when `maxSurge` is 0');
-  }
-  if (typeof maxUnavailable === 'string' && (percentOf(maxUnavailable) ?? 0) > 100) {
-    faults.invalid('rollingUpdate.maxUnavailable', maxUnavailable, 'must not be greater than 100%');
-  }
-}
-
-export function checkDeploymentStatus(status: DeploymentStatus, faults: FaultList): void {
-  const { replicas = 0, updatedReplicas = 0, readyReplicas = 0, availableReplicas = 0 } = status;
-  for (const [field, count] of Object.entries({ updatedReplicas, readyReplicas, availableReplicas })) {
-    if (count > replicas) faults.invalid(field, count, 'cannot be greater than status.replicas');
-  }
-  if (availableReplicas > readyReplicas) {
-    faults.invalid('availableReplicas', availableReplicas, 'cannot be greater than readyReplicas');
   }
 }
 
@@ -58,8 +44,8 @@ export function checkDaemonSetSpec({ selector, template }: DaemonSetSpec, faults
   checkTemplate(template, faults);
 }
 
-export function checkDaemonSetStrategy({ rollingUpdate }: DaemonSetUpdateStrategy, faults: FaultList): void {
-  if (rollingUpdate === undefined) return;
+export function checkDaemonSetStrategy({ type, rollingUpdate }: DaemonSetUpdateStrategy, faults: FaultList): void {
+  if (rollingUpdate === undefined || type !== 'RollingUpdate') return;
   const { maxSurge = 0, maxUnavailable = 0 } = rollingUpdate;
   checkShare('rollingUpdate.maxUnavailable', maxUnavailable, faults);
   checkShare('rollingUpdate.maxSurge', maxSurge, faults);
@@ -105,20 +91,25 @@ function checkSelector(
   template: PodTemplateSpec | undefined,
   faults: FaultList,
 ): void {
-  if (selector === undefined) return;
-  const terms = labelSelectorTerms(selector);
-  if (terms.length === 0) {
+  if (selector !== undefined && !isValidSelector(selector)) faults.unfit('selector', 'invalid label selector');
+  else if (selector !== undefined && labelSelectorTerms(selector).length === 0)
     faults.invalid('selector', selector, 'empty selector is invalid for deployment');
-    return;
-  }
+  else checkTemplateLabels(selector, template, faults);
+}
+
+/** A workload whose selector does not select the pods that it makes would make them without end. An absent selector selects nothing. */
+export function checkTemplateLabels(
+  selector: LabelSelector | undefined,
+  template: PodTemplateSpec | undefined,
+  faults: FaultList,
+): void {
   const labels = template?.metadata?.labels;
-  if (!matchesLabels(terms, labels)) {
+  if (selector === undefined || !matchesLabels(labelSelectorTerms(selector), labels))
     faults.invalid('template.metadata.labels', labels ?? {}, '`selector` does not match template `labels`');
-  }
 }
 
 /** Pods of a workload that outlives them must be restarted for ever. */
-function checkTemplate(template: PodTemplateSpec | undefined, faults: FaultList): void {
+export function checkTemplate(template: PodTemplateSpec | undefined, faults: FaultList): void {
   const spec = template?.spec;
   if (spec === undefined) return;
   if (spec.restartPolicy !== undefined && spec.restartPolicy !== 'Always') {
@@ -127,13 +118,16 @@ function checkTemplate(template: PodTemplateSpec | undefined, faults: FaultList)
   if (spec.activeDeadlineSeconds !== undefined) {
     faults.forbidden('template.spec.activeDeadlineSeconds', 'activeDeadlineSeconds in ReplicaSet is not Supported');
   }
-  if ((spec.ephemeralContainers ?? []).length > 0) {
-    faults.forbidden('template.spec.ephemeralContainers', 'ephemeral containers not allowed in pod template');
-  }
 }
 
-/** Of a number or a percentage. */
+/** A number of pods, or a percentage up to 100. */
 export function checkShare(field: string, value: number | string | undefined, faults: FaultList): void {
+  checkCountOrPercent(field, value, faults);
+  if (typeof value === 'string' && (percentOf(value) ?? 0) > 100)
+    faults.invalid(field, value, 'must not be greater than 100%');
+}
+
+function checkCountOrPercent(field: string, value: number | string | undefined, faults: FaultList): void {
   if (value === undefined) return;
   if (typeof value === 'number') {
     if (value < 0) faults.invalid(field, value, 'must be greater than or equal to 0');
@@ -145,5 +139,5 @@ export function checkShare(field: string, value: number | string | undefined, fa
 }
 
 function isNone(value: number | string): boolean {
-  return value === 0 || value === '0%';
+  return (typeof value === 'number' ? value : (percentOf(value) ?? (Number(value) || 0))) === 0;
 }

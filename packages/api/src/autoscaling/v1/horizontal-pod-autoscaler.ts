@@ -7,7 +7,6 @@ import { int32, int64, nested, time } from '../../schema/field-builder.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
-import { checkAutoscaler } from '../v2/autoscaler-rules.ts';
 import { horizontalPodAutoscaler as preferred } from '../v2/horizontal-pod-autoscaler.ts';
 import { type CrossVersionObjectReference, crossVersionObjectReference } from '../v2/metric.ts';
 import { shownAutoscaler, storedAutoscaler } from './autoscaler-conversion.ts';
@@ -28,10 +27,8 @@ const horizontalPodAutoscalerSpec: Message<HorizontalPodAutoscalerSpec> = messag
     maxReplicas: required(int32(3, 'The most pods.', { min: 1 })),
     targetCPUUtilizationPercentage: int32(4, 'The share of the requested processor time, in percent.', {
       keepZero: true,
-      min: 1,
     }),
   },
-  check: checkAutoscaler,
 });
 
 export interface HorizontalPodAutoscalerStatus {
@@ -46,7 +43,7 @@ const horizontalPodAutoscalerStatus: Message<HorizontalPodAutoscalerStatus> = me
   name: 'autoscaling.v1.HorizontalPodAutoscalerStatus',
   description: 'What the autoscaler sees and does.',
   fields: {
-    observedGeneration: int64(1, 'Generation that this status is about.', { keepZero: true, min: 0 }),
+    observedGeneration: int64(1, 'Generation that this status is about.', { keepZero: true }),
     lastScaleTime: time(2, 'When it last changed the number.'),
     currentReplicas: required(int32(3, 'How many pods there are.', { min: 0 })),
     desiredReplicas: required(int32(4, 'How many it wants.', { min: 0 })),

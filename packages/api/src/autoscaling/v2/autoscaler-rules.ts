@@ -1,4 +1,6 @@
+import { resourceNameFault } from '../../core/v1/resource-validation.ts';
 import type { FaultList } from '../../errors/fault-list.ts';
+import { parseQuantity } from '../../quantity/quantity.ts';
 import type { Draft } from '../../schema/message.ts';
 import type { HorizontalPodAutoscaler, HorizontalPodAutoscalerSpec } from './horizontal-pod-autoscaler.ts';
 import type { MetricSpec, MetricTarget } from './metric.ts';
@@ -18,13 +20,51 @@ export function checkAutoscaler(
 ): void {
   if (maxReplicas < minReplicas)
     faults.invalid('maxReplicas', maxReplicas, 'must be greater than or equal to `minReplicas`');
-  for (const [index, metric] of metrics.entries())
-    if (sourceOf(metric) === undefined)
-      faults.within('metrics', () =>
-        faults.within(index, () =>
-          faults.required(fieldOf(metric.type), 'must populate information for the given metric source'),
-        ),
-      );
+  // Without pods, only a metric of something else can ask for the first one.
+  if (minReplicas !== 0 || metrics.some(({ type }) => type === 'Object' || type === 'External')) return;
+  faults.invalid('minReplicas', minReplicas, 'must be greater than or equal to 1');
+  faults.forbidden(
+    'metrics',
+    'must specify at least one Object or External metric to support scaling to zero replicas',
+  );
+}
+
+/** The order in which Kubernetes looks at them. */
+const sources = ['object', 'external', 'pods', 'resource', 'containerResource'] as const;
+
+export function checkMetric(metric: MetricSpec, faults: FaultList): void {
+  const present = sources.filter((name) => metric[name] !== undefined);
+  const [first, ...others] = present;
+  for (const name of others) faults.discard(name);
+  if (first !== undefined) faults.within(first, () => checkSource(metric, first, faults));
+  const wanted = sources.find((name) => `${name.charAt(0).toUpperCase()}${name.slice(1)}` === metric.type);
+  if (wanted === undefined) return;
+  if (metric[wanted] === undefined) faults.required(wanted, 'must populate information for the given metric source');
+  if (present.length < 2) return;
+  for (const name of present) if (name !== wanted) faults.forbidden(name, 'must populate the given metric source only');
+}
+
+/** Which fields of a target a source can use, and whether it may have both. */
+const targetFields = {
+  object: { fields: ['averageValue', 'value'], both: true },
+  external: { fields: ['averageValue', 'value'], both: false },
+  pods: { fields: ['averageValue'], both: true },
+  resource: { fields: ['averageUtilization', 'averageValue'], both: false },
+  containerResource: { fields: ['averageUtilization', 'averageValue'], both: false },
+} as const;
+
+function checkSource(metric: MetricSpec, source: (typeof sources)[number], faults: FaultList): void {
+  const { fields, both } = targetFields[source];
+  const set = fields.filter((field) => metric[source]?.target[field] !== undefined);
+  if (set.length === 0) faults.required(`target.${fields[0]}`, `must set ${fields.join(' or ')}`);
+  if (set.length > 1 && !both) faults.forbidden(`target.${set[1]}`, `may not set both ${fields.join(' and ')}`);
+  const name = source === 'containerResource' ? (metric[source]?.name ?? '') : '';
+  if (name !== '') faults.invalidIf('name', name, resourceNameFault(name));
+}
+
+export function checkMetricTarget(target: MetricTarget, faults: FaultList): void {
+  for (const field of ['value', 'averageValue'] as const)
+    if (parseQuantity(target[field] ?? '1').nanos <= 0n) faults.invalid(field, target[field], 'must be positive');
 }
 
 interface MetricText {
@@ -33,15 +73,20 @@ interface MetricText {
   readonly current?: MetricValueStatus;
 }
 
-/** `cpu: 35%/80%`, as `kubectl get` shows it. */
+const metricsShown = 2;
+
+/** `cpu: 35%/80%`, as `kubectl get` shows it. Only resources are shown with their names. */
 export function metricTexts({ spec, status }: HorizontalPodAutoscaler): string {
   const now = status?.currentMetrics ?? [];
   const texts = (spec.metrics ?? []).map((metric) => {
     const source = sourceOf(metric);
     const current = now.map((each) => sourceOf(each)).find((each) => each?.name === source?.name)?.current;
-    return `${source?.name ?? metric.type}: ${valueText(current)}/${valueText(source?.target)}`;
+    const values = `${valueText(current)}/${valueText(source?.target)}`;
+    if (metric.type.endsWith('Resource')) return `${source?.name}: ${values}`;
+    return metric.type !== 'Pods' && source?.target?.averageValue !== undefined ? `${values} (avg)` : values;
   });
-  return texts.length === 0 ? '<none>' : texts.join(', ');
+  const more = texts.length > metricsShown ? ` + ${texts.length - metricsShown} more...` : '';
+  return texts.length === 0 ? '<none>' : texts.slice(0, metricsShown).join(', ') + more;
 }
 
 function fieldOf(type: string): 'resource' | 'containerResource' | 'pods' | 'object' | 'external' {
@@ -60,6 +105,5 @@ function sourceOf(metric: MetricSpec | MetricStatus): MetricText | undefined {
 
 function valueText(value: MetricValueStatus | MetricTarget | undefined): string {
   if (value?.averageUtilization !== undefined) return `${value.averageUtilization}%`;
-  if (value?.averageValue !== undefined) return `${value.averageValue} (avg)`;
-  return value?.value ?? '<unknown>';
+  return value?.averageValue ?? value?.value ?? '<unknown>';
 }

@@ -1,11 +1,12 @@
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, numberColumn, textColumn } from '../../kind/table-column.ts';
-import { required } from '../../schema/field.ts';
+import { filled, required } from '../../schema/field.ts';
 import { int32, int64, list, nested, text, time } from '../../schema/field-builder.ts';
 import { atomicList, mergedBy } from '../../schema/field-facts.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
+import { unchecked } from '../../schema/unchecked.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { checkAutoscaler, fillAutoscaler, metricTexts } from './autoscaler-rules.ts';
 import {
@@ -51,8 +52,8 @@ const horizontalPodAutoscalerCondition: Message<HorizontalPodAutoscalerCondition
   name: 'autoscaling.v2.HorizontalPodAutoscalerCondition',
   description: 'One observation about an autoscaler.',
   fields: {
-    type: required(text(1, 'What is observed: AbleToScale, ScalingActive, ScalingLimited.')),
-    status: required(text(2, 'Whether it is so.', { values: ['False', 'True', 'Unknown'] })),
+    type: filled(text(1, 'What is observed: AbleToScale, ScalingActive, ScalingLimited.')),
+    status: filled(text(2, 'Whether it is so: True, False or Unknown.')),
     lastTransitionTime: time(3, 'When status last changed.'),
     reason: text(4, 'Why, as one word.'),
     message: text(5, 'Why, in a sentence.'),
@@ -72,11 +73,11 @@ const horizontalPodAutoscalerStatus: Message<HorizontalPodAutoscalerStatus> = me
   name: 'autoscaling.v2.HorizontalPodAutoscalerStatus',
   description: 'What the autoscaler sees and does.',
   fields: {
-    observedGeneration: int64(1, 'Generation that this status is about.', { keepZero: true, min: 0 }),
+    observedGeneration: int64(1, 'Generation that this status is about.', { keepZero: true }),
     lastScaleTime: time(2, 'When it last changed the number.'),
     currentReplicas: int32(3, 'How many pods there are.', { min: 0 }),
     desiredReplicas: required(int32(4, 'How many it wants.', { min: 0 })),
-    currentMetrics: list(5, 'What it follows, as it is.', metricStatus, atomicList),
+    currentMetrics: list(5, 'What it follows, as it is.', unchecked(metricStatus), atomicList),
     conditions: list(6, 'Observations.', horizontalPodAutoscalerCondition, mergedBy('type')),
   },
 });

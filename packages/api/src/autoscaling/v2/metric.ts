@@ -2,6 +2,9 @@ import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.
 import { required } from '../../schema/field.ts';
 import { int32, nested, quantity, text } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
+import { dnsLabel, pathSegment } from '../../schema/text-formats.ts';
+import { unchecked } from '../../schema/unchecked.ts';
+import { checkMetric, checkMetricTarget } from './autoscaler-rules.ts';
 
 export interface MetricIdentifier {
   readonly name: string;
@@ -12,8 +15,8 @@ export const metricIdentifier: Message<MetricIdentifier> = message({
   name: 'autoscaling.v2.MetricIdentifier',
   description: 'Names a metric.',
   fields: {
-    name: required(text(1, 'Its name.')),
-    selector: nested(2, 'Which of its series count.', labelSelector),
+    name: required(text(1, 'Its name.', { format: pathSegment })),
+    selector: nested(2, 'Which of its series count; their labels are not those of objects.', unchecked(labelSelector)),
   },
 });
 
@@ -37,6 +40,7 @@ const metricTarget: Message<MetricTarget> = message({
     averageValue: quantity(3, 'The average over the pods.', { keepZero: true }),
     averageUtilization: int32(4, 'The share of the requests, in percent.', { keepZero: true, min: 1 }),
   },
+  check: checkMetricTarget,
 });
 
 export interface CrossVersionObjectReference {
@@ -49,8 +53,8 @@ export const crossVersionObjectReference: Message<CrossVersionObjectReference> =
   name: 'autoscaling.v2.CrossVersionObjectReference',
   description: 'Names an object, whatever the version of its API.',
   fields: {
-    kind: required(text(1, 'Its kind.')),
-    name: required(text(2, 'Its name.')),
+    kind: required(text(1, 'Its kind.', { format: pathSegment })),
+    name: required(text(2, 'Its name.', { format: pathSegment })),
     apiVersion: text(3, 'Its API group and version.'),
   },
 });
@@ -111,7 +115,7 @@ const containerResourceMetricSource: Message<ContainerResourceMetricSource> = me
   fields: {
     name: required(text(1, 'The resource, e.g. cpu.')),
     target: required(nested(2, 'What it is to be.', metricTarget)),
-    container: required(text(3, 'The container.')),
+    container: required(text(3, 'The container.', { format: dnsLabel })),
   },
 });
 
@@ -153,4 +157,5 @@ export const metricSpec: Message<MetricSpec> = message({
     external: nested(5, 'A metric of something outside of the cluster.', externalMetricSource),
     containerResource: nested(7, 'What one container of each pod uses of a resource.', containerResourceMetricSource),
   },
+  check: checkMetric,
 });

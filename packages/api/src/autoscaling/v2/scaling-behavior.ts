@@ -40,8 +40,11 @@ const hpaScalingRules: Message<HPAScalingRules> = message({
       default: 'Max',
       values: ['Disabled', 'Max', 'Min'],
     }),
-    policies: list(2, 'How much may change.', hpaScalingPolicy, atomicList),
+    policies: list(2, 'How much may change.', hpaScalingPolicy, { ...atomicList, keepZero: true }),
     tolerance: quantity(4, 'By how much a metric may miss its target without a change.', { keepZero: true }),
+  },
+  check({ policies = [] }, faults) {
+    if (policies.length === 0) faults.required('policies', 'must specify at least one Policy');
   },
 });
 
@@ -56,5 +59,14 @@ export const horizontalPodAutoscalerBehavior: Message<HorizontalPodAutoscalerBeh
   fields: {
     scaleUp: nested(1, 'When there are to be more.', hpaScalingRules),
     scaleDown: nested(2, 'When there are to be fewer.', hpaScalingRules),
+  },
+  fill(behavior) {
+    const policy = (type: string, value: number) => ({ type, value, periodSeconds: 15 });
+    behavior.scaleUp = {
+      stabilizationWindowSeconds: 0,
+      policies: [policy('Pods', 4), policy('Percent', 100)],
+      ...behavior.scaleUp,
+    };
+    behavior.scaleDown = { policies: [policy('Percent', 100)], ...behavior.scaleDown };
   },
 });

@@ -1,5 +1,6 @@
 import { templateColumns } from '../../apps/v1/template-columns.ts';
 import { type ObjectReference, objectReference } from '../../core/v1/object-reference.ts';
+import { warnOfPodNames } from '../../core/v1/pod-warnings.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, none, numberColumn, textColumn } from '../../kind/table-column.ts';
@@ -106,6 +107,7 @@ export const cronJob: Kind<CronJob> = kind({
     if (since !== undefined) metadata.annotations = { ...metadata.annotations, [scheduleSinceAnnotation]: since };
   },
   specChanged: specDiffers,
+  warnOfCreate: warnOfPodNames,
   checkCreate: ({ metadata: { name = '' } }, faults) => {
     if (name.length > nameLengthMax)
       faults.invalid('metadata.name', name, `must be no more than ${nameLengthMax} characters`);

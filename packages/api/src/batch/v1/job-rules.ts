@@ -1,61 +1,150 @@
+import { checkTemplateLabels } from '../../apps/v1/workload-validation.ts';
+import { withClaimDefaults } from '../../core/v1/pod-defaults.ts';
+import type { PodTemplateSpec } from '../../core/v1/pod-template.ts';
 import type { FaultList } from '../../errors/fault-list.ts';
+import { isValidSelector } from '../../meta/v1/label-selector.ts';
+import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 import { deepEqual } from '../../schema/deep-equal.ts';
 import type { Draft } from '../../schema/message.ts';
+import { matchesLabels } from '../../selector/label-requirement.ts';
+import { labelSelectorTerms } from '../../selector/label-selector-match.ts';
+import { checkDnsLabel } from '../../text/name-format.ts';
 import type { Job } from './job.ts';
 import type { JobSpec } from './job-spec.ts';
+import { checkPodFailurePolicy } from './pod-failure-policy.ts';
+import { checkSuccessPolicy } from './success-policy.ts';
 
 const defaultBackoffLimit = 6;
 const int32Max = 2_147_483_647;
+/** The status lists indexes, so their number is limited to keep the object small. */
+const indexesMax = 100_000;
+const indexesMaxWithManyCompletions = 10_000;
 
-export function fillJobSpec(spec: Draft<JobSpec>): void {
+/** The defaults of a Job. The template of a CronJob gets none: a later `parallelism` must not meet a stored `completions: 1`. */
+export function fillJob({ spec }: Draft<Job>): void {
   if (spec.completions === undefined && spec.parallelism === undefined) spec.completions = 1;
   spec.parallelism ??= 1;
   spec.backoffLimit ??= spec.backoffLimitPerIndex === undefined ? defaultBackoffLimit : int32Max;
   spec.podReplacementPolicy ??= spec.podFailurePolicy === undefined ? 'TerminatingOrFailed' : 'Failed';
+  spec.completionMode ??= 'NonIndexed';
+  spec.suspend ??= false;
+  spec.manualSelector ??= false;
 }
 
+/** The rules that hold in Jobs and in the templates of CronJobs. */
 export function checkJobSpec(spec: JobSpec, faults: FaultList): void {
   const restartPolicy = spec.template.spec?.restartPolicy;
   if (restartPolicy !== 'Never' && restartPolicy !== 'OnFailure')
     faults.unsupported('template.spec.restartPolicy', restartPolicy, ['OnFailure', 'Never']);
-  if (spec.podFailurePolicy !== undefined && restartPolicy !== 'Never')
-    faults.invalid(
-      'template.spec.restartPolicy',
-      restartPolicy,
-      'only "Never" is supported when podFailurePolicy is specified',
-    );
+  if (spec.maxFailedIndexes !== undefined && spec.backoffLimitPerIndex === undefined)
+    faults.required('backoffLimitPerIndex', 'when maxFailedIndexes is specified');
+  checkPodFailurePolicy(spec, faults);
   if (spec.completionMode === 'Indexed') {
-    if (spec.completions === undefined) faults.required('completions', 'when completion mode is Indexed');
+    checkIndexes(spec, faults);
+    checkSuccessPolicy(spec, faults);
     return;
   }
+  faults.discard('successPolicy');
   for (const field of ['backoffLimitPerIndex', 'maxFailedIndexes', 'successPolicy'] as const)
     if (spec[field] !== undefined) faults.invalid(field, spec[field], 'requires indexed completion mode');
 }
 
-const uidLabel = 'batch.kubernetes.io/controller-uid';
-
-/** Unless the user has chosen a selector, the pods of a Job are known by its uid, which nobody else can have. */
-export function generateJobSelector({ metadata: { name = '', uid = '' }, spec }: Draft<Job>): void {
-  const template: Draft<JobSpec>['template'] | undefined = spec.template;
-  if (spec.manualSelector === true || template === undefined) return;
-  template.metadata ??= {};
-  template.metadata.labels = {
-    ...template.metadata.labels,
-    [uidLabel]: uid,
-    'batch.kubernetes.io/job-name': name,
-    'controller-uid': uid,
-    'job-name': name,
-  };
-  spec.selector = { ...spec.selector, matchLabels: { ...spec.selector?.matchLabels, [uidLabel]: uid } };
+function checkIndexes(spec: JobSpec, faults: FaultList): void {
+  const { completions, maxFailedIndexes, backoffLimitPerIndex } = spec;
+  if (completions === undefined) faults.required('completions', 'when completion mode is Indexed');
+  else if (maxFailedIndexes !== undefined && maxFailedIndexes > completions)
+    faults.invalid('maxFailedIndexes', maxFailedIndexes, 'must be less than or equal to completions');
+  const hasMany = (completions ?? 0) > indexesMax && backoffLimitPerIndex !== undefined;
+  const when = hasMany
+    ? `completions is above ${indexesMax} and backoffLimitPerIndex is set`
+    : 'completion mode is Indexed';
+  if (hasMany && maxFailedIndexes === undefined) faults.required('maxFailedIndexes', `when ${when}`);
+  const most = hasMany ? indexesMaxWithManyCompletions : indexesMax;
+  for (const field of ['parallelism', 'maxFailedIndexes'] as const)
+    if ((spec[field] ?? 0) > most)
+      faults.invalid(field, spec[field], `must be less than or equal to ${most} when ${when}`);
 }
 
-/** The number of completions of an indexed Job may change together with the parallelism; what a suspended Job runs may change too. */
+const uidLabel = 'batch.kubernetes.io/controller-uid';
+
+function generatedLabels({ name = '', uid = '' }: Pick<ObjectMeta, 'name' | 'uid'>): Record<string, string> {
+  return { [uidLabel]: uid, 'batch.kubernetes.io/job-name': name, 'controller-uid': uid, 'job-name': name };
+}
+
+/** Unless the user has chosen a selector, the pods of a Job are known by its uid, which nobody else can have. */
+export function generateJobSelector({ metadata, spec }: Draft<Job>): void {
+  if (spec.manualSelector === true) return;
+  const { template, selector } = spec;
+  template.metadata = { ...template.metadata, labels: { ...generatedLabels(metadata), ...template.metadata?.labels } };
+  spec.selector = { ...selector, matchLabels: { [uidLabel]: metadata.uid ?? '', ...selector?.matchLabels } };
+}
+
+/** A Job without labels gets those of its pods. */
+export function takeTemplateLabels({ metadata, spec }: Draft<Job>): void {
+  const labels = spec.template.metadata?.labels;
+  if (metadata.labels === undefined && labels !== undefined) metadata.labels = { ...labels };
+}
+
+/** The selector must select the pods of this Job, and a generated one no others. */
+export function checkJobSelector({ metadata, spec }: Job, faults: FaultList): void {
+  const { selector, template } = spec;
+  if (selector === undefined) faults.required('spec.selector');
+  else if (!isValidSelector(selector)) return;
+  faults.within('spec', () => checkTemplateLabels(selector, template, faults));
+  // Without a uid the Job is checked before any server has seen it.
+  if (spec.manualSelector === true || selector === undefined || metadata.uid === undefined) return;
+  const labels = generatedLabels(metadata);
+  for (const [key, value] of Object.entries(labels)) {
+    const [field, found] = [`spec.template.metadata.labels[${key}]`, template.metadata?.labels?.[key]];
+    if (found !== value) faults.invalid(field, found ?? '', `must be '${value}', or absent when the Job is created`);
+  }
+  if (!matchesLabels(labelSelectorTerms(selector), labels))
+    faults.invalid('spec.selector', selector, '`selector` not auto-generated; leave it out, or set `manualSelector`');
+}
+
+/** The pods of an indexed Job have the host names `NAME-INDEX`. */
+export function checkIndexedJobName({ metadata: { name = '' }, spec }: Job, faults: FaultList): void {
+  const { completions = 0, completionMode } = spec;
+  const hostname = `${name}-${completions - 1}`;
+  if (completionMode === 'Indexed' && completions > 0 && checkDnsLabel(hostname) !== undefined)
+    faults.invalid('metadata.name', name, `the host name of the last pod, ${hostname}, must be a DNS label`);
+}
+
+const fixedFields = [
+  'selector',
+  'completionMode',
+  'podFailurePolicy',
+  'backoffLimitPerIndex',
+  'managedBy',
+  'successPolicy',
+] as const;
+
+/** The completions of an indexed Job may change together with the parallelism. A suspended Job that never ran may be placed anew. */
 export function checkJobUpdate({ spec }: Job, { spec: before, status }: Job, faults: FaultList): void {
   const isElastic = spec.completionMode === 'Indexed' && spec.completions === spec.parallelism;
   if (spec.completions !== before.completions && !isElastic)
     faults.invalid('spec.completions', spec.completions, 'field is immutable');
-  if (!deepEqual(spec.selector, before.selector)) faults.invalid('spec.selector', spec.selector, 'field is immutable');
-  const mayChangePods = before.suspend === true && status?.startTime === undefined;
-  if (!mayChangePods && !deepEqual(spec.template, before.template))
+  for (const field of fixedFields)
+    if (!deepEqual(spec[field], before[field])) faults.invalid(`spec.${field}`, spec[field], 'field is immutable');
+  const isWaiting = before.suspend === true && status?.startTime === undefined;
+  const fixed = (template: PodTemplateSpec): object => {
+    const part = isWaiting ? withoutPlacement(template) : template;
+    return { ...part, spec: { ...part.spec, volumes: template.spec?.volumes?.map(withClaimDefaults) } };
+  };
+  if (!deepEqual(fixed(spec.template), fixed(before.template)))
     faults.invalid('spec.template', '', 'field is immutable');
+}
+
+/** What a queue such as Kueue may not change before it lets a Job start. */
+function withoutPlacement({ metadata, spec }: PodTemplateSpec): { readonly metadata: object; readonly spec: object } {
+  return {
+    metadata: { ...metadata, labels: undefined, annotations: undefined },
+    spec: {
+      ...spec,
+      affinity: { ...spec?.affinity, nodeAffinity: undefined },
+      nodeSelector: undefined,
+      tolerations: undefined,
+      schedulingGates: undefined,
+    },
+  };
 }

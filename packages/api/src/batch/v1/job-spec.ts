@@ -5,7 +5,8 @@ import { filled, required } from '../../schema/field.ts';
 import { flag, int32, int64, nested, text } from '../../schema/field-builder.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
-import { checkJobSpec, fillJobSpec } from './job-rules.ts';
+import { domainPrefixedPath } from '../../schema/text-formats.ts';
+import { checkJobSpec } from './job-rules.ts';
 import { type PodFailurePolicy, podFailurePolicy } from './pod-failure-policy.ts';
 import { type SuccessPolicy, successPolicy } from './success-policy.ts';
 
@@ -42,22 +43,25 @@ export const jobSpec: Message<JobSpec> = message({
     ttlSecondsAfterFinished: int32(8, 'How long it is kept when it has ended.', { keepZero: true, min: 0 }),
     completionMode: text(9, 'Whether the pods are numbered.', {
       keepZero: true,
-      default: 'NonIndexed',
+
       values: ['Indexed', 'NonIndexed'],
-      immutable: true,
     }),
-    suspend: flag(10, 'Whether it waits.', { keepZero: true, default: false }),
-    podFailurePolicy: nested(11, 'What follows from failures, by their kind.', podFailurePolicy, { immutable: true }),
-    backoffLimitPerIndex: int32(12, 'How many failures end an index.', { keepZero: true, min: 0, immutable: true }),
+    suspend: flag(10, 'Whether it waits.', { keepZero: true }),
+    podFailurePolicy: nested(11, 'What follows from failures, by their kind.', podFailurePolicy),
+    backoffLimitPerIndex: int32(12, 'How many failures end an index.', { keepZero: true, min: 0 }),
     maxFailedIndexes: int32(13, 'How many failed indexes end the Job.', { keepZero: true, min: 0 }),
     podReplacementPolicy: text(14, 'Whether a pod that is ending is replaced at once.', {
       keepZero: true,
       values: ['Failed', 'TerminatingOrFailed'],
     }),
-    managedBy: text(15, 'Who looks after it, when it is not the cluster.', { keepZero: true, immutable: true }),
-    successPolicy: nested(16, 'When it has succeeded before all of it has.', successPolicy, { immutable: true }),
+    managedBy: text(15, 'Who looks after it, when it is not the cluster.', {
+      keepZero: true,
+      format: domainPrefixedPath,
+      bytesMax: 63,
+    }),
+    successPolicy: nested(16, 'When it has succeeded before all of it has.', successPolicy),
   },
-  fill: fillJobSpec,
+
   check: checkJobSpec,
 });
 
@@ -72,5 +76,9 @@ export const jobTemplateSpec: Message<JobTemplateSpec> = message({
   fields: {
     metadata: nested(1, 'Labels and annotations of the Jobs.', objectMeta, { default: {} }),
     spec: filled(nested(2, 'What they are to be.', jobSpec)),
+  },
+  check({ spec: { selector, manualSelector } }, faults) {
+    if (selector !== undefined) faults.invalid('spec.selector', selector, '`selector` will be auto-generated');
+    if (manualSelector === true) faults.unsupported('spec.manualSelector', true, ['nil', 'false']);
   },
 });

@@ -1,15 +1,24 @@
 import { templateColumns } from '../../apps/v1/template-columns.ts';
+import { warnOfPodNames } from '../../core/v1/pod-warnings.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
-import { filled, required } from '../../schema/field.ts';
+import { filled } from '../../schema/field.ts';
 import { int32, list, nested, text, texts, time } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { formatDuration } from '../../text/age.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { parseTime } from '../../text/time.ts';
-import { checkJobUpdate, generateJobSelector } from './job-rules.ts';
+import {
+  checkIndexedJobName,
+  checkJobSelector,
+  checkJobUpdate,
+  fillJob,
+  generateJobSelector,
+  takeTemplateLabels,
+} from './job-rules.ts';
 import { type JobSpec, jobSpec } from './job-spec.ts';
+import { checkJobStatus } from './job-status-rules.ts';
 
 export interface JobCondition {
   readonly type: string;
@@ -24,8 +33,8 @@ const jobCondition: Message<JobCondition> = message({
   name: 'batch.v1.JobCondition',
   description: 'One observation about a Job.',
   fields: {
-    type: required(text(1, 'What is observed: Complete, Failed, Suspended, SuccessCriteriaMet, FailureTarget.')),
-    status: required(text(2, 'Whether it is so.', { values: ['False', 'True', 'Unknown'] })),
+    type: filled(text(1, 'What is observed: Complete, Failed, Suspended, SuccessCriteriaMet, FailureTarget.')),
+    status: filled(text(2, 'Whether it is so: True, False or Unknown.')),
     lastProbeTime: time(3, 'When it was last looked at.'),
     lastTransitionTime: time(4, 'When status last changed.'),
     reason: text(5, 'Why, as one word.'),
@@ -96,6 +105,7 @@ const jobMessage: Message<Job> = message({
     spec: filled(nested(2, 'What is to be done.', jobSpec)),
     status: nested(3, 'How far it is.', jobStatus, { default: {} }),
   },
+  check: checkJobSelector,
 });
 
 export const job: Kind<Job> = kind({
@@ -111,12 +121,18 @@ export const job: Kind<Job> = kind({
   verbs: allVerbs,
   subresources: [statusSubresource],
   nameFault: checkDnsSubdomain,
+  fill: fillJob,
   prepareForCreate: (object) => {
     object.status = {};
     generateJobSelector(object);
+    takeTemplateLabels(object);
   },
+  prepareForUpdate: takeTemplateLabels,
   specChanged: specDiffers,
+  checkCreate: checkIndexedJobName,
   checkUpdate: checkJobUpdate,
+  checkClientStatus: checkJobStatus,
+  warnOfCreate: warnOfPodNames,
   columns: [
     nameColumn,
     textColumn('Status', 'How far it is.', jobState),

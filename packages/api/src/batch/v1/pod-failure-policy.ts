@@ -3,6 +3,8 @@ import { filled, required } from '../../schema/field.ts';
 import { integers, list, nested, text } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
+import { qualifiedName } from '../../schema/text-formats.ts';
+import type { JobSpec } from './job-spec.ts';
 
 export interface PodFailurePolicyOnExitCodesRequirement {
   readonly containerName?: string;
@@ -16,7 +18,7 @@ const podFailurePolicyOnExitCodesRequirement: Message<PodFailurePolicyOnExitCode
   fields: {
     containerName: text(1, 'Only of this container.', { keepZero: true }),
     operator: required(text(2, 'Whether the code is one of them.', { values: ['In', 'NotIn'] })),
-    values: required(integers(3, 'The codes.', { listType: 'set' })),
+    values: required(integers(3, 'The codes.', { listType: 'set', itemsMax: 255 })),
   },
 });
 
@@ -29,8 +31,11 @@ const podFailurePolicyOnPodConditionsPattern: Message<PodFailurePolicyOnPodCondi
   name: 'batch.v1.PodFailurePolicyOnPodConditionsPattern',
   description: 'A condition of a pod.',
   fields: {
-    type: required(text(1, 'What is observed.')),
+    type: required(text(1, 'What is observed.', { format: qualifiedName })),
     status: filled(text(2, 'Whether it is so.', { default: 'True', values: ['False', 'True', 'Unknown'] })),
+  },
+  fill(pattern) {
+    if (pattern.status === '') pattern.status = 'True';
   },
 });
 
@@ -48,12 +53,10 @@ const podFailurePolicyRule: Message<PodFailurePolicyRule> = message({
       text(1, 'Ignore, Count, FailIndex or FailJob.', { values: ['Count', 'FailIndex', 'FailJob', 'Ignore'] }),
     ),
     onExitCodes: nested(2, 'Failures with these exit codes.', podFailurePolicyOnExitCodesRequirement),
-    onPodConditions: list(
-      3,
-      'Failures of pods with one of these conditions.',
-      podFailurePolicyOnPodConditionsPattern,
-      atomicList,
-    ),
+    onPodConditions: list(3, 'Failures of pods with one of these conditions.', podFailurePolicyOnPodConditionsPattern, {
+      ...atomicList,
+      itemsMax: 20,
+    }),
   },
   check: checkFailureRule,
 });
@@ -66,7 +69,7 @@ export const podFailurePolicy: Message<PodFailurePolicy> = message({
   name: 'batch.v1.PodFailurePolicy',
   description: 'What follows from failures, by their kind; the first rule that fits counts.',
   fields: {
-    rules: required(list(1, 'The rules.', podFailurePolicyRule, { ...atomicList, itemsMax: 20 })),
+    rules: filled(list(1, 'The rules.', podFailurePolicyRule, { ...atomicList, itemsMax: 20 })),
   },
 });
 
@@ -75,6 +78,35 @@ function checkFailureRule({ onExitCodes, onPodConditions = [] }: PodFailurePolic
     faults.invalid('', '', 'specifying both OnExitCodes and OnPodConditions is not supported');
   else if (onExitCodes === undefined && onPodConditions.length === 0)
     faults.invalid('', '', 'specifying one of OnExitCodes and OnPodConditions is required');
-  if (onExitCodes?.operator === 'In' && onExitCodes.values.includes(0))
-    faults.invalid('onExitCodes.values', 0, 'must not be 0 for the In operator');
+  const { operator, values = [] } = onExitCodes ?? {};
+  if (operator === 'In' && values.includes(0))
+    faults.invalid(`onExitCodes.values[${values.indexOf(0)}]`, 0, 'must not be 0 for the In operator');
+  if (values.some((value, index) => value < (values[index - 1] ?? value)))
+    faults.invalid('onExitCodes.values', values, 'must be ordered');
+}
+
+/** The rules that relate the policy to the rest of the Job. */
+export function checkPodFailurePolicy(spec: JobSpec, faults: FaultList): void {
+  if (spec.podFailurePolicy === undefined) return;
+  const { restartPolicy, containers = [], initContainers = [] } = spec.template.spec ?? {};
+  if (restartPolicy !== 'Never')
+    faults.invalid(
+      'template.spec.restartPolicy',
+      restartPolicy,
+      'only "Never" is supported when podFailurePolicy is specified',
+    );
+  if (spec.podReplacementPolicy === 'TerminatingOrFailed')
+    faults.unsupported('podReplacementPolicy', spec.podReplacementPolicy, ['Failed']);
+  const names = new Set([...containers, ...initContainers].map(({ name }) => name));
+  for (const [index, { action, onExitCodes }] of spec.podFailurePolicy.rules.entries()) {
+    const [rule, name] = [`podFailurePolicy.rules[${index}]`, onExitCodes?.containerName];
+    if (action === 'FailIndex' && spec.backoffLimitPerIndex === undefined)
+      faults.invalid(`${rule}.action`, action, 'requires backoffLimitPerIndex');
+    if (name !== undefined && !names.has(name))
+      faults.invalid(
+        `${rule}.onExitCodes.containerName`,
+        name,
+        'must name a container or init container of the pod template',
+      );
+  }
 }

@@ -1,7 +1,10 @@
+import type { FaultList } from '../../errors/fault-list.ts';
 import { required } from '../../schema/field.ts';
 import { int32, list, text } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
+import { parseIndexRanges } from './job-indexes.ts';
+import type { JobSpec } from './job-spec.ts';
 
 export interface SuccessPolicyRule {
   readonly succeededIndexes?: string;
@@ -12,8 +15,8 @@ const successPolicyRule: Message<SuccessPolicyRule> = message({
   name: 'batch.v1.SuccessPolicyRule',
   description: 'Successes that are enough.',
   fields: {
-    succeededIndexes: text(1, 'These indexes, e.g. 0-2,5.', { keepZero: true }),
-    succeededCount: int32(2, 'So many of them.', { keepZero: true, min: 1 }),
+    succeededIndexes: text(1, 'These indexes, e.g. 0-2,5.', { keepZero: true, bytesMax: 65_536 }),
+    succeededCount: int32(2, 'So many of them.', { keepZero: true, min: 0 }),
   },
 });
 
@@ -28,3 +31,22 @@ export const successPolicy: Message<SuccessPolicy> = message({
     rules: required(list(1, 'Any of them is enough.', successPolicyRule, { ...atomicList, itemsMax: 20 })),
   },
 });
+
+/** The rules must be reachable with the completions of the Job. */
+export function checkSuccessPolicy({ successPolicy: policy, completions }: JobSpec, faults: FaultList): void {
+  if (completions === undefined) return;
+  for (const [index, { succeededIndexes, succeededCount }] of (policy?.rules ?? []).entries())
+    faults.within(`successPolicy.rules[${index}]`, () => {
+      if (succeededIndexes === undefined && succeededCount === undefined)
+        faults.required('', 'at least one of succeededCount or succeededIndexes must be specified');
+      const ranges = parseIndexRanges(succeededIndexes ?? '', completions);
+      if (typeof ranges === 'string') faults.invalid('succeededIndexes', succeededIndexes, ranges);
+      const listed = typeof ranges === 'string' ? 0 : ranges.reduce((sum, [first, last]) => sum + last - first + 1, 0);
+      const [most, what] =
+        succeededIndexes === undefined
+          ? [completions, 'completions']
+          : [listed, 'the number of valid succeededIndexes'];
+      if (succeededCount !== undefined && succeededCount > most)
+        faults.invalid('succeededCount', succeededCount, `must be less than or equal to ${most} (${what})`);
+    });
+}

@@ -1,6 +1,6 @@
 import type { FaultList } from '../../errors/fault-list.ts';
 import { checkDnsLabel, checkDnsSubdomain, checkLabelValue, checkQualifiedName } from '../../text/name-format.ts';
-import type { NodeSelectorRequirement, NodeSelectorTerm } from './node-affinity.ts';
+import type { NodeSelector, NodeSelectorRequirement, NodeSelectorTerm } from './node-affinity.ts';
 import type { PodAffinityTerm } from './pod-affinity.ts';
 import type { TopologySpreadConstraint } from './topology-spread.ts';
 
@@ -35,11 +35,20 @@ function checkLabelRequirement({ key, operator, values = [] }: NodeSelectorRequi
       break;
   }
   checkKey('key', key, faults);
-  if (operator === 'Gt' || operator === 'Lt') return;
-  values.forEach((value, index) => {
-    const fault = checkLabelValue(value);
-    if (fault !== undefined) faults.invalid(`values[${index}]`, value, fault);
-  });
+}
+
+/** In a required term, a value that no label can have is a mistake. A preferred term is merely never met. */
+export function checkNodeSelector({ nodeSelectorTerms }: NodeSelector, faults: FaultList): void {
+  for (const [term, { matchExpressions = [] }] of nodeSelectorTerms.entries())
+    for (const [at, { operator, values = [] }] of matchExpressions.entries()) {
+      if (operator === 'Gt' || operator === 'Lt') continue;
+      for (const [index, value] of values.entries())
+        faults.invalidIf(
+          `nodeSelectorTerms[${term}].matchExpressions[${at}].values[${index}]`,
+          value,
+          checkLabelValue(value),
+        );
+    }
 }
 
 function checkFieldRequirement({ key, operator, values = [] }: NodeSelectorRequirement, faults: FaultList): void {
@@ -62,12 +71,21 @@ export function checkPodAffinityTerm(term: PodAffinityTerm, faults: FaultList): 
   });
   checkLabelKeys('matchLabelKeys', term.matchLabelKeys, term.labelSelector, faults);
   checkLabelKeys('mismatchLabelKeys', term.mismatchLabelKeys, term.labelSelector, faults);
+  for (const [index, key] of (term.matchLabelKeys ?? []).entries()) {
+    if (term.mismatchLabelKeys?.includes(key) === true)
+      faults.invalid(`matchLabelKeys[${index}]`, key, 'exists in both matchLabelKeys and mismatchLabelKeys');
+    // One requirement with the key is the one that the server has added.
+    const { matchLabels = {}, matchExpressions = [] } = term.labelSelector ?? {};
+    const added = matchExpressions.filter((requirement) => requirement.key === key).length;
+    if (added > 0 && added + Number(Object.hasOwn(matchLabels, key)) > 1)
+      faults.invalid(`[${index}]`, key, 'exists in both matchLabelKeys and labelSelector');
+  }
 }
 
 export function checkTopologySpreadConstraint(constraint: TopologySpreadConstraint, faults: FaultList): void {
   const { maxSkew, minDomains, whenUnsatisfiable } = constraint;
   if (maxSkew !== undefined && maxSkew <= 0) faults.invalid('maxSkew', maxSkew, 'must be greater than zero');
-  checkKey('topologyKey', constraint.topologyKey, faults);
+
   if (minDomains !== undefined) {
     if (minDomains <= 0) faults.invalid('minDomains', minDomains, 'must be greater than zero');
     if (whenUnsatisfiable !== 'DoNotSchedule') {
@@ -76,6 +94,9 @@ export function checkTopologySpreadConstraint(constraint: TopologySpreadConstrai
     }
   }
   checkLabelKeys('matchLabelKeys', constraint.matchLabelKeys, constraint.labelSelector, faults);
+  for (const [index, key] of (constraint.matchLabelKeys ?? []).entries())
+    if (Object.hasOwn(constraint.labelSelector?.matchLabels ?? {}, key))
+      faults.invalid(`matchLabelKeys[${index}]`, key, 'exists in both matchLabelKeys and labelSelector');
 }
 
 function checkLabelKeys(
@@ -87,7 +108,7 @@ function checkLabelKeys(
   if (keys === undefined || keys.length === 0) return;
   if (selector === undefined) faults.forbidden(field, 'must not be specified when labelSelector is not set');
   keys.forEach((key, index) => {
-    checkKey(`${field}[${index}]`, key, faults);
+    faults.invalidIf(`${field}[${index}]`, key, checkQualifiedName(key));
   });
 }
 

@@ -1,4 +1,5 @@
 import type { FaultList } from '../../errors/fault-list.ts';
+import { checkDnsSubdomain } from '../../text/name-format.ts';
 import type { PersistentVolumeClaimSpec, TypedObjectReference } from './volume-claim.ts';
 
 /** A claim says in either of two fields what it is filled from; provisioners read the one, populators the other. */
@@ -10,6 +11,14 @@ export function withBothSources(spec: PersistentVolumeClaimSpec): PersistentVolu
   return dataSource === undefined && namespace === '' ? { ...spec, dataSource: local } : spec;
 }
 
+/** Before there was `dataSourceRef`, Kubernetes ignored a `dataSource` that is neither a claim nor a snapshot. It still does. */
+export function withoutUnknownSource(spec: PersistentVolumeClaimSpec): PersistentVolumeClaimSpec {
+  const { dataSource, ...rest } = spec;
+  if (dataSource === undefined || spec.dataSourceRef !== undefined) return spec;
+  const type = `${dataSource.apiGroup ?? ''}/${dataSource.kind}`;
+  return type === '/PersistentVolumeClaim' || type === 'snapshot.storage.k8s.io/VolumeSnapshot' ? spec : rest;
+}
+
 export function checkClaimSource({ dataSource, dataSourceRef }: PersistentVolumeClaimSpec, faults: FaultList): void {
   for (const [field, source] of Object.entries({ dataSource, dataSourceRef })) {
     if (source !== undefined && (source.apiGroup ?? '') === '' && source.kind !== 'PersistentVolumeClaim')
@@ -18,12 +27,14 @@ export function checkClaimSource({ dataSource, dataSourceRef }: PersistentVolume
         source.kind,
         "must be 'PersistentVolumeClaim' when referencing the default apiGroup",
       );
+    const group = source?.apiGroup ?? '';
+    if (group !== '') faults.invalidIf(`spec.${field}.apiGroup`, group, checkDnsSubdomain(group));
   }
   if (dataSource === undefined || dataSourceRef === undefined) return;
   if ((dataSourceRef.namespace ?? '') !== '')
-    faults.invalid('spec.dataSource', dataSource, 'may not be specified when dataSourceRef.namespace is specified');
+    faults.invalid('spec', dataSource, 'dataSource may not be specified when dataSourceRef.namespace is specified');
   else if (identityOf(dataSource) !== identityOf(dataSourceRef))
-    faults.invalid('spec.dataSource', dataSource, 'must match dataSourceRef');
+    faults.invalid('spec', dataSource, 'dataSource must match dataSourceRef');
 }
 
 function identityOf({ apiGroup = '', kind, name }: TypedObjectReference): string {

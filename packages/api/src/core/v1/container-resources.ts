@@ -3,7 +3,7 @@ import { list, quantityMap, text } from '../../schema/field-builder.ts';
 import { notServed } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { warnOfResources } from './pod-warnings.ts';
-import { checkResources, roundResources } from './resource-validation.ts';
+import { checkResources } from './resource-validation.ts';
 
 export interface ResourceClaim {
   readonly name: string;
@@ -37,7 +37,7 @@ export const resourceRequirements: Message<ResourceRequirements> = message({
       refused: notServed('resource claims'),
     }),
   },
-  fill: roundResources,
+
   check: checkResources,
   warn: warnOfResources,
 });

@@ -171,7 +171,7 @@ export const containerStatus: Message<ContainerStatus> = message({
     state: nested(2, 'What it is doing.', containerState, { default: {} }),
     lastState: nested(3, 'How the run before ended.', containerState, { default: {} }),
     ready: filled(flag(4, 'Whether its readiness probe says yes (or there is none and it runs).')),
-    restartCount: filled(int32(5, 'How often it was restarted.', { min: 0 })),
+    restartCount: filled(int32(5, 'How often it was restarted.')),
     image: filled(text(6, 'The image as named in the pod or by the engine.')),
     imageID: filled(text(7, "The image's digest or id.")),
     containerID: text(8, "The engine's id, e.g. docker://...."),

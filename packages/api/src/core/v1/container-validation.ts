@@ -1,27 +1,19 @@
 import type { FaultList } from '../../errors/fault-list.ts';
-import { checkIpAddress } from '../../text/ip-address.ts';
 import type { Container, ContainerPort } from './container.ts';
 
 /** Rules within one container; those that need the pod are in pod-spec-validation.ts. */
 export function checkContainer(container: Container, faults: FaultList): void {
-  checkImage(container.image, faults);
+  if (container.image === undefined) faults.required('image');
   checkPorts(container.ports ?? [], faults);
   checkProbeUse(container, faults);
   checkPropagation(container, faults);
 }
 
-function checkImage(image: string | undefined, faults: FaultList): void {
-  if (image === undefined || image === '') faults.required('image');
-  else if (image !== image.trim()) faults.invalid('image', image, 'must not have leading or trailing whitespace');
-}
-
 function checkPorts(ports: readonly ContainerPort[], faults: FaultList): void {
   const names = new Set<string>();
-  ports.forEach(({ name, hostIP }, index) => {
+  ports.forEach(({ name }, index) => {
     if (name !== undefined && names.has(name)) faults.duplicate(`ports[${index}].name`, name);
     if (name !== undefined) names.add(name);
-    const fault = hostIP === undefined ? undefined : checkIpAddress(hostIP);
-    if (fault !== undefined) faults.invalid(`ports[${index}].hostIP`, hostIP, fault);
   });
 }
 

@@ -2,7 +2,7 @@ import { required } from '../../schema/field.ts';
 import { flag, int32, list, nested, text, texts } from '../../schema/field-builder.ts';
 import { atomicList, mergedBy } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
-import { dnsLabel, portName } from '../../schema/text-formats.ts';
+import { dnsLabel, ipAddress, portName } from '../../schema/text-formats.ts';
 import { fillContainer } from './container-defaults.ts';
 import { type Lifecycle, lifecycle } from './container-lifecycle.ts';
 import { type Probe, probe } from './container-probe.ts';
@@ -35,7 +35,7 @@ const containerPort: Message<ContainerPort> = message({
     hostPort: int32(2, 'Port of the node that leads to this one.', { min: 1, max: 65535 }),
     containerPort: required(int32(3, "The port, on the pod's address.", { min: 1, max: 65535 })),
     protocol: text(4, 'Transport protocol.', { default: 'TCP', values: ['SCTP', 'TCP', 'UDP'] }),
-    hostIP: text(5, 'Address of the node to bind hostPort to; empty means all.'),
+    hostIP: text(5, 'Address of the node to bind hostPort to; empty means all.', { format: ipAddress }),
   },
 });
 

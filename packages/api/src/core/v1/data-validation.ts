@@ -1,5 +1,5 @@
 import type { FaultList } from '../../errors/fault-list.ts';
-import { base64Length } from '../../schema/base64.ts';
+import { base64Length, canonicalBase64 } from '../../schema/base64.ts';
 import { deepEqual } from '../../schema/deep-equal.ts';
 import { utf8Length } from '../../schema/field-validation.ts';
 import { checkDataKey } from '../../text/name-format.ts';
@@ -35,4 +35,10 @@ export function checkImmutableData<T extends { readonly immutable?: boolean }>(
   for (const field of fields) {
     if (!deepEqual(next[field], old[field])) faults.forbidden(field, 'field is immutable when `immutable` is set');
   }
+}
+
+/** Earlier versions stored base64 as it was sent. Unchanged bytes keep that text, or workloads that follow the data would restart. */
+export function keepSpelling(data: Record<string, string> | undefined, old: Data): void {
+  for (const [key, stored] of Object.entries(old ?? {}))
+    if (data !== undefined && data[key] !== stored && data[key] === canonicalBase64(stored)) data[key] = stored;
 }

@@ -55,7 +55,7 @@ export function checkFieldPath(
   }
   const key = parts[2] ?? '';
   const fault = checkQualifiedName(parts[1] === 'metadata.annotations' ? key.toLowerCase() : key);
-  if (fault !== undefined) faults.invalid(`${field}.fieldPath`, fieldPath, fault);
+  faults.invalidIf(field, fieldPath, fault);
 }
 
 /** In volumes the container must be named: there is none that the file belongs to. */

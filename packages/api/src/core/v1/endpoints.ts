@@ -5,7 +5,7 @@ import { required } from '../../schema/field.ts';
 import { int32, list, nested, text } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
-import { dnsLabel, ipAddress, qualifiedName } from '../../schema/text-formats.ts';
+import { dnsLabel, dnsSubdomain, ipAddress, qualifiedName } from '../../schema/text-formats.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { checkEndpointSubset } from './endpoints-validation.ts';
 import { type ObjectReference, objectReference } from './object-reference.ts';
@@ -25,7 +25,7 @@ const endpointAddress: Message<EndpointAddress> = message({
     ip: required(text(1, 'The address.', { format: ipAddress })),
     targetRef: nested(2, 'The pod that has it.', objectReference),
     hostname: text(3, 'Host name of the pod.', { format: dnsLabel }),
-    nodeName: text(4, 'Node of the pod.', { keepZero: true }),
+    nodeName: text(4, 'Node of the pod.', { keepZero: true, format: dnsSubdomain }),
   },
 });
 

@@ -2,7 +2,7 @@ import type { FaultList } from '../../errors/fault-list.ts';
 import { checkEnvironmentName } from '../../text/name-format.ts';
 import { checkFieldPath, checkResourceField, environmentFieldPaths } from './downward-fields.ts';
 import type { EnvFromSource, EnvVar, EnvVarSource } from './environment.ts';
-import { checkKeyReference, checkReference } from './reference-validation.ts';
+import { checkKeyReference, checkNamedSource } from './reference-validation.ts';
 
 export function checkEnvVar(variable: EnvVar, faults: FaultList): void {
   const nameFault = variable.name === undefined ? undefined : checkEnvironmentName(variable.name);
@@ -39,6 +39,6 @@ export function checkEnvFromSource(source: EnvFromSource, faults: FaultList): vo
   if (configMapRef !== undefined && secretRef !== undefined) {
     faults.invalid('', '', 'may not have more than one field specified at a time');
   }
-  if (configMapRef !== undefined) checkReference('configMapRef', configMapRef, faults);
-  if (secretRef !== undefined) checkReference('secretRef', secretRef, faults);
+  if (configMapRef !== undefined) checkNamedSource('configMapRef', configMapRef, faults);
+  if (secretRef !== undefined) checkNamedSource('secretRef', secretRef, faults);
 }

@@ -18,6 +18,10 @@ export const objectFieldSelector: Message<ObjectFieldSelector> = message({
     apiVersion: text(1, 'Version in which the path is written.', { default: 'v1' }),
     fieldPath: required(text(2, "Path of the field, e.g. metadata.name, metadata.labels['app'], status.podIP.")),
   },
+  fill(selector) {
+    // Agents know only the present name of this field.
+    if (selector.fieldPath === 'spec.host') selector.fieldPath = 'spec.nodeName';
+  },
 });
 
 export interface ResourceFieldSelector {

@@ -1,6 +1,8 @@
 import { embedded, text } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { type Container, container } from './container.ts';
+import { fillContainer } from './container-defaults.ts';
+import { checkContainer } from './container-validation.ts';
 
 export interface EphemeralContainer extends Container {
   readonly targetContainerName?: string;
@@ -13,4 +15,6 @@ export const ephemeralContainer: Message<EphemeralContainer> = message({
     ...embedded(1, container),
     targetContainerName: text(2, 'The container whose processes it sees.'),
   },
+  fill: fillContainer,
+  check: checkContainer,
 });

@@ -1,14 +1,32 @@
 import type { FaultList } from '../../errors/fault-list.ts';
+import { utf8Length } from '../../schema/field-validation.ts';
+import { checkQualifiedName } from '../../text/name-format.ts';
 import type { Event } from './event.ts';
 
-/** An event lives in the namespace of what it is about; those about cluster-scoped objects live in `default`. */
-export function checkEvent({ metadata, involvedObject, type }: Event, faults: FaultList): void {
-  if (involvedObject === undefined) return;
-  const about = involvedObject.namespace ?? '';
-  const lives = metadata.namespace ?? '';
-  const fits = about === lives || (about === '' && lives === 'default');
+/**
+ * An event lives in the namespace of what it is about; those about cluster-scoped objects live in `default`. An event with
+ * `eventTime` is one of `events.k8s.io`: it may live anywhere, and must say more.
+ */
+export function checkEvent(event: Event, faults: FaultList): void {
+  const [about, lives] = [event.involvedObject.namespace ?? '', event.metadata.namespace ?? ''];
+  const isTimed = event.eventTime !== undefined;
+  const fits =
+    about === ''
+      ? lives === '' || lives === 'default' || (isTimed && lives === 'kube-system')
+      : isTimed || about === lives;
   if (!fits) faults.invalid('involvedObject.namespace', about, 'does not match event.namespace');
-  if (type !== undefined && type !== 'Normal' && type !== 'Warning') {
-    faults.invalid('type', type, 'has invalid value');
+  if (!isTimed) return;
+  const { reportingComponent = '' } = event;
+  if (reportingComponent === '') faults.required('reportingComponent');
+  else faults.invalidIf('reportingComponent', reportingComponent, checkQualifiedName(reportingComponent));
+  for (const [field, bytesMax] of [
+    ['reportingInstance', 128],
+    ['action', 128],
+    ['reason', 128],
+    ['message', 1024],
+  ] as const) {
+    const value = event[field] ?? '';
+    if (value === '' && field !== 'message') faults.required(field);
+    if (utf8Length(value) > bytesMax) faults.tooLong(field, bytesMax);
   }
 }

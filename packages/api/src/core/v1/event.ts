@@ -3,7 +3,7 @@ import { allVerbs, type Kind, kind } from '../../kind/kind.ts';
 import { required } from '../../schema/field.ts';
 import { int32, microTime, nested, text, time } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
-import { checkDnsSubdomain } from '../../text/name-format.ts';
+import { checkPathSegment } from '../../text/name-format.ts';
 import { eventColumns } from './event-columns.ts';
 import { checkEvent } from './event-validation.ts';
 import { type ObjectReference, objectReference } from './object-reference.ts';
@@ -31,7 +31,7 @@ const eventSeries: Message<EventSeries> = message({
   name: 'core.v1.EventSeries',
   description: 'How often an event came back.',
   fields: {
-    count: int32(1, 'How often.', { min: 0 }),
+    count: int32(1, 'How often.'),
     lastObservedTime: microTime(2, 'When last.'),
   },
 });
@@ -59,8 +59,8 @@ const eventMessage: Message<Event> = message({
   fields: {
     ...apiObjectFields,
     involvedObject: required(nested(2, 'The object.', objectReference)),
-    reason: text(3, 'What happened, as one word.', { bytesMax: 128 }),
-    message: text(4, 'What happened, in a sentence.', { bytesMax: 1024 }),
+    reason: text(3, 'What happened, as one word.'),
+    message: text(4, 'What happened, in a sentence.'),
     source: nested(5, 'Who reports it.', eventSource, { default: {} }),
     firstTimestamp: time(6, 'When it was first seen.'),
     lastTimestamp: time(7, 'When it was last seen.'),
@@ -71,7 +71,7 @@ const eventMessage: Message<Event> = message({
     action: text(12, 'What was done.'),
     related: nested(13, 'Another object that has to do with it.', objectReference),
     reportingComponent: text(14, 'Name of the reporting controller.', { keepZero: true, default: '' }),
-    reportingInstance: text(15, 'Name of its instance.', { keepZero: true, default: '', bytesMax: 128 }),
+    reportingInstance: text(15, 'Name of its instance.', { keepZero: true, default: '' }),
   },
   check: checkEvent,
 });
@@ -89,7 +89,7 @@ export const event: Kind<Event> = kind({
   verbs: allVerbs,
   subresources: [],
   createdByUpdate: true,
-  nameFault: checkDnsSubdomain,
+  nameFault: checkPathSegment,
   columns: eventColumns,
   selectableFields: {
     'involvedObject.kind': ({ involvedObject }) => involvedObject.kind,

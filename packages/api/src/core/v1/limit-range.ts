@@ -2,12 +2,14 @@ import type { FaultList } from '../../errors/fault-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind } from '../../kind/kind.ts';
 import { createdColumn, nameColumn } from '../../kind/table-column.ts';
-import { compareQuantities, parseQuantity } from '../../quantity/quantity.ts';
-import { required } from '../../schema/field.ts';
+import { parseQuantity } from '../../quantity/quantity.ts';
+import { filled, required } from '../../schema/field.ts';
 import { list, nested, quantityMap, text } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
 import { type Draft, type Message, message } from '../../schema/message.ts';
-import { checkDnsSubdomain } from '../../text/name-format.ts';
+import { checkDnsSubdomain, checkQualifiedName } from '../../text/name-format.ts';
+import { quotaNameFault } from './quota-rules.ts';
+import { isExtended, resourceNameFault } from './resource-validation.ts';
 
 export interface LimitRangeItem {
   readonly type: string;
@@ -40,7 +42,7 @@ const limitRangeSpec: Message<LimitRangeSpec> = message({
   name: 'core.v1.LimitRangeSpec',
   description: 'Bounds for the objects of a namespace.',
   fields: {
-    limits: required(list(1, 'One entry for each type.', limitRangeItem, atomicList)),
+    limits: filled(list(1, 'One entry for each type.', limitRangeItem, { ...atomicList, unique: 'type' })),
   },
 });
 
@@ -63,16 +65,70 @@ function fillDefaults(item: Draft<LimitRangeItem>): void {
   item.defaultRequest = { ...item.min, ...item.default, ...item.defaultRequest };
 }
 
-function checkLimits({ max = {}, min = {}, type, ...rest }: LimitRangeItem, faults: FaultList): void {
-  for (const [name, least] of Object.entries(min)) {
-    const most = max[name];
-    if (most !== undefined && compareQuantities(parseQuantity(least), parseQuantity(most)) > 0)
-      faults.invalid(`min[${name}]`, least, `min value ${least} is greater than max value ${most}`);
+const bounds = ['min', 'max', 'default', 'defaultRequest', 'maxLimitRequestRatio'] as const;
+/** Pairs in ascending order, and which of the two is reported when they are not. */
+const orders = [
+  ['min', 'max', 'min'],
+  ['min', 'defaultRequest', 'defaultRequest'],
+  ['defaultRequest', 'max', 'defaultRequest'],
+  ['defaultRequest', 'default', 'defaultRequest'],
+  ['min', 'default', 'default'],
+  ['default', 'max', 'default'],
+] as const;
+
+function checkLimits(item: LimitRangeItem, faults: FaultList): void {
+  const { type, min, max } = item;
+  const isOfPods = type === 'Pod' || type === 'Container';
+  if (!isOfPods && type !== 'PersistentVolumeClaim')
+    faults.invalidIf(
+      'type',
+      type,
+      type.includes('/')
+        ? checkQualifiedName(type)
+        : 'must be Container, Pod, PersistentVolumeClaim, or a name with a domain',
+    );
+  if (type === 'PersistentVolumeClaim' && (min?.['storage'] ?? max?.['storage']) === undefined)
+    faults.required('limits', 'either minimum or maximum storage value is required');
+  const names = new Set<string>();
+  for (const field of bounds) {
+    const own = Object.keys(item[field] ?? {});
+    if (type === 'Pod' && field.startsWith('default') && own.length > 0)
+      faults.forbidden(field, "may not be specified when `type` is 'Pod'");
+    for (const name of own) {
+      faults.invalidIf(
+        `${field}[${name}]`,
+        name,
+        isOfPods ? resourceNameFault(name) : name === 'storage' ? undefined : quotaNameFault(name),
+      );
+      names.add(name);
+    }
   }
-  if (type === 'Pod')
-    for (const field of ['default', 'defaultRequest'] as const)
-      if (Object.keys(rest[field] ?? {}).length > 0)
-        faults.forbidden(field, "may not be specified when `type` is 'Pod'");
+  for (const name of names) checkAmounts(item, name, faults);
+}
+
+function checkAmounts(item: LimitRangeItem, name: string, faults: FaultList): void {
+  const textOf = (field: (typeof bounds)[number]): string | undefined => item[field]?.[name];
+  const nanosOf = (field: (typeof bounds)[number]): number => {
+    const amount = textOf(field);
+    return amount === undefined ? Number.NaN : Number(parseQuantity(amount).nanos);
+  };
+  for (const [low, high, field] of orders)
+    if (nanosOf(low) > nanosOf(high))
+      faults.invalid(
+        `${field}[${name}]`,
+        textOf(field),
+        `${low} value ${textOf(low)} is greater than ${high} value ${textOf(high)}`,
+      );
+  const [ratio, field] = [nanosOf('maxLimitRequestRatio') / 1e9, `maxLimitRequestRatio[${name}]`];
+  if (ratio < 1) faults.invalid(field, textOf('maxLimitRequestRatio'), 'must be at least 1');
+  if (ratio > nanosOf('max') / nanosOf('min'))
+    faults.invalid(field, textOf('maxLimitRequestRatio'), 'must not be greater than max divided by min');
+  if (isExtended(name) && nanosOf('defaultRequest') < nanosOf('default'))
+    faults.invalid(
+      `defaultRequest[${name}]`,
+      textOf('defaultRequest'),
+      `must equal the default ${textOf('default')}: this resource cannot be overcommitted`,
+    );
 }
 
 export const limitRange: Kind<LimitRange> = kind({
@@ -89,6 +145,10 @@ export const limitRange: Kind<LimitRange> = kind({
   createdByUpdate: true,
   subresources: [],
   nameFault: checkDnsSubdomain,
+  prepareForCreate: ({ metadata }) => {
+    // Kubernetes names one without a name itself.
+    if (metadata.uid !== undefined) metadata.name ??= metadata.uid;
+  },
   fill: ({ spec }) => {
     for (const item of spec?.limits ?? []) if (item.type === 'Container') fillDefaults(item);
   },

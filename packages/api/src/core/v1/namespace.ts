@@ -2,11 +2,11 @@ import type { FaultList } from '../../errors/fault-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
-import { filled, required } from '../../schema/field.ts';
+import { checkFinalizerDomains } from '../../meta/v1/object-meta-validation.ts';
+import { filled } from '../../schema/field.ts';
 import { list, nested, text, texts, time } from '../../schema/field-builder.ts';
 import { atomicList, mergedBy } from '../../schema/field-facts.ts';
-import type { Draft } from '../../schema/message.ts';
-import { type Message, message } from '../../schema/message.ts';
+import { type Draft, type Message, message } from '../../schema/message.ts';
 import { qualifiedName } from '../../schema/text-formats.ts';
 import { checkDnsLabel } from '../../text/name-format.ts';
 
@@ -22,8 +22,8 @@ const namespaceCondition: Message<NamespaceCondition> = message({
   name: 'core.v1.NamespaceCondition',
   description: 'What holds up a deletion.',
   fields: {
-    type: required(text(1, 'What is observed.')),
-    status: required(text(2, 'Whether it is so.', { values: ['False', 'True', 'Unknown'] })),
+    type: filled(text(1, 'What is observed.')),
+    status: filled(text(2, 'Whether it is so: True, False or Unknown.')),
     lastTransitionTime: time(4, 'When status last changed.'),
     reason: text(5, 'Why, as one word.'),
     message: text(6, 'Why, in a sentence.'),
@@ -43,6 +43,7 @@ const namespaceSpec: Message<NamespaceSpec> = message({
       each: { format: qualifiedName },
     }),
   },
+  check: ({ finalizers }, faults) => checkFinalizerDomains(finalizers, faults),
 });
 
 export interface NamespaceStatus {

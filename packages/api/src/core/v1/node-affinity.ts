@@ -2,7 +2,8 @@ import { required } from '../../schema/field.ts';
 import { int32, list, nested, text, texts } from '../../schema/field-builder.ts';
 import { atomicList, schedulingWeight } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
-import { checkNodeSelectorTerm } from './affinity-validation.ts';
+import { checkNodeSelector, checkNodeSelectorTerm } from './affinity-validation.ts';
+import { warnOfNodeSelectorTerm } from './pod-warnings.ts';
 
 export interface NodeSelectorRequirement {
   readonly key: string;
@@ -36,6 +37,7 @@ const nodeSelectorTerm: Message<NodeSelectorTerm> = message({
     matchFields: list(2, 'Conditions on fields; metadata.name is the only one.', nodeSelectorRequirement, atomicList),
   },
   check: checkNodeSelectorTerm,
+  warn: warnOfNodeSelectorTerm,
 });
 
 export interface NodeSelector {
@@ -49,6 +51,7 @@ export const nodeSelector: Message<NodeSelector> = message({
   fields: {
     nodeSelectorTerms: required(list(1, 'The terms.', nodeSelectorTerm, atomicList)),
   },
+  check: checkNodeSelector,
 });
 
 export interface PreferredSchedulingTerm {

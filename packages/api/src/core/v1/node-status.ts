@@ -18,8 +18,8 @@ const nodeCondition: Message<NodeCondition> = message({
   name: 'core.v1.NodeCondition',
   description: 'One observation about a node.',
   fields: {
-    type: required(text(1, 'What is observed: Ready, MemoryPressure, DiskPressure, PIDPressure, NetworkUnavailable.')),
-    status: required(text(2, 'Whether it is so.', { values: ['False', 'True', 'Unknown'] })),
+    type: filled(text(1, 'What is observed: Ready, MemoryPressure, DiskPressure, PIDPressure, NetworkUnavailable.')),
+    status: filled(text(2, 'Whether it is so: True, False or Unknown.')),
     lastHeartbeatTime: time(3, 'When it was last confirmed.'),
     lastTransitionTime: time(4, 'When status last changed.'),
     reason: text(5, 'Why, as one word.'),
@@ -36,8 +36,8 @@ const nodeAddress: Message<NodeAddress> = message({
   name: 'core.v1.NodeAddress',
   description: 'An address of a node.',
   fields: {
-    type: required(text(1, 'What kind of address: Hostname, InternalIP, ExternalIP, InternalDNS or ExternalDNS.')),
-    address: required(text(2, 'The address.')),
+    type: filled(text(1, 'What kind of address: Hostname, InternalIP, ExternalIP, InternalDNS or ExternalDNS.')),
+    address: filled(text(2, 'The address.')),
   },
 });
 
@@ -132,8 +132,8 @@ const attachedVolume: Message<AttachedVolume> = message({
   name: 'core.v1.AttachedVolume',
   description: 'A volume attached to a node.',
   fields: {
-    name: required(text(1, 'Name of the volume.')),
-    devicePath: required(text(2, 'Path of its device.')),
+    name: filled(text(1, 'Name of the volume.')),
+    devicePath: filled(text(2, 'Path of its device.')),
   },
 });
 
@@ -253,7 +253,7 @@ export const nodeStatus: Message<NodeStatus> = message({
     conditions: list(4, 'Observations about the node.', nodeCondition, mergedBy('type')),
     addresses: list(5, 'How to reach the node.', nodeAddress, mergedBy('type')),
     daemonEndpoints: nested(6, 'Ports of its programs.', nodeDaemonEndpoints, { default: {} }),
-    nodeInfo: nested(7, 'What it consists of.', nodeSystemInfo),
+    nodeInfo: nested(7, 'What it consists of.', nodeSystemInfo, { default: {} as NodeSystemInfo }),
     images: list(8, 'Images that are there.', containerImage, atomicList),
     volumesInUse: texts(9, 'Volumes in use.', atomicList),
     volumesAttached: list(10, 'Volumes attached.', attachedVolume, atomicList),

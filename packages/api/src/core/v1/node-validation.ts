@@ -1,8 +1,12 @@
 import type { FaultList } from '../../errors/fault-list.ts';
+import { repeatedIndexes } from '../../schema/field-validation.ts';
+import type { WarningList } from '../../schema/field-warnings.ts';
 import { checkCidr } from '../../text/ip-address.ts';
-import type { NodeSpec } from './node.ts';
+import { ambiguityOfCidr } from '../../text/ip-number.ts';
+import type { Node, NodeSpec } from './node.ts';
+import { checkNonNegative } from './resource-validation.ts';
 
-export function checkNodeSpec({ taints = [], podCIDR, podCIDRs = [] }: NodeSpec, faults: FaultList): void {
+export function checkNodeSpec({ taints = [], podCIDRs = [] }: NodeSpec, faults: FaultList): void {
   const seen = new Set<string>();
   taints.forEach(({ key, effect }, index) => {
     const taint = `${key}:${effect}`;
@@ -13,7 +17,17 @@ export function checkNodeSpec({ taints = [], podCIDR, podCIDRs = [] }: NodeSpec,
     const fault = checkCidr(cidr);
     if (fault !== undefined) faults.invalid(`podCIDRs[${index}]`, cidr, fault);
   });
-  if (podCIDR !== undefined && podCIDRs.length > 0 && podCIDRs[0] !== podCIDR) {
-    faults.invalid('podCIDRs[0]', podCIDRs[0], `must be equal to podCIDR ${podCIDR}`);
-  }
+}
+
+export function warnOfNodeSpec({ externalID, podCIDRs = [] }: NodeSpec, warnings: WarningList): void {
+  if (externalID !== undefined) warnings.add('externalID', 'this field is deprecated, and is unused by Kubernetes');
+  for (const [index, range] of podCIDRs.entries()) warnings.addIf(`podCIDRs[${index}]`, ambiguityOfCidr(range));
+}
+
+export function checkNodeStatus({ status = {} }: Node, _old: Node, faults: FaultList): void {
+  for (const field of ['capacity', 'allocatable'] as const)
+    checkNonNegative(status[field], (name) => `status.${field}.${name}`, faults);
+  const { addresses = [] } = status;
+  for (const index of repeatedIndexes(addresses.map(({ type, address }) => `${type}/${address}`)))
+    faults.duplicate(`status.addresses[${index}]`, addresses[index]);
 }

@@ -6,10 +6,12 @@ import { filled } from '../../schema/field.ts';
 import { flag, list, nested, text, texts } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
+import { addressText } from '../../schema/text-formats.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { nodeColumns } from './node-columns.ts';
+import { fillNodeSpec } from './node-defaults.ts';
 import { type NodeConfigSource, type NodeStatus, nodeConfigSource, nodeStatus } from './node-status.ts';
-import { checkNodeSpec } from './node-validation.ts';
+import { checkNodeSpec, checkNodeStatus, warnOfNodeSpec } from './node-validation.ts';
 import { type Taint, taint } from './taint.ts';
 
 export interface NodeSpec {
@@ -26,7 +28,7 @@ const nodeSpec: Message<NodeSpec> = message({
   name: 'core.v1.NodeSpec',
   description: 'What a node is to be.',
   fields: {
-    podCIDR: text(1, 'Addresses of its pods; given by the server.'),
+    podCIDR: text(1, 'Addresses of its pods; given by the server.', { format: addressText }),
     externalID: text(2, 'Not used any more.'),
     providerID: text(3, 'Id of the machine at its provider.'),
     unschedulable: flag(4, 'Whether no new pods are placed here (cordoned).'),
@@ -36,10 +38,13 @@ const nodeSpec: Message<NodeSpec> = message({
     }),
     podCIDRs: texts(7, 'All address ranges of its pods; the first is podCIDR.', {
       listType: 'set',
+      each: { format: addressText },
       patchStrategy: 'merge',
     }),
   },
+  fill: fillNodeSpec,
   check: checkNodeSpec,
+  warn: warnOfNodeSpec,
 });
 
 export interface Node extends ApiObject {
@@ -63,6 +68,7 @@ function checkUpdate({ spec }: Node, old: Node, faults: FaultList): void {
   if (given.length > 0 && !deepEqual(spec.podCIDRs ?? [], given)) {
     faults.forbidden('spec.podCIDRs', 'node updates may not change podCIDR except from "" to valid');
   }
+  if (spec.externalID !== old.spec.externalID) faults.forbidden('spec.externalID', 'may not be updated');
   const provider = old.spec.providerID;
   if (provider !== undefined && spec.providerID !== provider) {
     faults.forbidden('spec.providerID', 'node updates may not change providerID except from "" to valid');
@@ -87,6 +93,7 @@ export const node: Kind<Node> = kind({
     if (spec.podCIDRs === undefined && old.spec.podCIDRs !== undefined) spec.podCIDRs = [...old.spec.podCIDRs];
   },
   checkUpdate,
+  checkClientStatus: checkNodeStatus,
   columns: nodeColumns,
   selectableFields: { 'spec.unschedulable': ({ spec }) => String(spec.unschedulable === true) },
 });

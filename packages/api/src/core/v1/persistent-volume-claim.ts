@@ -1,18 +1,22 @@
-import type { FaultList } from '../../errors/fault-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn, wide } from '../../kind/table-column.ts';
-import { compareQuantities, parseQuantity } from '../../quantity/quantity.ts';
-import { deepEqual } from '../../schema/deep-equal.ts';
-import { required } from '../../schema/field.ts';
+import { filled } from '../../schema/field.ts';
 import { list, nested, quantityMap, text, textMap, texts, time } from '../../schema/field-builder.ts';
 import { atomicList, mergedBy } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { namedStorageClass } from '../../storage/v1/class-choice.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
-import { checkClaimSource, withBothSources } from './claim-source.ts';
+import { withBothSources, withoutUnknownSource } from './claim-source.ts';
+import {
+  checkClaimSpec,
+  checkClaimStatus,
+  checkClaimUpdate,
+  fillClaim,
+  warnOfClassAnnotation,
+} from './claim-validation.ts';
 import { protectedBy, shortAccessModes } from './persistent-volume.ts';
-import { checkClaimSpec, type PersistentVolumeClaimSpec, persistentVolumeClaimSpec } from './volume-claim.ts';
+import { type PersistentVolumeClaimSpec, persistentVolumeClaimSpec } from './volume-claim.ts';
 
 export interface PersistentVolumeClaimCondition {
   readonly type: string;
@@ -27,8 +31,8 @@ const persistentVolumeClaimCondition: Message<PersistentVolumeClaimCondition> = 
   name: 'core.v1.PersistentVolumeClaimCondition',
   description: 'One observation about a claim.',
   fields: {
-    type: required(text(1, 'What is observed, e.g. Resizing.')),
-    status: required(text(2, 'Whether it is so.', { values: ['False', 'True', 'Unknown'] })),
+    type: filled(text(1, 'What is observed, e.g. Resizing.')),
+    status: filled(text(2, 'Whether it is so: True, False or Unknown.')),
     lastProbeTime: time(3, 'When it was last looked at.'),
     lastTransitionTime: time(4, 'When status last changed.'),
     reason: text(5, 'Why, as one word.'),
@@ -46,7 +50,7 @@ const modifyVolumeStatus: Message<ModifyVolumeStatus> = message({
   description: "A change of a volume's attributes that is under way.",
   fields: {
     targetVolumeAttributesClassName: text(1, 'The class that it is to have.'),
-    status: required(text(2, 'Pending, InProgress or Infeasible.')),
+    status: filled(text(2, 'Pending, InProgress or Infeasible.')),
   },
 });
 
@@ -111,15 +115,26 @@ export const persistentVolumeClaim: Kind<PersistentVolumeClaim> = kind({
   prepareForCreate: (object) => {
     object.status = { phase: 'Pending' };
     object.metadata.finalizers = protectedBy(claimFinalizer, object.metadata.finalizers);
-    Object.assign(object, { spec: withBothSources(object.spec ?? {}) });
+    Object.assign(object, { spec: withBothSources(withoutUnknownSource(object.spec ?? {})) });
   },
-  prepareForUpdate: (object) => {
-    Object.assign(object, { spec: withBothSources(object.spec ?? {}) });
+  prepareForUpdate: (object, old) => {
+    const { spec = {} } = object;
+    Object.assign(object, {
+      spec: withBothSources(old.spec?.dataSource === undefined ? withoutUnknownSource(spec) : spec),
+    });
   },
-  checkCreate: ({ spec = {} }, faults) => {
-    checkClaimSpec(spec, faults);
-    checkClaimSource(spec, faults);
+  fill: fillClaim,
+  warnOfCreate(claim, warnings) {
+    const { spec = {} } = claim;
+    warnOfClassAnnotation(claim, warnings);
+    if (withoutUnknownSource(spec) !== spec)
+      warnings.add(
+        'spec.dataSource',
+        'is ignored, and the volume will be empty: expected a PersistentVolumeClaim, or a VolumeSnapshot with apiGroup snapshot.storage.k8s.io',
+      );
   },
+  checkCreate: ({ spec = {} }, faults) => checkClaimSpec(spec, faults),
+  checkClientStatus: checkClaimStatus,
   checkUpdate: checkClaimUpdate,
   columns: [
     nameColumn,
@@ -127,7 +142,11 @@ export const persistentVolumeClaim: Kind<PersistentVolumeClaim> = kind({
       metadata.deletionTimestamp === undefined ? (status?.phase ?? '') : 'Terminating',
     ),
     textColumn('Volume', 'The volume that it is bound to.', ({ spec }) => spec?.volumeName ?? ''),
-    textColumn('Capacity', 'How large the volume is.', ({ status }) => status?.capacity?.['storage'] ?? ''),
+    textColumn(
+      'Capacity',
+      'How large the volume is.',
+      ({ spec, status }) => status?.capacity?.['storage'] ?? (spec?.volumeName === undefined ? '' : '0'),
+    ),
     textColumn('Access Modes', 'How it can be mounted.', ({ status }) => shortAccessModes(status?.accessModes)),
     textColumn('StorageClass', 'The class that makes it.', (claim) => namedStorageClass(claim) ?? ''),
     textColumn(
@@ -140,30 +159,3 @@ export const persistentVolumeClaim: Kind<PersistentVolumeClaim> = kind({
   ],
   selectableFields: {},
 });
-
-/** A claim may get its class and its volume, once; and grow and change its attributes when it has one. */
-function checkClaimUpdate(
-  { spec = {} }: PersistentVolumeClaim,
-  { spec: before = {}, status }: PersistentVolumeClaim,
-  faults: FaultList,
-): void {
-  const isBound = status?.phase === 'Bound';
-  const fixed = ({ resources, volumeAttributesClassName, ...rest }: PersistentVolumeClaimSpec): object =>
-    isBound ? rest : { ...rest, resources, volumeAttributesClassName };
-  const next = fixed(withBothSources(spec));
-  // What the server fills in later.
-  const { storageClassName = spec.storageClassName, volumeName = spec.volumeName } = before;
-  const old = fixed(withBothSources(before));
-  if (!deepEqual(given(next), given({ ...old, storageClassName, volumeName })))
-    faults.forbidden(
-      'spec',
-      'spec is immutable after creation except resources.requests and volumeAttributesClassName for bound claims',
-    );
-  const [now = '0', then = '0'] = [spec, before].map(({ resources }) => resources?.requests?.['storage']);
-  if (isBound && compareQuantities(parseQuantity(now), parseQuantity(then)) < 0)
-    faults.forbidden('spec.resources.requests.storage', 'field can not be less than status.capacity');
-}
-
-function given(fields: object): object {
-  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
-}

@@ -2,6 +2,8 @@ import { required } from '../../schema/field.ts';
 import { flag, int32, nested, text, textMap, texts } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
+import { driverName, pathWithoutStepUp } from '../../schema/text-formats.ts';
+import { checkDnsLabel, checkDnsSubdomain } from '../../text/name-format.ts';
 import { type SecretReference, secretReference } from './secret-reference.ts';
 
 export interface LocalVolumeSource {
@@ -13,7 +15,7 @@ export const localVolumeSource: Message<LocalVolumeSource> = message({
   name: 'core.v1.LocalVolumeSource',
   description: 'A folder or disk of one node.',
   fields: {
-    path: required(text(1, 'Where it is.')),
+    path: required(text(1, 'Where it is.', { format: pathWithoutStepUp })),
     fsType: text(2, 'Its file system, when it is a disk.', { keepZero: true }),
   },
 });
@@ -35,7 +37,7 @@ export const csiPersistentVolumeSource: Message<CSIPersistentVolumeSource> = mes
   name: 'core.v1.CSIPersistentVolumeSource',
   description: 'A volume of a storage driver.',
   fields: {
-    driver: required(text(1, 'The driver.')),
+    driver: required(text(1, 'The driver.', { format: driverName })),
     volumeHandle: required(text(2, 'How the driver calls the volume.')),
     readOnly: flag(3, 'Whether it cannot be written.'),
     fsType: text(4, 'Its file system.'),
@@ -45,6 +47,22 @@ export const csiPersistentVolumeSource: Message<CSIPersistentVolumeSource> = mes
     nodePublishSecretRef: nested(8, 'Secret for mounting it.', secretReference),
     controllerExpandSecretRef: nested(9, 'Secret for making it larger.', secretReference),
     nodeExpandSecretRef: nested(10, 'Secret for making its file system larger.', secretReference),
+  },
+  check(source, faults) {
+    for (const field of [
+      'controllerPublishSecretRef',
+      'nodePublishSecretRef',
+      'controllerExpandSecretRef',
+      'nodeExpandSecretRef',
+    ] as const)
+      for (const [part, check] of [
+        ['name', checkDnsSubdomain],
+        ['namespace', checkDnsLabel],
+      ] as const) {
+        const value = source[field]?.[part];
+        if (value !== undefined) faults.invalidIf(`${field}.${part}`, value, check(value));
+        else if (source[field] !== undefined) faults.required(`${field}.${part}`);
+      }
   },
 });
 

@@ -1,7 +1,9 @@
 import type { FaultList } from '../../errors/fault-list.ts';
 import { embedded, nested, quantityMap, text, texts } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
+import type { WarningList } from '../../schema/field-warnings.ts';
 import { type Message, message } from '../../schema/message.ts';
+import { firstAlternative } from '../../schema/one-of.ts';
 import { type NodeSelector, nodeSelector } from './node-affinity.ts';
 import { type ObjectReference, objectReference } from './object-reference.ts';
 import {
@@ -56,8 +58,6 @@ import {
   quobyteVolumeSource,
 } from './volume-network.ts';
 
-export const accessModes: readonly string[] = ['ReadOnlyMany', 'ReadWriteMany', 'ReadWriteOnce', 'ReadWriteOncePod'];
-
 export interface VolumeNodeAffinity {
   readonly required?: NodeSelector;
 }
@@ -67,6 +67,9 @@ const volumeNodeAffinity: Message<VolumeNodeAffinity> = message({
   description: 'The nodes that can reach a volume.',
   fields: {
     required: nested(1, 'Conditions on the nodes.', nodeSelector),
+  },
+  check(affinity, faults) {
+    if (affinity.required === undefined) faults.required('required', 'must specify required node constraints');
   },
 });
 
@@ -142,7 +145,7 @@ export const persistentVolumeSpec: Message<PersistentVolumeSpec> = message({
   fields: {
     capacity: quantityMap(1, 'How large it is.'),
     ...embedded(2, persistentVolumeSource),
-    accessModes: texts(3, 'How it can be mounted.', { ...atomicList, each: { values: accessModes } }),
+    accessModes: texts(3, 'How it can be mounted.', atomicList),
     claimRef: nested(4, 'The claim that it is bound to.', objectReference),
     persistentVolumeReclaimPolicy: text(5, 'What becomes of it when its claim is gone.', {
       default: 'Retain',
@@ -160,6 +163,7 @@ export const persistentVolumeSpec: Message<PersistentVolumeSpec> = message({
     volumeAttributesClassName: text(10, 'The class of its changeable attributes.', { keepZero: true }),
   },
   check: checkSource,
+  warn: warnOfSource,
 });
 
 /** Where a volume is, without all else that its specification says. */
@@ -168,8 +172,25 @@ export function volumeSourceOf(spec: PersistentVolumeSpec): object {
   return Object.fromEntries(Object.entries(spec).filter(([name]) => names.includes(name)));
 }
 
+/** The order in which Kubernetes looks at them. */
+const sourceOrder = (
+  'hostPath gcePersistentDisk awsElasticBlockStore glusterfs flocker nfs rbd quobyte cephfs iscsi cinder fc flexVolume azureFile ' +
+  'vsphereVolume photonPersistentDisk portworxVolume azureDisk scaleIO local storageos csi'
+).split(' ') as readonly (keyof PersistentVolumeSource)[];
+
 function checkSource(source: PersistentVolumeSource, faults: FaultList): void {
-  const [first, second] = Object.keys(volumeSourceOf(source));
-  if (first === undefined) faults.required('', 'must specify a volume type');
-  else if (second !== undefined) faults.forbidden(second, 'may not specify more than 1 volume type');
+  if (firstAlternative(source, sourceOrder, 'may not specify more than 1 volume type', faults) === undefined)
+    faults.required('', 'must specify a volume type');
+}
+
+const removedSources = ['cephfs', 'glusterfs', 'photonPersistentDisk', 'rbd', 'scaleIO', 'storageos'] as const;
+
+function warnOfSource(spec: PersistentVolumeSpec, warnings: WarningList): void {
+  for (const source of removedSources)
+    if (spec[source] !== undefined) warnings.add(source, 'deprecated and non-functional; use a CSI driver instead');
+  if (spec.persistentVolumeReclaimPolicy === 'Recycle')
+    warnings.add(
+      'persistentVolumeReclaimPolicy',
+      'The Recycle reclaim policy is deprecated; use dynamic provisioning instead',
+    );
 }

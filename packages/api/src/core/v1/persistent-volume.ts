@@ -1,11 +1,13 @@
+import type { FaultList } from '../../errors/fault-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn, wide } from '../../kind/table-column.ts';
 import { deepEqual } from '../../schema/deep-equal.ts';
-import { nested, text, time } from '../../schema/field-builder.ts';
+import { given, nested, text, time } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { namedStorageClass } from '../../storage/v1/class-choice.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
+import { checkAccessAndClass, checkStorageSize, warnOfClassAnnotation } from './claim-validation.ts';
 import { type PersistentVolumeSpec, persistentVolumeSpec, volumeSourceOf } from './persistent-volume-spec.ts';
 
 const shortNames: Readonly<Record<string, string>> = {
@@ -26,7 +28,7 @@ const persistentVolumeStatus: Message<PersistentVolumeStatus> = message({
   name: 'core.v1.PersistentVolumeStatus',
   description: 'Whether a volume is in use.',
   fields: {
-    phase: text(1, 'Available, Bound, Released, Failed or Pending.'),
+    phase: text(1, 'Available, Bound, Released, Failed or Pending.', { default: 'Pending' }),
     message: text(2, 'Why, in a sentence.'),
     reason: text(3, 'Why, as one word.'),
     lastPhaseTransitionTime: time(4, 'When phase last changed.', { keepZero: true }),
@@ -46,6 +48,8 @@ const persistentVolumeMessage: Message<PersistentVolume> = message({
     spec: nested(2, 'Where and how large it is.', persistentVolumeSpec, { default: {} }),
     status: nested(3, 'Whether it is in use.', persistentVolumeStatus, { default: {} }),
   },
+  check: checkPersistentVolume,
+  warn: warnOfClassAnnotation,
 });
 
 /** Keeps a volume while it is bound to a claim. */
@@ -71,17 +75,25 @@ export const persistentVolume: Kind<PersistentVolume> = kind({
   deletionShowsObject: true,
   nameFault: checkDnsSubdomain,
   prepareForCreate: (object) => {
-    object.status = { phase: 'Pending' };
+    object.status = given({ phase: 'Pending', lastPhaseTransitionTime: object.metadata.creationTimestamp });
     object.metadata.finalizers = protectedBy(volumeFinalizer, object.metadata.finalizers);
   },
-  checkCreate: ({ spec = {} }, faults) => {
-    if ((spec.accessModes ?? []).length === 0) faults.required('spec.accessModes');
-    if (spec.capacity?.['storage'] === undefined) faults.required('spec.capacity');
-    if (spec.local !== undefined && spec.nodeAffinity?.required === undefined)
-      faults.required('spec.nodeAffinity', 'Local volume requires node affinity');
+  completedStatus({ status }, { status: before }, now) {
+    const [sent, stored] = [status?.lastPhaseTransitionTime, before?.lastPhaseTransitionTime];
+    const isSamePhase = status?.phase === before?.phase;
+    return given({
+      ...status,
+      lastPhaseTransitionTime: isSamePhase ? (sent ?? stored) : sent === undefined || sent === stored ? now : sent,
+    });
   },
   checkUpdate: ({ spec = {} }, { spec: before = {} }, faults) => {
-    if (!deepEqual(volumeSourceOf(spec), volumeSourceOf(before)))
+    // A volume may get the Secret for resizing later, when its driver has learned that.
+    const secret = before.csi?.controllerExpandSecretRef ?? spec.csi?.controllerExpandSecretRef;
+    const old = {
+      ...volumeSourceOf(before),
+      ...(before.csi !== undefined && { csi: { ...before.csi, controllerExpandSecretRef: secret } }),
+    };
+    if (!deepEqual(volumeSourceOf(spec), old))
       faults.forbidden('spec.persistentvolumesource', 'spec.persistentvolumesource is immutable after creation');
     if (before.nodeAffinity !== undefined && !deepEqual(spec.nodeAffinity ?? {}, before.nodeAffinity))
       faults.invalid('spec.nodeAffinity', spec.nodeAffinity ?? null, 'field is immutable');
@@ -110,10 +122,20 @@ export const persistentVolume: Kind<PersistentVolume> = kind({
   selectableFields: {},
 });
 
+function checkPersistentVolume({ spec = {} }: PersistentVolume, faults: FaultList): void {
+  checkAccessAndClass(spec, faults);
+  const { storage, ...others } = spec.capacity ?? {};
+  checkStorageSize(storage === undefined ? 'spec.capacity' : 'spec.capacity[storage]', storage, faults);
+  for (const name of Object.keys(others)) faults.unsupported('spec.capacity', name, ['storage']);
+  if (spec.local !== undefined && spec.nodeAffinity === undefined)
+    faults.required('spec.nodeAffinity', 'Local volume requires node affinity');
+  if (spec.persistentVolumeReclaimPolicy === 'Recycle' && /^[/.]+$/.test(spec.hostPath?.path ?? ''))
+    faults.forbidden('spec.persistentVolumeReclaimPolicy', "may not be 'Recycle' for a hostPath mount of '/'");
+}
+
 export function shortAccessModes(modes: readonly string[] = []): string {
-  const given = new Set(modes);
   return Object.entries(shortNames)
-    .filter(([mode]) => given.has(mode))
+    .filter(([mode]) => modes.includes(mode))
     .map(([, short]) => short)
     .join(',');
 }

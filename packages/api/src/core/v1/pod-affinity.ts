@@ -5,6 +5,7 @@ import { atomicList, schedulingWeight } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkPodAffinityTerm } from './affinity-validation.ts';
 import { type NodeAffinity, nodeAffinity } from './node-affinity.ts';
+import { warnOfTopology } from './pod-warnings.ts';
 
 export interface PodAffinityTerm {
   readonly labelSelector?: LabelSelector;
@@ -27,6 +28,7 @@ const podAffinityTerm: Message<PodAffinityTerm> = message({
     mismatchLabelKeys: texts(6, 'Labels of the new pod whose values the others must not share.', atomicList),
   },
   check: checkPodAffinityTerm,
+  warn: warnOfTopology,
 });
 
 export interface WeightedPodAffinityTerm {

@@ -1,8 +1,11 @@
+import { deepEqual } from '../../schema/deep-equal.ts';
 import type { Draft } from '../../schema/message.ts';
 import type { Container } from './container.ts';
 import type { Pod } from './pod.ts';
 import { fillPodResources } from './pod-resources-validation.ts';
 import type { PodSpec } from './pod-spec.ts';
+import type { PodStatus } from './pod-status.ts';
+import type { Volume } from './volume.ts';
 
 /** `serviceAccount` is the old name of `serviceAccountName`; both are shown, the new one wins. */
 export function fillPodSpec(spec: Draft<PodSpec>): void {
@@ -20,6 +23,47 @@ export function fillPod({ spec }: Draft<Pod>): void {
     if (spec.hostNetwork === true) fillHostPorts(container);
   }
   fillPodResources(spec);
+  if ((spec.terminationGracePeriodSeconds ?? 0) < 0) spec.terminationGracePeriodSeconds = 1;
+  if (spec.volumes?.some(({ ephemeral }) => ephemeral !== undefined) === true)
+    Object.assign(spec, { volumes: spec.volumes.map(withClaimDefaults) });
+}
+
+/**
+ * The defaults of an ephemeral volume's claim. Templates do not store them: that would change the hash of workloads that
+ * were stored without them, and restart their pods.
+ */
+export function withClaimDefaults(volume: Volume): Volume {
+  const claim = volume.ephemeral?.volumeClaimTemplate;
+  if (claim === undefined) return volume;
+  return {
+    ...volume,
+    ephemeral: { volumeClaimTemplate: { metadata: {}, ...claim, spec: { volumeMode: 'Filesystem', ...claim.spec } } },
+  };
+}
+
+/** `matchLabelKeys` and `mismatchLabelKeys` become requirements of the selector, with the labels of the new pod. Done twice, it changes nothing more. */
+export function mergeLabelKeys({ metadata: { labels = {} }, spec: { affinity } }: Draft<Pod>): void {
+  const terms = [affinity?.podAffinity, affinity?.podAntiAffinity].flatMap((rules) => [
+    ...(rules?.requiredDuringSchedulingIgnoredDuringExecution ?? []),
+    ...(rules?.preferredDuringSchedulingIgnoredDuringExecution ?? []).map(({ podAffinityTerm }) => podAffinityTerm),
+  ]);
+  for (const { labelSelector: selector, matchLabelKeys = [], mismatchLabelKeys = [] } of terms) {
+    if (selector === undefined) continue;
+    const { matchExpressions: present = [] } = selector;
+    const requirements = (keys: readonly string[], operator: string) =>
+      keys.filter((key) => Object.hasOwn(labels, key)).map((key) => ({ key, operator, values: [labels[key] ?? ''] }));
+    const added = [...requirements(matchLabelKeys, 'In'), ...requirements(mismatchLabelKeys, 'NotIn')].filter(
+      (requirement) => !present.some((other) => deepEqual(other, requirement)),
+    );
+    if (added.length > 0) selector.matchExpressions = [...present, ...added];
+  }
+}
+
+/** `podIP` is the first of `podIPs`. Clients may send either; where they disagree, `podIP` counts. */
+export function fillPodStatus(status: Draft<PodStatus>): void {
+  const first = status.podIPs?.[0]?.ip;
+  if (status.podIP !== undefined && status.podIP !== first) status.podIPs = [{ ip: status.podIP }];
+  else if (first !== undefined) status.podIP = first;
 }
 
 /** A limit without a request is requested too. */

@@ -1,5 +1,4 @@
 import type { FaultList } from '../../errors/fault-list.ts';
-import { isIpAddress } from '../../text/ip-address.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import type { PodSpec } from './pod-spec.ts';
 
@@ -11,14 +10,14 @@ const searchCharactersMax = 2048;
 export function checkDns({ dnsPolicy, dnsConfig }: PodSpec, faults: FaultList): void {
   const nameservers = dnsConfig?.nameservers ?? [];
   if (dnsPolicy === 'None' && nameservers.length === 0) {
-    faults.required('dnsConfig.nameservers', 'must provide at least one DNS nameserver when `dnsPolicy` is None');
+    faults.required(
+      dnsConfig === undefined ? 'dnsConfig' : 'dnsConfig.nameservers',
+      'must provide at least one DNS nameserver when `dnsPolicy` is None',
+    );
   }
   if (nameservers.length > nameserversMax) {
     faults.invalid('dnsConfig.nameservers', nameservers, `must not have more than ${nameserversMax} nameservers`);
   }
-  nameservers.forEach((address, index) => {
-    if (!isIpAddress(address)) faults.invalid(`dnsConfig.nameservers[${index}]`, address, 'must be valid IP address');
-  });
   checkSearches(dnsConfig?.searches ?? [], faults);
   dnsConfig?.options?.forEach(({ name }, index) => {
     if (name === undefined || name === '') faults.required(`dnsConfig.options[${index}]`, 'must not be empty');
@@ -35,7 +34,12 @@ function checkSearches(searches: readonly string[], faults: FaultList): void {
   }
   searches.forEach((search, index) => {
     const name = search.endsWith('.') && search !== '.' ? search.slice(0, -1) : search;
-    const fault = name === '.' ? undefined : checkDnsSubdomain(name);
+    const fault = name === '.' ? undefined : checkDnsSubdomain(withoutUnderscores(name));
     if (fault !== undefined) faults.invalid(`dnsConfig.searches[${index}]`, search, fault);
   });
+}
+
+/** Labels of a search domain may begin with an underscore, or have some inside. */
+function withoutUnderscores(name: string): string {
+  return name.replace(/(^|\.)_(?=[a-z0-9])/g, '$1a').replaceAll('_', '-');
 }

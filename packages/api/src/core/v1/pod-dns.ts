@@ -28,7 +28,7 @@ export const podDNSConfig: Message<PodDNSConfig> = message({
   name: 'core.v1.PodDNSConfig',
   description: 'What is added to the resolver settings that dnsPolicy gives.',
   fields: {
-    nameservers: texts(1, 'Addresses of name servers.', atomicList),
+    nameservers: texts(1, 'Addresses of name servers.', { ...atomicList, each: { format: ipAddress } }),
     searches: texts(2, 'Domains that are tried for short names.', atomicList),
     options: list(3, 'Resolver options.', podDNSConfigOption, atomicList),
   },

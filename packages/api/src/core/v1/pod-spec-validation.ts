@@ -23,7 +23,8 @@ export function checkPodSpec(spec: PodSpec, faults: FaultList): void {
       });
     });
   }
-  checkHostPorts(spec, faults);
+  checkHostPorts(spec, 'initContainers', faults);
+  checkHostPorts(spec, 'containers', faults);
   checkHostNamespaces(spec, faults);
   checkLabels('nodeSelector', spec.nodeSelector, faults);
   checkDns(spec, faults);
@@ -36,9 +37,6 @@ export function checkPodSpec(spec: PodSpec, faults: FaultList): void {
     }
   });
   if (spec.os?.name === 'windows') faults.forbidden('os.name', notServed('Windows nodes'));
-  if (spec.nodeName !== undefined && (spec.schedulingGates ?? []).length > 0) {
-    faults.forbidden('nodeName', 'cannot be set until all schedulingGates have been cleared');
-  }
 }
 
 function checkContainerNames({ initContainers = [], containers = [] }: PodSpec, faults: FaultList): void {
@@ -130,14 +128,17 @@ function checkResizePolicy({ resizePolicy = [] }: Container, { restartPolicy }: 
   });
 }
 
-function checkHostPorts({ containers = [], hostNetwork }: PodSpec, faults: FaultList): void {
+function checkHostPorts(spec: PodSpec, list: 'containers' | 'initContainers', faults: FaultList): void {
+  const { [list]: containers = [], hostNetwork } = spec;
   const taken = new Set<string>();
   containers.forEach(({ ports = [] }, index) => {
+    // Init containers run one after the other.
+    if (list === 'initContainers') taken.clear();
     ports.forEach(({ hostPort, hostIP = '', protocol, containerPort }, portIndex) => {
-      const field = `containers[${index}].ports[${portIndex}]`;
+      const field = `${list}[${index}].ports[${portIndex}]`;
       if (hostPort === undefined) return;
-      if (hostNetwork === true && hostPort !== containerPort) {
-        faults.invalid(`${field}.containerPort`, containerPort, 'must match `hostPort` when `hostNetwork` is true');
+      if (list === 'containers' && hostNetwork === true && hostPort !== containerPort) {
+        faults.invalid(`${field}.hostPort`, hostPort, 'must match `containerPort` when `hostNetwork` is true');
       }
       const place = `${protocol}/${hostIP}/${hostPort}`;
       if (taken.has(place)) faults.duplicate(`${field}.hostPort`, place);
@@ -150,23 +151,25 @@ function checkHostNamespaces(spec: PodSpec, faults: FaultList): void {
   if (spec.shareProcessNamespace === true && spec.hostPID === true) {
     faults.invalid('shareProcessNamespace', true, 'ShareProcessNamespace and HostPID cannot both be enabled');
   }
-  if (spec.hostNetwork === true) checkHostSysctls(spec, faults);
+  checkHostSysctls(spec, faults);
   if (spec.hostUsers === false) faults.forbidden('hostUsers', notServed('user namespaces'));
 }
 
-function checkHostSysctls({ securityContext }: PodSpec, faults: FaultList): void {
+/** In a namespace of the node, a kernel parameter would change the node. */
+function checkHostSysctls({ securityContext, hostNetwork, hostIPC }: PodSpec, faults: FaultList): void {
   securityContext?.sysctls?.forEach(({ name }, index) => {
-    if (name?.startsWith('net.')) {
-      faults.invalid(`securityContext.sysctls[${index}].name`, name, "may not be specified when 'hostNetwork' is true");
-    }
+    const [isShared, flag] = /^net[./]/.test(name) ? [hostNetwork, 'hostNetwork'] : [hostIPC, 'hostIPC'];
+    if (isShared === true)
+      faults.invalid(`securityContext.sysctls[${index}].name`, name, `may not be specified when '${flag}' is true`);
   });
 }
 
 function checkSpread({ topologySpreadConstraints = [] }: PodSpec, faults: FaultList): void {
-  const seen = new Set<string>();
+  const seen = new Map<string, number>();
   topologySpreadConstraints.forEach(({ topologyKey, whenUnsatisfiable }, index) => {
     const pair = `{${topologyKey}, ${whenUnsatisfiable}}`;
-    if (seen.has(pair)) faults.duplicate(`topologySpreadConstraints[${index}].{topologyKey, whenUnsatisfiable}`, pair);
-    seen.add(pair);
+    if (seen.has(pair))
+      faults.duplicate(`topologySpreadConstraints[${seen.get(pair)}].{topologyKey, whenUnsatisfiable}`, pair);
+    seen.set(pair, index);
   });
 }

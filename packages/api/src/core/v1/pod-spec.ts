@@ -130,7 +130,6 @@ export const podSpec: Message<PodSpec> = message({
     terminationGracePeriodSeconds: int64(4, 'Time between the stop signal and the kill signal.', {
       keepZero: true,
       default: 30,
-      min: 0,
     }),
     activeDeadlineSeconds: int64(5, 'Time after which a pod that still runs is ended as failed.', {
       keepZero: true,
@@ -159,7 +158,7 @@ export const podSpec: Message<PodSpec> = message({
       { format: dnsLabel },
     ),
     affinity: nested(18, 'Where the pod may or should run.', affinity),
-    schedulerName: text(19, 'Who places the pod.', { default: 'default-scheduler', format: dnsSubdomain }),
+    schedulerName: text(19, 'Who places the pod.', { default: 'default-scheduler' }),
     initContainers: list(
       20,
       'Containers that run to their end one after the other before the others start.',

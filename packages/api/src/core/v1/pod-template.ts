@@ -16,5 +16,9 @@ export const podTemplateSpec: Message<PodTemplateSpec> = message({
     metadata: nested(1, 'Labels and annotations of the pods.', objectMeta, { default: {} }),
     spec: nested(2, 'What the pods are to be.', podSpec, { default: { containers: [] } }),
   },
+  check({ spec }, faults) {
+    if (spec?.ephemeralContainers !== undefined)
+      faults.forbidden('spec.ephemeralContainers', 'ephemeral containers not allowed in pod template');
+  },
   warn: warnOfPodAnnotations,
 });

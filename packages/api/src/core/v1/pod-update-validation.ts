@@ -12,11 +12,20 @@ const rule =
 
 /** A pod is what it is: few things may change once it exists. Binding and status have sub-resources of their own. */
 export function checkPodUpdate({ spec }: Pod, { spec: old }: Pod, faults: FaultList): void {
+  const resized = (['containers', 'initContainers'] as const).find(
+    (field) => spec[field]?.length !== old[field]?.length,
+  );
+  if (resized !== undefined) {
+    faults.forbidden(`spec.${resized}`, 'pod updates may not add or remove containers');
+    return;
+  }
+  const isGated = old.schedulingGates !== undefined;
+  if (isGated) checkNarrowedPlacement(spec, old, faults);
   checkDeadline(spec.activeDeadlineSeconds, old.activeDeadlineSeconds, faults);
   checkTolerations(spec.tolerations ?? [], old.tolerations ?? [], faults);
   checkGates(spec, old, faults);
   const changed = Object.keys({ ...spec, ...old }).filter(
-    (field) => !deepEqual(fixedPart(spec, field), fixedPart(old, field)),
+    (field) => !deepEqual(fixedPart(spec, field, { isGated }), fixedPart(old, field, { isGated })),
   );
   if (changed.length > 0) {
     const list = changed.sort().map((field) => `spec.${field}`);
@@ -25,8 +34,12 @@ export function checkPodUpdate({ spec }: Pod, { spec: old }: Pod, faults: FaultL
 }
 
 /** The part of a field that may not change. */
-function fixedPart(spec: PodSpec, field: string): unknown {
+function fixedPart(spec: PodSpec, field: string, { isGated }: { readonly isGated: boolean }): unknown {
   switch (field) {
+    case 'nodeSelector':
+      return isGated ? undefined : spec.nodeSelector;
+    case 'affinity':
+      return isGated ? { ...spec.affinity, nodeAffinity: undefined } : spec.affinity;
     case 'containers':
     case 'initContainers':
       return (spec[field] ?? []).map((container: Container) => ({ ...container, image: undefined }));
@@ -36,6 +49,27 @@ function fixedPart(spec: PodSpec, field: string): unknown {
       return undefined;
     default:
       return spec[field as keyof PodSpec];
+  }
+}
+
+/** Whoever holds a pod back with a gate may allow it fewer nodes, but no further ones. */
+function checkNarrowedPlacement(spec: PodSpec, old: PodSpec, faults: FaultList): void {
+  if (Object.entries(old.nodeSelector ?? {}).some(([key, value]) => spec.nodeSelector?.[key] !== value))
+    faults.invalid('spec.nodeSelector', spec.nodeSelector, 'only additions to spec.nodeSelector are allowed');
+  const [terms = [], before = []] = [spec, old].map(
+    ({ affinity }) => affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms,
+  );
+  const field = 'spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms';
+  if (before.length > 0 && terms.length !== before.length) {
+    faults.invalid(field, terms, 'terms may not be added or removed');
+    return;
+  }
+  for (const [index, term] of before.entries()) {
+    const isKept = (list: 'matchExpressions' | 'matchFields'): boolean =>
+      (term[list] ?? []).every((requirement, at) => deepEqual(requirement, terms[index]?.[list]?.[at]));
+    const wasEmpty = term.matchExpressions === undefined && term.matchFields === undefined;
+    if (wasEmpty ? !deepEqual(term, terms[index]) : !isKept('matchExpressions') || !isKept('matchFields'))
+      faults.invalid(`${field}[${index}]`, terms[index], 'only additions are allowed, to a term that is not empty');
   }
 }
 
@@ -56,9 +90,12 @@ function checkTolerations(next: readonly Toleration[], old: readonly Toleration[
 
 function checkGates({ schedulingGates = [] }: PodSpec, old: PodSpec, faults: FaultList): void {
   const before = new Set((old.schedulingGates ?? []).map(({ name }) => name));
-  for (const { name } of schedulingGates) {
+  for (const [index, { name }] of schedulingGates.entries()) {
     if (!before.has(name)) {
-      faults.forbidden('spec.schedulingGates', `only deletion is allowed, but found new scheduling gate '${name}'`);
+      faults.forbidden(
+        `spec.schedulingGates[${index}].name`,
+        `only deletion is allowed, but found new scheduling gate '${name}'`,
+      );
     }
   }
 }

@@ -1,10 +1,14 @@
+import type { ApiObject } from '../../kind/api-object.ts';
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
-import { parseQuantity } from '../../quantity/quantity.ts';
 import type { WarningList } from '../../schema/field-warnings.ts';
-import type { Container } from './container.ts';
+import { checkDnsLabel, checkLabelValue } from '../../text/name-format.ts';
+import type { Container, ContainerPort } from './container.ts';
 import type { ResourceRequirements } from './container-resources.ts';
 import type { EnvVar } from './environment.ts';
+import type { NodeSelectorTerm } from './node-affinity.ts';
+import type { PodAffinityTerm } from './pod-affinity.ts';
 import type { PodSpec } from './pod-spec.ts';
+import { isFractional } from './resource-validation.ts';
 
 /** What Kubernetes warns of in pods and their templates, in its words: tools look for them. */
 
@@ -17,8 +21,16 @@ const oldNodeLabels: Readonly<Record<string, string>> = {
   'failure-domain.beta.kubernetes.io/zone': 'deprecated since v1.17; use "topology.kubernetes.io/zone" instead',
 };
 
+/** What to say of a label of nodes that is no longer used. */
+function adviceOn(label: string): string | undefined {
+  if (label === 'node-role.kubernetes.io/master') return 'use "node-role.kubernetes.io/control-plane" instead';
+  return Object.hasOwn(oldNodeLabels, label) ? oldNodeLabels[label] : undefined;
+}
+
 const oldAnnotations: readonly (readonly [prefix: string, text: string])[] = [
   ['scheduler.alpha.kubernetes.io/critical-pod', 'non-functional in v1.16+; use the "priorityClassName" field instead'],
+  ['security.alpha.kubernetes.io/sysctls', 'non-functional in v1.11+; use the "sysctls" field instead'],
+  ['security.alpha.kubernetes.io/unsafe-sysctls', 'non-functional in v1.11+; use the "sysctls" field instead'],
   ['seccomp.security.alpha.kubernetes.io/pod', 'non-functional in v1.27+; use the "seccompProfile" field instead'],
   [
     'container.seccomp.security.alpha.kubernetes.io/',
@@ -40,23 +52,80 @@ export function warnOfPodAnnotations({ metadata }: { readonly metadata?: ObjectM
 }
 
 export function warnOfPodSpec(spec: PodSpec, warnings: WarningList): void {
-  for (const key of Object.keys(spec.nodeSelector ?? {})) {
-    const text = oldNodeLabels[key];
-    if (text !== undefined) warnings.add(`nodeSelector[${key}]`, text);
-  }
-  spec.topologySpreadConstraints?.forEach(({ topologyKey, labelSelector }, index) => {
-    const text = oldNodeLabels[topologyKey];
-    if (text !== undefined)
-      warnings.add(`topologySpreadConstraints[${index}].topologyKey`, `${topologyKey} is ${text}`);
-    if (labelSelector === undefined)
-      warnings.add(
-        `topologySpreadConstraints[${index}].labelSelector`,
-        'a null labelSelector results in matching no pod',
-      );
-  });
+  for (const key of Object.keys(spec.nodeSelector ?? {})) warnings.addIf(`nodeSelector[${key}]`, adviceOn(key));
+  if ((spec.terminationGracePeriodSeconds ?? 0) < 0)
+    warnings.add('terminationGracePeriodSeconds', 'must be >= 0; negative values are invalid and will be treated as 1');
+  warnOfPorts(spec, warnings);
   const aliases = spec.hostAliases?.map(({ ip }) => ip) ?? [];
   for (const [index, ip] of repeated(aliases)) warnings.add(`hostAliases[${index}].ip`, `duplicate ip "${ip}"`);
   warnOfPullSecrets(spec.imagePullSecrets?.map(({ name = '' }) => name) ?? [], warnings);
+}
+
+export function warnOfNodeSelectorTerm({ matchExpressions = [] }: NodeSelectorTerm, warnings: WarningList): void {
+  for (const [index, { key, operator, values = [] }] of matchExpressions.entries()) {
+    if (operator === 'In' || operator === 'NotIn')
+      for (const [at, value] of values.entries())
+        warnings.addIf(`matchExpressions[${index}].values[${at}]`, checkLabelValue(value));
+    const advice = adviceOn(key);
+    if (advice !== undefined) warnings.add(`matchExpressions[${index}].key`, `${key} is ${advice}`);
+  }
+}
+
+/** For terms of pod affinity, and for spread constraints. */
+export function warnOfTopology(
+  { topologyKey, labelSelector: selector }: Pick<PodAffinityTerm, 'topologyKey' | 'labelSelector'>,
+  warnings: WarningList,
+): void {
+  const advice = adviceOn(topologyKey);
+  if (advice !== undefined) warnings.add('topologyKey', `${topologyKey} is ${advice}`);
+  if (selector === undefined) warnings.add('labelSelector', 'a null labelSelector results in matching no pod');
+}
+
+/** For pods, and for the kinds that name their pods after themselves. */
+export function warnOfPodNames({ metadata: { name = '' } }: ApiObject, warnings: WarningList): void {
+  if (checkDnsLabel(name) !== undefined)
+    warnings.add(
+      'metadata.name',
+      'this is used in Pod names and hostnames, which can result in surprising behavior; a DNS label is recommended',
+    );
+}
+
+/** More warnings of one kind help nobody, and comparing all pairs of ports would take long. */
+const portsComparedMax = 200;
+
+/** The containers of a pod share one network. */
+function warnOfPorts(spec: PodSpec, warnings: WarningList): void {
+  const ports = (['initContainers', 'containers'] as const)
+    .flatMap((list) =>
+      (spec[list] ?? []).flatMap(({ ports = [] }, at) =>
+        ports.map((port, index) => ({ ...port, field: `${list}[${at}].ports[${index}]` })),
+      ),
+    )
+    .slice(0, portsComparedMax);
+  for (const [index, port] of ports.entries()) {
+    if (port.hostIP !== undefined && port.hostPort === undefined)
+      warnings.add(port.field, 'hostIP set without hostPort');
+    for (const other of ports.slice(0, index)) {
+      const clash = clashOf(port, other);
+      if (clash !== undefined)
+        warnings.add(port.field, `${clash} port definition with ${warnings.pathOf(other.field)}`);
+    }
+    const named = port.name === undefined ? undefined : ports.find(({ name }) => name === port.name);
+    if (named === undefined || named === port) continue;
+    const first = warnings.pathOf(named.field);
+    warnings.add(
+      port.field,
+      `duplicate port name "${port.name}" with ${first}, services and probes that select ports by name will use ${first}`,
+    );
+  }
+}
+
+function clashOf(port: ContainerPort, other: ContainerPort): string | undefined {
+  if (port.containerPort !== other.containerPort || port.protocol !== other.protocol) return undefined;
+  if (port.hostPort !== other.hostPort)
+    return port.hostPort === undefined || other.hostPort === undefined ? 'overlapping' : undefined;
+  if (port.hostIP === other.hostIP) return 'duplicate';
+  return port.hostIP === undefined || other.hostIP === undefined ? 'dangerously ambiguous' : undefined;
 }
 
 function warnOfPullSecrets(names: readonly string[], warnings: WarningList): void {
@@ -66,7 +135,7 @@ function warnOfPullSecrets(names: readonly string[], warnings: WarningList): voi
     if (name !== '') warnings.add(`imagePullSecrets[${index}].name`, `duplicate name "${name}"`);
 }
 
-export function warnOfContainer({ env = [], ports = [] }: Container, warnings: WarningList): void {
+export function warnOfContainer({ env = [] }: Container, warnings: WarningList): void {
   const variables = new Set<string>();
   env.forEach((variable, index) => {
     if (variables.has(variable.name) && !buildsOnItself(variable)) {
@@ -75,14 +144,6 @@ export function warnOfContainer({ env = [], ports = [] }: Container, warnings: W
     }
     variables.add(variable.name);
   });
-  const places = ports.map(({ protocol, containerPort, hostPort, hostIP }) =>
-    [protocol, containerPort, hostPort, hostIP].join('/'),
-  );
-  for (const [index, place] of repeated(places))
-    warnings.add(
-      `ports[${index}]`,
-      `duplicate port definition with ${warnings.pathOf(`ports[${places.indexOf(place)}]`)}`,
-    );
 }
 
 /** `PATH=$(PATH):/more` needs the definition before it. */
@@ -92,13 +153,12 @@ function buildsOnItself({ name, value = '' }: EnvVar): boolean {
 }
 
 export function warnOfResources({ limits = {}, requests = {} }: ResourceRequirements, warnings: WarningList): void {
-  for (const [field, amounts] of Object.entries({ limits, requests })) {
-    for (const name of ['memory', 'ephemeral-storage']) {
-      const text = amounts[name];
-      if (text !== undefined && parseQuantity(text).nanos % 1_000_000_000n !== 0n)
-        warnings.add(`${field}[${name}]`, `fractional byte value "${text}" is invalid, must be an integer`);
+  for (const [field, amounts] of Object.entries({ limits, requests }))
+    for (const name of ['memory', 'ephemeral-storage', 'storage']) {
+      const amount = amounts[name];
+      if (amount !== undefined && isFractional(amount))
+        warnings.add(`${field}[${name}]`, `fractional byte value "${amount}" is invalid, must be an integer`);
     }
-  }
 }
 
 /** What stood before already, with its place. */

@@ -1,14 +1,13 @@
-import type { FaultList } from '../../errors/fault-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, proxySubresource, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { filled } from '../../schema/field.ts';
-import { nested } from '../../schema/field-builder.ts';
+import { given, nested } from '../../schema/field-builder.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { debugContainers } from './debug-container-validation.ts';
 import { podColumns } from './pod-columns.ts';
-import { fillPod } from './pod-defaults.ts';
+import { fillPod, mergeLabelKeys } from './pod-defaults.ts';
 import { schedulingGated } from './pod-dependencies.ts';
 import { isFinalPhase } from './pod-phase.ts';
 import { qosClass } from './pod-qos.ts';
@@ -16,7 +15,8 @@ import { podResize } from './pod-resize.ts';
 import { type PodSpec, podSpec } from './pod-spec.ts';
 import { type PodStatus, podStatus } from './pod-status.ts';
 import { checkPodUpdate } from './pod-update-validation.ts';
-import { warnOfPodAnnotations } from './pod-warnings.ts';
+import { checkNewPod, checkPod, checkPodAddresses } from './pod-validation.ts';
+import { warnOfPodAnnotations, warnOfPodNames } from './pod-warnings.ts';
 
 export interface Pod extends ApiObject {
   readonly spec: PodSpec;
@@ -31,6 +31,7 @@ const podMessage: Message<Pod> = message({
     spec: filled(nested(2, 'What the pod is to be.', podSpec)),
     status: nested(3, 'What became of it; written by its node.', podStatus),
   },
+  check: checkPod,
   warn: warnOfPodAnnotations,
 });
 
@@ -65,12 +66,19 @@ export const pod: Kind<Pod> = kind({
   nameFault: checkDnsSubdomain,
   fill: fillPod,
   prepareForCreate: (object) => {
+    mergeLabelKeys(object);
     const isGated = (object.spec.schedulingGates ?? []).length > 0;
-    const conditions = isGated ? { conditions: [{ ...schedulingGated }] } : {};
+    const conditions = isGated
+      ? { conditions: [{ ...schedulingGated, ...given({ lastTransitionTime: object.metadata.creationTimestamp }) }] }
+      : {};
     object.status = { phase: 'Pending', qosClass: qosClass(object.spec), ...conditions };
   },
   specChanged: specDiffers,
-  checkCreate,
+  checkCreate: checkNewPod,
+  warnOfCreate: warnOfPodNames,
+  completedStatus: ({ status }, old) =>
+    status?.qosClass === undefined ? { ...status, ...given({ qosClass: old.status?.qosClass }) } : status,
+  checkClientStatus: checkPodAddresses,
   checkUpdate: checkPodUpdate,
   checkStatusUpdate: ({ status }, old, faults) => {
     const before = old.status?.qosClass;
@@ -121,11 +129,4 @@ function graceSeconds({ metadata, spec, status }: Pod, asked: Int64 | undefined)
   const seconds =
     asked ?? metadata.deletionGracePeriodSeconds ?? spec.terminationGracePeriodSeconds ?? defaultGraceSeconds;
   return seconds < 0 ? 1 : seconds;
-}
-
-/** Debugging containers are added to pods that run already. */
-function checkCreate({ spec }: Pod, faults: FaultList): void {
-  if ((spec.ephemeralContainers ?? []).length > 0) {
-    faults.forbidden('spec.ephemeralContainers', 'cannot be set on create');
-  }
 }

@@ -1,4 +1,5 @@
 import type { FaultList } from '../../errors/fault-list.ts';
+import { firstAlternative } from '../../schema/one-of.ts';
 import { checkPortName } from '../../text/name-format.ts';
 import type { Lifecycle, LifecycleHandler } from './container-lifecycle.ts';
 import type { HTTPGetAction, Probe, ProbeHandler } from './container-probe.ts';
@@ -6,7 +7,7 @@ import type { HTTPGetAction, Probe, ProbeHandler } from './container-probe.ts';
 const headerName = /^[-A-Za-z0-9]+$/;
 
 export function checkProbe(probe: Probe, faults: FaultList): void {
-  checkHandler(probe, [probe.exec, probe.httpGet, probe.tcpSocket, probe.grpc], faults);
+  checkHandler(probe, faults);
   const grace = probe.terminationGracePeriodSeconds;
   if (grace !== undefined && grace <= 0) {
     faults.invalid('terminationGracePeriodSeconds', grace, 'must be greater than 0');
@@ -18,7 +19,7 @@ export function checkLifecycle(lifecycle: Lifecycle, faults: FaultList): void {
     const handler = lifecycle[name];
     if (handler === undefined) continue;
     faults.within(name, () => {
-      checkHandler(handler, [handler.exec, handler.httpGet, handler.tcpSocket, handler.sleep], faults);
+      checkHandler(handler, faults);
     });
   }
 }
@@ -33,17 +34,14 @@ export function checkPortReference(field: string, port: number | string | undefi
   }
 }
 
-function checkHandler(
-  handler: ProbeHandler | LifecycleHandler,
-  actions: readonly (object | undefined)[],
-  faults: FaultList,
-): void {
-  const given = actions.filter((action) => action !== undefined).length;
-  if (given === 0) faults.required('', 'must specify a handler type');
-  if (given > 1) faults.forbidden('', 'may not specify more than 1 handler type');
+const actions = ['exec', 'httpGet', 'tcpSocket', 'grpc', 'sleep'] as const;
+
+function checkHandler(handler: ProbeHandler | LifecycleHandler, faults: FaultList): void {
   if (handler.exec !== undefined && (handler.exec.command ?? []).length === 0) faults.required('exec.command');
   if (handler.tcpSocket !== undefined) checkPortReference('tcpSocket.port', handler.tcpSocket.port, faults);
   if (handler.httpGet !== undefined) checkHttpGet(handler.httpGet, faults);
+  if (firstAlternative(handler, actions, 'may not specify more than 1 handler type', faults) === undefined)
+    faults.required('', 'must specify a handler type');
 }
 
 function checkHttpGet(action: HTTPGetAction, faults: FaultList): void {

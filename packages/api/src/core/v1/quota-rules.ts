@@ -1,5 +1,7 @@
 import type { FaultList } from '../../errors/fault-list.ts';
+import { checkQualifiedName } from '../../text/name-format.ts';
 import type { ResourceQuotaSpec, ScopedResourceSelectorRequirement } from './resource-quota.ts';
+import { checkNonNegative, isExtended, isFractional } from './resource-validation.ts';
 
 const computed = ['cpu', 'ephemeral-storage', 'memory'].flatMap((name) => [name, `limits.${name}`, `requests.${name}`]);
 
@@ -37,25 +39,44 @@ const scopeFacts: ReadonlyMap<string, ScopeFacts> = new Map<string, ScopeFacts>(
   ['VolumeAttributesClass', { names: ['persistentvolumeclaims', 'requests.storage'], hasValues: true }],
 ]);
 
+export function quotaNameFault(name: string): string | undefined {
+  if (name.includes('/')) return checkQualifiedName(name);
+  const isKnown = standardNames.has(name) || /^(requests\.)?hugepages-/.test(name);
+  return isKnown ? undefined : 'must be a standard resource for quota, or count/RESOURCE.GROUP';
+}
+
+export function checkQuotaAmounts(
+  field: string,
+  amounts: Readonly<Record<string, string>> = {},
+  faults: FaultList,
+): void {
+  checkNonNegative(amounts, (name) => `${field}[${name}]`, faults);
+  for (const [name, amount] of Object.entries(amounts)) {
+    faults.invalidIf(`${field}[${name}]`, name, quotaNameFault(name));
+    const isMeasured =
+      computed.includes(name) || name.startsWith('requests.') || name.includes('hugepages-') || name.includes('/');
+    const isCount = !isMeasured || (isExtended(name) && !name.startsWith('requests.'));
+    if (isCount && isFractional(amount)) faults.invalid(`${field}[${name}]`, amount, 'must be an integer');
+  }
+}
+
 /** Refuses a quota that would not limit what it seems to. */
 export function checkQuotaSpec(spec: ResourceQuotaSpec, faults: FaultList): void {
   const { hard = {}, scopeSelector: { matchExpressions = [] } = {}, scopes = [] } = spec;
   const names = Object.keys(hard);
-  for (const name of names)
-    if (!standardNames.has(name) && !/\/|^(requests\.)?hugepages-/.test(name))
-      faults.invalid(`hard[${name}]`, name, 'must be a standard resource for quota, or count/RESOURCE.GROUP');
-  const checkScope = (field: string, scope: string, beside: readonly string[]): void => {
+  checkQuotaAmounts('hard', hard, faults);
+  const checkScope = (field: string, scope: string, beside: readonly string[], whole = field): void => {
     const facts = scopeFacts.get(scope);
     const unfit = names.find((name) => standardNames.has(name) && facts?.names.includes(name) === false);
     if (facts === undefined) faults.unsupported(field, scope, [...scopeFacts.keys()]);
-    else if (unfit !== undefined) faults.invalid(field, scope, `unsupported scope applied to resource ${unfit}`);
-    else if (beside.some((other) => other === facts.opposite)) faults.invalid(field, scope, 'conflicting scopes');
+    else if (unfit !== undefined) faults.invalid(whole, scope, `unsupported scope applied to resource ${unfit}`);
+    else if (beside.some((other) => other === facts.opposite)) faults.invalid(whole, scope, 'conflicting scopes');
   };
   for (const [index, scope] of scopes.entries()) checkScope(`scopes[${index}]`, scope, scopes);
   const selected = matchExpressions.map(({ scopeName }) => scopeName);
   for (const [index, condition] of matchExpressions.entries())
     faults.within(`scopeSelector.matchExpressions[${index}]`, () => {
-      checkScope('scopeName', condition.scopeName, selected);
+      checkScope('scopeName', condition.scopeName, selected, '');
       checkOperator(condition, faults);
     });
 }
@@ -65,8 +86,10 @@ function checkOperator(
   faults: FaultList,
 ): void {
   const compares = operator === 'In' || operator === 'NotIn';
-  if (operator !== 'Exists' && scopeFacts.get(scopeName)?.hasValues !== true)
+  const facts = scopeFacts.get(scopeName);
+  if (operator !== 'Exists' && facts !== undefined && facts.hasValues !== true)
     faults.invalid('operator', operator, `must be Exists for the scope ${scopeName}`);
   else if (compares && values.length === 0) faults.required('values', `at least one for the operator ${operator}`);
-  else if (!compares && values.length > 0) faults.forbidden('values', `none for the operator ${operator}`);
+  else if (operator.includes('Exist') && values.length > 0)
+    faults.forbidden('values', `none for the operator ${operator}`);
 }

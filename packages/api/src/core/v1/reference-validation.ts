@@ -1,10 +1,17 @@
 import type { FaultList } from '../../errors/fault-list.ts';
-import { checkDataKey } from '../../text/name-format.ts';
+import { checkDataKey, checkDnsSubdomain } from '../../text/name-format.ts';
 import type { LocalObjectReference } from './object-reference.ts';
 
 /** A reference must name its object. */
 export function checkReference(field: string, reference: LocalObjectReference, faults: FaultList): void {
   if (reference.name === undefined || reference.name === '') faults.required(`${field}.name`);
+}
+
+/** A source of variables must also have a name that an object can have. */
+export function checkNamedSource(field: string, reference: LocalObjectReference, faults: FaultList): void {
+  checkReference(field, reference, faults);
+  if (reference.name !== undefined)
+    faults.invalidIf(`${field}.name`, reference.name, checkDnsSubdomain(reference.name));
 }
 
 /** A reference to one key of a ConfigMap or Secret. */
@@ -13,7 +20,7 @@ export function checkKeyReference(
   reference: LocalObjectReference & { readonly key: string },
   faults: FaultList,
 ): void {
-  checkReference(field, reference, faults);
+  checkNamedSource(field, reference, faults);
   const fault = reference.key === undefined || reference.key === '' ? undefined : checkDataKey(reference.key);
   if (fault !== undefined) faults.invalid(`${field}.key`, reference.key, fault);
 }

@@ -1,3 +1,6 @@
+import { templateColumns } from '../../apps/v1/template-columns.ts';
+import { checkReplicaCounts } from '../../apps/v1/workload-status.ts';
+import { checkTemplate, checkTemplateLabels } from '../../apps/v1/workload-validation.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, scaleSubresource, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, numberColumn } from '../../kind/table-column.ts';
@@ -8,6 +11,7 @@ import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { type PodTemplateSpec, podTemplateSpec } from './pod-template.ts';
+import { warnOfPodNames } from './pod-warnings.ts';
 
 export interface ReplicationControllerCondition {
   readonly type: string;
@@ -21,8 +25,8 @@ const replicationControllerCondition: Message<ReplicationControllerCondition> = 
   name: 'core.v1.ReplicationControllerCondition',
   description: 'One observation about a ReplicationController.',
   fields: {
-    type: required(text(1, 'What is observed, e.g. ReplicaFailure.')),
-    status: required(text(2, 'Whether it is so.', { values: ['False', 'True', 'Unknown'] })),
+    type: filled(text(1, 'What is observed, e.g. ReplicaFailure.')),
+    status: filled(text(2, 'Whether it is so: True, False or Unknown.')),
     lastTransitionTime: time(3, 'When status last changed.'),
     reason: text(4, 'Why, as one word.'),
     message: text(5, 'Why, in a sentence.'),
@@ -44,6 +48,13 @@ const replicationControllerSpec: Message<ReplicationControllerSpec> = message({
     minReadySeconds: int32(4, 'How long a pod must be ready before it counts as available.', { min: 0 }),
     selector: textMap(2, 'Labels of the pods that belong to it.', { atomic: true }),
     template: nested(3, 'What new pods are made from.', podTemplateSpec),
+  },
+  check({ selector = {}, template }, faults) {
+    const isEmpty = Object.keys(selector).length === 0;
+    if (isEmpty) faults.required('selector');
+    if (template === undefined) faults.required('template');
+    else if (!isEmpty) checkTemplateLabels({ matchLabels: selector }, template, faults);
+    checkTemplate(template, faults);
   },
 });
 
@@ -106,12 +117,19 @@ export const replicationController: Kind<ReplicationController> = kind({
     object.status = { replicas: 0 };
   },
   specChanged: specDiffers,
+  checkClientStatus: ({ status }, _old, faults) => checkReplicaCounts(status, ['fullyLabeledReplicas'], faults),
+  warnOfCreate: warnOfPodNames,
   columns: [
     nameColumn,
     numberColumn('Desired', 'Pods that there are to be.', ({ spec }) => spec.replicas ?? 0),
     numberColumn('Current', 'Pods that there are.', ({ status }) => status?.replicas ?? 0),
     numberColumn('Ready', 'Pods that are ready.', ({ status }) => status?.readyReplicas ?? 0),
     ageColumn,
+    ...templateColumns.map((column) => ({
+      ...column,
+      cell: ({ spec }: ReplicationController, nowMs: number) =>
+        column.cell({ spec: { ...spec, selector: { matchLabels: spec.selector ?? {} } } }, nowMs),
+    })),
   ],
   selectableFields: { 'status.replicas': ({ status }) => String(status?.replicas ?? 0) },
 });

@@ -1,13 +1,12 @@
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
-import { deepEqual } from '../../schema/deep-equal.ts';
 import { required } from '../../schema/field.ts';
 import { list, nested, quantityMap, text, texts } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
-import { checkQuotaSpec } from './quota-rules.ts';
+import { checkQuotaAmounts, checkQuotaSpec } from './quota-rules.ts';
 
 export interface ScopedResourceSelectorRequirement {
   readonly scopeName: string;
@@ -49,8 +48,8 @@ const resourceQuotaSpec: Message<ResourceQuotaSpec> = message({
   description: 'How much a namespace may hold.',
   fields: {
     hard: quantityMap(1, 'The most of each resource.'),
-    scopes: texts(2, 'Only objects that all of these are true of count.', { ...atomicList, immutable: true }),
-    scopeSelector: nested(3, 'Only objects that meet these conditions count.', scopeSelector, { immutable: true }),
+    scopes: texts(2, 'Only objects that all of these are true of count.', atomicList),
+    scopeSelector: nested(3, 'Only objects that meet these conditions count.', scopeSelector),
   },
 });
 
@@ -102,8 +101,12 @@ export const resourceQuota: Kind<ResourceQuota> = kind({
   },
   checkCreate: ({ spec = {} }, faults) => faults.within('spec', () => checkQuotaSpec(spec, faults)),
   checkUpdate({ spec = {} }, old, faults) {
-    // One that an earlier version took can still be labelled and lose its finalizers.
-    if (!deepEqual(spec, old.spec)) faults.within('spec', () => checkQuotaSpec(spec, faults));
+    faults.within('spec', () => checkQuotaSpec(spec, faults));
+    if (new Set(spec.scopes).symmetricDifference(new Set(old.spec?.scopes)).size > 0)
+      faults.invalid('spec.scopes', spec.scopes, 'field is immutable');
+  },
+  checkClientStatus({ status }, _old, faults) {
+    for (const field of ['hard', 'used'] as const) checkQuotaAmounts(`status.${field}`, status?.[field], faults);
   },
   columns: [
     nameColumn,

@@ -1,13 +1,6 @@
 import type { FaultList } from '../../errors/fault-list.ts';
-import {
-  compareQuantities,
-  formatQuantity,
-  isNegative,
-  parseQuantity,
-  roundUpToMilli,
-} from '../../quantity/quantity.ts';
+import { compareQuantities, isNegative, parseQuantity } from '../../quantity/quantity.ts';
 import { notServed } from '../../schema/field-facts.ts';
-import type { Draft } from '../../schema/message.ts';
 import { asksForSomething } from '../../schema/request-of-field.ts';
 import { checkQualifiedName } from '../../text/name-format.ts';
 import type { ResourceRequirements } from './container-resources.ts';
@@ -16,18 +9,6 @@ const containerResources: ReadonlySet<string> = new Set(['cpu', 'ephemeral-stora
 type Amounts = Readonly<Record<string, string>>;
 
 const hugePages = 'hugepages-';
-/** Texts that cannot be finer than a thousandth, which spares the exact arithmetic. */
-const coarse = /^[0-9]+(?:m|k|M|G|T|P|E|Ki|Mi|Gi|Ti|Pi|Ei)?$/;
-
-/** Amounts finer than a thousandth are rounded up. */
-export function roundResources(resources: Draft<ResourceRequirements>): void {
-  for (const amounts of [resources.limits, resources.requests]) {
-    for (const [name, text] of Object.entries(amounts ?? {})) {
-      if (amounts !== undefined && !coarse.test(text))
-        amounts[name] = formatQuantity(roundUpToMilli(parseQuantity(text)));
-    }
-  }
-}
 
 export function checkResources({ limits = {}, requests = {} }: ResourceRequirements, faults: FaultList): void {
   for (const [name, text] of Object.entries(limits)) checkAmount(`limits[${name}]`, name, text, faults);
@@ -52,20 +33,35 @@ function checkAmount(field: string, name: string, text: string, faults: FaultLis
   if (text.startsWith('-') && isNegative(parseQuantity(text))) {
     faults.invalid(field, text, 'must be greater than or equal to 0');
   }
-  if (isExtended(name) && parseQuantity(text).nanos % 1_000_000_000n !== 0n) {
+  if (isExtended(name) && isFractional(text)) {
     faults.invalid(field, text, 'must be an integer');
   }
 }
 
-function resourceNameFault(name: string): string | undefined {
+/** What is wrong with the name of a resource that containers ask for. */
+export function resourceNameFault(name: string): string | undefined {
   const fault = checkQualifiedName(name);
-  if (fault !== undefined || isExtended(name)) return fault;
-  return containerResources.has(name) ? undefined : 'must be a standard resource for containers';
+  if (fault !== undefined) return fault;
+  if (name.includes('/'))
+    return name.startsWith('requests.') && isExtended(name) ? "must not begin with 'requests.'" : undefined;
+  return containerResources.has(name) || name.startsWith(hugePages)
+    ? undefined
+    : 'must be a standard resource for containers';
+}
+
+/** No amount of a list of resources may be negative. */
+export function checkNonNegative(amounts: Amounts = {}, fieldOf: (name: string) => string, faults: FaultList): void {
+  for (const [name, amount] of Object.entries(amounts))
+    if (isNegative(parseQuantity(amount))) faults.invalid(fieldOf(name), amount, 'must be greater than or equal to 0');
+}
+
+export function isFractional(amount: string): boolean {
+  return parseQuantity(amount).nanos % 1_000_000_000n !== 0n;
 }
 
 /** Devices and the like, e.g. `example.com/gpu`. */
-function isExtended(name: string): boolean {
-  return name.includes('/');
+export function isExtended(name: string): boolean {
+  return name.includes('/') && !name.includes('kubernetes.io/');
 }
 
 function checkAgainstLimit(name: string, request: string, limit: string, faults: FaultList): void {

@@ -1,5 +1,7 @@
 import type { FaultList } from '../../errors/fault-list.ts';
 import { base64Decode } from '../../schema/base64.ts';
+import type { WarningList } from '../../schema/field-warnings.ts';
+import { pemBlocks } from '../../text/pem-blocks.ts';
 import { checkDataKeys, checkDataSize } from './data-validation.ts';
 import type { Secret } from './secret.ts';
 
@@ -17,7 +19,7 @@ export function checkSecret(secret: Secret, faults: FaultList): void {
   checkDataKeys('data', data, faults);
   checkDataSize(undefined, data, faults, 'data');
   for (const key of neededKeys[type] ?? []) {
-    if (data === undefined || !Object.hasOwn(data, key)) faults.required(`data[${key}]`);
+    if (data?.[key] === undefined || (key === 'ssh-privatekey' && data[key] === '')) faults.required(`data[${key}]`);
   }
   if (type === 'kubernetes.io/dockercfg') checkJson(data, '.dockercfg', faults);
   if (type === 'kubernetes.io/dockerconfigjson') checkJson(data, '.dockerconfigjson', faults);
@@ -41,4 +43,13 @@ function checkJson(data: Secret['data'], key: string, faults: FaultList): void {
   } catch {
     faults.invalid(`data[${key}]`, '<secret contents redacted>', 'must be JSON');
   }
+}
+
+/** Looks at the form of the two values only: whether the key fits the certificate is not known here. */
+export function warnOfSecret({ type, data = {} }: Secret, warnings: WarningList): void {
+  if (type !== 'kubernetes.io/tls') return;
+  const holds = (key: string, label: RegExp): boolean =>
+    pemBlocks(new TextDecoder().decode(base64Decode(data[key] ?? ''))).some((block) => label.test(block.label));
+  if (!holds('tls.crt', /^CERTIFICATE$/)) warnings.say('tls: failed to find any PEM data in certificate input');
+  else if (!holds('tls.key', /PRIVATE KEY$/)) warnings.say('tls: failed to find any PEM data in key input');
 }

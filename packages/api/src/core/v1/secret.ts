@@ -4,9 +4,9 @@ import { ageColumn, nameColumn, numberColumn, textColumn } from '../../kind/tabl
 import { bytesMap, flag, text, textMap } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
-import { checkImmutableData } from './data-validation.ts';
+import { checkImmutableData, keepSpelling } from './data-validation.ts';
 import { fillSecret } from './secret-defaults.ts';
-import { checkSecret } from './secret-validation.ts';
+import { checkSecret, warnOfSecret } from './secret-validation.ts';
 
 export interface Secret extends ApiObject {
   readonly data?: Readonly<Record<string, string>>;
@@ -27,6 +27,7 @@ const secretMessage: Message<Secret> = message({
   },
   fill: fillSecret,
   check: checkSecret,
+  warn: warnOfSecret,
 });
 
 export const secret: Kind<Secret> = kind({
@@ -42,6 +43,7 @@ export const secret: Kind<Secret> = kind({
   verbs: allVerbs,
   subresources: [],
   nameFault: checkDnsSubdomain,
+  prepareForUpdate: (object, old) => keepSpelling(object.data, old.data),
   checkUpdate: (next, old, faults) => checkImmutableData(next, old, ['data'], faults),
   columns: [
     nameColumn,

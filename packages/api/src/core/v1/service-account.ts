@@ -1,7 +1,7 @@
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, numberColumn } from '../../kind/table-column.ts';
-import { flag, list } from '../../schema/field-builder.ts';
+import { flag, given, list } from '../../schema/field-builder.ts';
 import { atomicList, mergedBy } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
@@ -45,6 +45,10 @@ export const serviceAccount: Kind<ServiceAccount> = kind({
   ],
   deletionShowsObject: true,
   nameFault: checkDnsSubdomain,
+  fill(account) {
+    // Only the names of the Secrets count.
+    if (account.secrets !== undefined) account.secrets = account.secrets.map(({ name }) => given({ name }));
+  },
   columns: [
     nameColumn,
     numberColumn(

@@ -2,15 +2,36 @@ import type { Draft } from '../../schema/message.ts';
 import type { ServicePort, ServiceSpec } from './service-spec.ts';
 
 export function fillServicePort(port: Draft<ServicePort>): void {
-  if (port.targetPort === undefined || port.targetPort === 0 || port.targetPort === '') port.targetPort = port.port;
+  if (port.targetPort === undefined || port.targetPort === 0 || port.targetPort === '')
+    port.targetPort = port.port ?? 0;
 }
 
 /** Each type of service has its own set of further settings. */
 export function fillServiceSpec(spec: Draft<ServiceSpec>): void {
-  const type = spec.type ?? 'ClusterIP';
-  if (spec.sessionAffinity === 'ClientIP') spec.sessionAffinityConfig ??= { clientIP: {} };
+  spec.type ??= 'ClusterIP';
+  if (spec.sessionAffinity === 'ClientIP') spec.sessionAffinityConfig = { clientIP: {}, ...spec.sessionAffinityConfig };
   else delete spec.sessionAffinityConfig;
-  if (type === 'NodePort' || type === 'LoadBalancer') spec.externalTrafficPolicy ??= 'Cluster';
-  if (type !== 'ExternalName') spec.internalTrafficPolicy ??= 'Cluster';
-  if (type === 'LoadBalancer') spec.allocateLoadBalancerNodePorts ??= true;
+  if (isExternallyAccessible(spec)) spec.externalTrafficPolicy ??= 'Cluster';
+  if (spec.type !== 'ExternalName') spec.internalTrafficPolicy ??= 'Cluster';
+  else if (/^(?:Cluster|Local)$/.test(spec.internalTrafficPolicy ?? '')) delete spec.internalTrafficPolicy;
+  if (spec.type === 'LoadBalancer') spec.allocateLoadBalancerNodePorts ??= true;
+}
+
+/** Whether the ports of a service may be open on every node. */
+export function mayHaveNodePorts({ type }: Pick<ServiceSpec, 'type'>): boolean {
+  return type === 'NodePort' || type === 'LoadBalancer';
+}
+
+/** Whether ports that name no node port are given one. */
+export function getsNodePorts(spec: Pick<ServiceSpec, 'type' | 'allocateLoadBalancerNodePorts'>): boolean {
+  return mayHaveNodePorts(spec) && spec.allocateLoadBalancerNodePorts !== false;
+}
+
+/** A load balancer that may only use nodes with a ready pod asks each node on this port. */
+export function needsHealthCheckPort(spec: Pick<ServiceSpec, 'type' | 'externalTrafficPolicy'>): boolean {
+  return spec.type === 'LoadBalancer' && spec.externalTrafficPolicy === 'Local';
+}
+
+export function isExternallyAccessible(spec: Pick<ServiceSpec, 'type' | 'externalIPs'>): boolean {
+  return mayHaveNodePorts(spec) || (spec.type === 'ClusterIP' && (spec.externalIPs ?? []).length > 0);
 }

@@ -2,6 +2,7 @@ import type { FaultList } from '../../errors/fault-list.ts';
 import { deepEqual } from '../../schema/deep-equal.ts';
 import type { Draft } from '../../schema/message.ts';
 import type { Service } from './service.ts';
+import { getsNodePorts, isExternallyAccessible, mayHaveNodePorts, needsHealthCheckPort } from './service-defaults.ts';
 import type { ServicePort, ServiceSpec } from './service-spec.ts';
 
 /** What the server adds to a new service; addresses and node ports are allocated by the registry. */
@@ -14,23 +15,26 @@ export function prepareService(service: Draft<Service>): void {
  * An update may leave out what was allocated: it is kept where the type still needs it. What the type no longer needs is dropped,
  * unless the update itself changed it.
  */
-export function keepAllocated({ spec }: Draft<Service>, { spec: old }: Service): void {
+export function keepAllocated(service: Draft<Service>, { spec: old }: Service): void {
+  const { spec } = service;
+  const dropUnchanged = (...fields: readonly (keyof ServiceSpec)[]): void => {
+    for (const field of fields) if (deepEqual(spec[field], old[field])) delete spec[field];
+  };
   followClusterIp(spec, old);
-  if (needsClusterIp(spec) && needsClusterIp(old)) {
-    if (spec.clusterIP === undefined && spec.clusterIPs === undefined && old.clusterIP !== undefined) {
-      spec.clusterIP = old.clusterIP;
-      spec.clusterIPs = [...(old.clusterIPs ?? [old.clusterIP])];
-    }
-  } else if (!needsClusterIp(spec) && spec.clusterIP === old.clusterIP) {
-    delete spec.clusterIP;
-    delete spec.clusterIPs;
-    delete spec.ipFamilies;
-    delete spec.ipFamilyPolicy;
-    delete spec.internalTrafficPolicy;
+  if (!needsClusterIp(spec)) dropUnchanged('clusterIP', 'clusterIPs', 'ipFamilies', 'ipFamilyPolicy');
+  else if (spec.clusterIP === undefined && spec.clusterIPs === undefined && old.clusterIP !== undefined) {
+    spec.clusterIP = old.clusterIP;
+    spec.clusterIPs = [...(old.clusterIPs ?? [old.clusterIP])];
   }
-  if (needsNodePort(spec)) keepNodePorts(spec.ports ?? [], old.ports ?? []);
-  else if (needsNodePort(old)) dropNodePorts(spec, old);
-  if (spec.type !== 'LoadBalancer' && old.type === 'LoadBalancer') delete spec.allocateLoadBalancerNodePorts;
+  if (getsNodePorts(spec)) keepNodePorts(spec.ports ?? [], old.ports ?? []);
+  else if (!mayHaveNodePorts(spec)) dropNodePorts(spec.ports ?? [], old.ports ?? []);
+  if (!needsHealthCheckPort(spec)) dropUnchanged('healthCheckNodePort');
+  else if (old.healthCheckNodePort !== undefined) spec.healthCheckNodePort ??= old.healthCheckNodePort;
+  if (!isExternallyAccessible(spec)) dropUnchanged('externalTrafficPolicy');
+  if (spec.type !== 'LoadBalancer' && old.type === 'LoadBalancer') {
+    dropUnchanged('allocateLoadBalancerNodePorts', 'loadBalancerClass');
+    service.status = { ...service.status, loadBalancer: {} };
+  }
   fillFamilies(spec);
 }
 
@@ -46,16 +50,16 @@ export function checkServiceUpdate({ spec }: Service, { spec: old }: Service, fa
   if (fixed && spec.clusterIP !== old.clusterIP) {
     faults.invalid('spec.clusterIPs[0]', spec.clusterIPs ?? [], 'may not change once set');
   }
+  if (spec.type === 'LoadBalancer' && old.type === 'LoadBalancer' && spec.loadBalancerClass !== old.loadBalancerClass)
+    faults.invalid('spec.loadBalancerClass', spec.loadBalancerClass, 'may not change once set');
+  const port = old.healthCheckNodePort;
+  if (needsHealthCheckPort(spec) && port !== undefined && spec.healthCheckNodePort !== port)
+    faults.forbidden('spec.healthCheckNodePort', 'field is immutable');
 }
 
 /** Every type but ExternalName has an address, if only the word None. */
 function needsClusterIp({ type }: { readonly type?: string }): boolean {
   return type !== 'ExternalName';
-}
-
-/** Whether the ports of a service are open on every node. */
-function needsNodePort(spec: { readonly type?: string; readonly allocateLoadBalancerNodePorts?: boolean }): boolean {
-  return spec.type === 'NodePort' || (spec.type === 'LoadBalancer' && spec.allocateLoadBalancerNodePorts !== false);
 }
 
 function fillFamilies(spec: Draft<ServiceSpec>): void {
@@ -80,12 +84,8 @@ function keepNodePorts(ports: readonly Draft<ServicePort>[], old: readonly Servi
   }
 }
 
-function dropNodePorts(spec: Draft<ServiceSpec>, old: ServiceSpec): void {
-  const nodePorts = (ports: readonly ServicePort[] | undefined) => ports?.map(({ nodePort }) => nodePort);
-  if (deepEqual(nodePorts(spec.ports), nodePorts(old.ports))) {
-    for (const port of spec.ports ?? []) delete port.nodePort;
-  }
-  if (spec.externalTrafficPolicy === old.externalTrafficPolicy && (spec.externalIPs ?? []).length === 0) {
-    delete spec.externalTrafficPolicy;
-  }
+function dropNodePorts(ports: readonly Draft<ServicePort>[], old: readonly ServicePort[]): void {
+  const held = new Set(old.map(({ nodePort }) => nodePort));
+  if (ports.every(({ nodePort }) => nodePort === undefined || held.has(nodePort)))
+    for (const port of ports) delete port.nodePort;
 }

@@ -1,10 +1,10 @@
 import { required } from '../../schema/field.ts';
 import { flag, int32, intOrString, list, nested, text, textMap, texts } from '../../schema/field-builder.ts';
-import { atomicList, notServed } from '../../schema/field-facts.ts';
+import { atomicList } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
-import { dnsLabel, ipAddress, qualifiedName } from '../../schema/text-formats.ts';
+import { addressText, dnsLabel, ipAddress, qualifiedName } from '../../schema/text-formats.ts';
 import { fillServicePort, fillServiceSpec } from './service-defaults.ts';
-import { checkServicePort, checkServiceSpec, warnOfServiceSpec } from './service-validation.ts';
+import { checkServicePort, checkServiceSpec } from './service-validation.ts';
 
 export interface ClientIPConfig {
   readonly timeoutSeconds?: number;
@@ -101,6 +101,7 @@ export const serviceSpec: Message<ServiceSpec> = message({
     clusterIP: text(
       3,
       'The address within the cluster; given by the server when empty, None for a service without (headless).',
+      { format: addressText },
     ),
     type: text(
       4,
@@ -116,7 +117,7 @@ export const serviceSpec: Message<ServiceSpec> = message({
     loadBalancerSourceRanges: texts(
       9,
       'Blocks of client addresses that the load balancer lets through; everybody when empty.',
-      atomicList,
+      { ...atomicList, each: { format: addressText } },
     ),
     externalName: text(10, 'The name that an ExternalName service is an alias of.'),
     externalTrafficPolicy: text(
@@ -124,16 +125,21 @@ export const serviceSpec: Message<ServiceSpec> = message({
       "Local sends traffic from outside to pods of the same node alone and keeps the client's address.",
       { values: ['Cluster', 'Local'] },
     ),
-    healthCheckNodePort: int32(12, 'Port for the health checks of a load balancer.', {
-      refused: notServed('health check node ports'),
-    }),
+    healthCheckNodePort: int32(
+      12,
+      'Port of every node that tells a load balancer whether the node has a ready pod; allocated when absent.',
+      { min: 0, max: 65535 },
+    ),
     publishNotReadyAddresses: flag(13, 'Whether pods that are not ready are published too.'),
     sessionAffinityConfig: nested(14, 'Settings of session affinity.', sessionAffinityConfig),
     ipFamilyPolicy: text(17, 'One address family or two.', {
       keepZero: true,
       values: ['PreferDualStack', 'RequireDualStack', 'SingleStack'],
     }),
-    clusterIPs: texts(18, 'All addresses within the cluster; the first is clusterIP.', atomicList),
+    clusterIPs: texts(18, 'All addresses within the cluster; the first is clusterIP.', {
+      ...atomicList,
+      each: { format: addressText },
+    }),
     ipFamilies: texts(19, 'Families of the addresses.', { ...atomicList, each: { values: ['IPv4', 'IPv6'] } }),
     allocateLoadBalancerNodePorts: flag(20, 'Whether a LoadBalancer service gets node ports.', { keepZero: true }),
     loadBalancerClass: text(21, 'Who makes the load balancer.', { keepZero: true, format: qualifiedName }),
@@ -148,5 +154,4 @@ export const serviceSpec: Message<ServiceSpec> = message({
   },
   fill: fillServiceSpec,
   check: checkServiceSpec,
-  warn: warnOfServiceSpec,
 });

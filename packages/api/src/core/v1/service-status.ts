@@ -3,6 +3,8 @@ import { filled } from '../../schema/field.ts';
 import { int32, list, nested, text } from '../../schema/field-builder.ts';
 import { atomicList, mergedBy } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
+import { hostName, ipAddress } from '../../schema/text-formats.ts';
+import { unchecked } from '../../schema/unchecked.ts';
 
 export interface PortStatus {
   readonly port: number;
@@ -31,13 +33,20 @@ const loadBalancerIngress: Message<LoadBalancerIngress> = message({
   name: 'core.v1.LoadBalancerIngress',
   description: 'Where a load balancer answers.',
   fields: {
-    ip: text(1, 'Its address.'),
-    hostname: text(2, 'Its name.'),
+    ip: text(1, 'Its address.', { format: ipAddress }),
+    hostname: text(2, 'Its name.', { format: hostName }),
     ipMode: text(3, "Whether the address is the balancer's own or passes on to it.", {
       keepZero: true,
       values: ['Proxy', 'VIP'],
     }),
     ports: list(4, 'How its ports are.', portStatus, atomicList),
+  },
+  fill(ingress) {
+    if (ingress.ip !== undefined) ingress.ipMode ??= 'VIP';
+  },
+  check({ ip, ipMode }, faults) {
+    if (ip === undefined && ipMode !== undefined)
+      faults.forbidden('ipMode', 'may not be specified when `ip` is not set');
   },
 });
 
@@ -63,6 +72,6 @@ export const serviceStatus: Message<ServiceStatus> = message({
   description: 'What became of a service.',
   fields: {
     loadBalancer: nested(1, 'Its load balancer.', loadBalancerStatus, { default: {} }),
-    conditions: list(2, 'Observations about the service.', condition, mergedBy('type')),
+    conditions: list(2, 'Observations about the service.', unchecked(condition), mergedBy('type')),
   },
 });

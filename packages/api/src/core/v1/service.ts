@@ -8,6 +8,7 @@ import { serviceColumns } from './service-columns.ts';
 import { checkServiceUpdate, keepAllocated, prepareService } from './service-lifecycle.ts';
 import { type ServiceSpec, serviceSpec } from './service-spec.ts';
 import { type ServiceStatus, serviceStatus } from './service-status.ts';
+import { checkServiceAnnotations, checkServiceStatus, warnOfService } from './service-validation.ts';
 
 export interface Service extends ApiObject {
   readonly spec: ServiceSpec;
@@ -22,6 +23,8 @@ const serviceMessage: Message<Service> = message({
     spec: filled(nested(2, 'How the pods are reached.', serviceSpec)),
     status: nested(3, 'What became of it.', serviceStatus, { default: {} }),
   },
+  check: checkServiceAnnotations,
+  warn: warnOfService,
 });
 
 export const service: Kind<Service> = kind({
@@ -42,6 +45,7 @@ export const service: Kind<Service> = kind({
   prepareForCreate: prepareService,
   prepareForUpdate: keepAllocated,
   checkUpdate: checkServiceUpdate,
+  checkClientStatus: checkServiceStatus,
   columns: serviceColumns,
   selectableFields: { 'spec.clusterIP': ({ spec }) => spec.clusterIP, 'spec.type': ({ spec }) => spec.type },
 });

@@ -4,6 +4,7 @@ import { int32, nested, text, texts } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkTopologySpreadConstraint } from './affinity-validation.ts';
+import { warnOfTopology } from './pod-warnings.ts';
 
 export interface TopologySpreadConstraint {
   readonly maxSkew: number;
@@ -42,4 +43,5 @@ export const topologySpreadConstraint: Message<TopologySpreadConstraint> = messa
     matchLabelKeys: texts(8, 'Labels of the new pod whose values the counted ones must share.', atomicList),
   },
   check: checkTopologySpreadConstraint,
+  warn: warnOfTopology,
 });

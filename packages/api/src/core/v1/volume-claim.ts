@@ -1,10 +1,10 @@
-import type { FaultList } from '../../errors/fault-list.ts';
 import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.ts';
 import { type ObjectMeta, objectMeta } from '../../meta/v1/object-meta.ts';
 import { required } from '../../schema/field.ts';
 import { flag, nested, quantityMap, text, texts } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
+import { warnOfResources } from './pod-warnings.ts';
 
 export interface PersistentVolumeClaimVolumeSource {
   readonly claimName: string;
@@ -32,6 +32,7 @@ const volumeResourceRequirements: Message<VolumeResourceRequirements> = message(
     limits: quantityMap(1, 'The most.'),
     requests: quantityMap(2, 'The least.'),
   },
+  warn: warnOfResources,
 });
 
 export interface TypedLocalObjectReference {
@@ -96,11 +97,6 @@ export const persistentVolumeClaimSpec: Message<PersistentVolumeClaimSpec> = mes
     volumeAttributesClassName: text(9, 'The class of changeable attributes.', { keepZero: true }),
   },
 });
-
-export function checkClaimSpec({ accessModes = [], resources }: PersistentVolumeClaimSpec, faults: FaultList): void {
-  if (accessModes.length === 0) faults.required('spec.accessModes', 'at least 1 access mode is required');
-  if (resources?.requests?.['storage'] === undefined) faults.required('spec.resources[storage]');
-}
 
 export interface PersistentVolumeClaimTemplate {
   readonly metadata?: ObjectMeta;

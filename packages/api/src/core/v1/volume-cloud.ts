@@ -1,6 +1,7 @@
 import { required } from '../../schema/field.ts';
 import { flag, int32, nested, text, textMap } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
+import { driverName } from '../../schema/text-formats.ts';
 import { type LocalObjectReference, localObjectReference } from './object-reference.ts';
 
 export interface AWSElasticBlockStoreVolumeSource {
@@ -147,7 +148,7 @@ export const csiVolumeSource: Message<CSIVolumeSource> = message({
   name: 'core.v1.CSIVolumeSource',
   description: 'A volume made by a storage driver for the pod.',
   fields: {
-    driver: required(text(1, 'Name of the driver.')),
+    driver: required(text(1, 'Name of the driver.', { format: driverName })),
     readOnly: flag(2, 'Whether it cannot be written.', { keepZero: true }),
     fsType: text(3, 'Its file system.', { keepZero: true }),
     volumeAttributes: textMap(4, 'Settings for the driver.'),

@@ -1,6 +1,9 @@
+import { isNegative, parseQuantity } from '../../quantity/quantity.ts';
 import { required } from '../../schema/field.ts';
 import { quantity, text } from '../../schema/field-builder.ts';
+import { notServed } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
+import { pathWithoutStepUp } from '../../schema/text-formats.ts';
 
 export interface HostPathVolumeSource {
   readonly path: string;
@@ -11,10 +14,11 @@ export const hostPathVolumeSource: Message<HostPathVolumeSource> = message({
   name: 'core.v1.HostPathVolumeSource',
   description: 'A file or directory of the node.',
   fields: {
-    path: required(text(1, 'Path on the node.')),
+    path: required(text(1, 'Path on the node.', { format: pathWithoutStepUp })),
     type: text(2, 'What must be there, or is made; empty checks nothing.', {
       keepZero: true,
       default: '',
+      mayBeEmpty: true,
       values: ['BlockDevice', 'CharDevice', 'Directory', 'DirectoryOrCreate', 'File', 'FileOrCreate', 'Socket'],
     }),
   },
@@ -29,7 +33,12 @@ export const emptyDirVolumeSource: Message<EmptyDirVolumeSource> = message({
   name: 'core.v1.EmptyDirVolumeSource',
   description: 'A directory that lives as long as the pod does on its node.',
   fields: {
-    medium: text(1, "Empty for the node's disk, Memory for a tmpfs.", { values: ['Memory'] }),
+    medium: text(1, "Empty for the node's disk, Memory for a tmpfs."),
     sizeLimit: quantity(2, 'The most it may hold.'),
+  },
+  check({ medium = '', sizeLimit = '0' }, faults) {
+    if (medium.startsWith('HugePages')) faults.forbidden('medium', notServed('huge pages'));
+    if (isNegative(parseQuantity(sizeLimit)))
+      faults.invalid('sizeLimit', sizeLimit, 'must be greater than or equal to 0');
   },
 });

@@ -19,7 +19,7 @@ export const volumeMount: Message<VolumeMount> = message({
   fields: {
     name: required(text(1, 'Name of a volume of the pod.')),
     readOnly: flag(2, 'Whether the container cannot write to it.'),
-    mountPath: required(text(3, 'Path in the container; no colon.')),
+    mountPath: required(text(3, 'Path in the container.')),
     subPath: text(4, 'Path within the volume to mount instead of its root.'),
     mountPropagation: text(5, 'Whether later mounts are seen across; None keeps them apart.', {
       keepZero: true,

@@ -2,6 +2,7 @@ import { required } from '../../schema/field.ts';
 import { flag, int32, nested, text, textMap, texts } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
+import { absolutePath } from '../../schema/text-formats.ts';
 import { type LocalObjectReference, localObjectReference } from './object-reference.ts';
 
 export interface NFSVolumeSource {
@@ -15,7 +16,7 @@ export const nfsVolumeSource: Message<NFSVolumeSource> = message({
   description: 'A directory of an NFS server.',
   fields: {
     server: required(text(1, 'Name or address of the server.')),
-    path: required(text(2, 'Path on the server.')),
+    path: required(text(2, 'Path on the server.', { format: absolutePath })),
     readOnly: flag(3, 'Whether it cannot be written.'),
   },
 });

@@ -1,25 +1,61 @@
 import type { FaultList } from '../../errors/fault-list.ts';
-import { checkNoStepUp, checkRelativePath, checkVolumeFilePath } from '../../text/relative-path.ts';
+import { given } from '../../schema/field-builder.ts';
+import type { WarningList } from '../../schema/field-warnings.ts';
+import { firstAlternative } from '../../schema/one-of.ts';
+import { checkRelativePath, checkVolumeFilePath } from '../../text/relative-path.ts';
+import { checkClaimSpec } from './claim-validation.ts';
 import { checkFieldPath, checkResourceField, volumeFieldPaths } from './downward-fields.ts';
 import { checkReference } from './reference-validation.ts';
 import type { Volume, VolumeSource } from './volume.ts';
 import { certificatePaths } from './volume-certificates.ts';
-import { checkClaimSpec } from './volume-claim.ts';
 import type { DownwardAPIVolumeFile, KeyToPath } from './volume-configuration.ts';
 import type { VolumeMount } from './volume-mount.ts';
 import type { ProjectedVolumeSource, VolumeProjection } from './volume-projected.ts';
 
+/** The order in which Kubernetes looks at the sources that Berth serves. */
+const sourceOrder = [
+  'emptyDir',
+  'hostPath',
+  'secret',
+  'nfs',
+  'persistentVolumeClaim',
+  'downwardAPI',
+  'configMap',
+  'projected',
+  'csi',
+  'ephemeral',
+];
+
 export function checkVolume(volume: Volume, faults: FaultList): void {
+  checkSource(volume, faults);
   const sources = Object.keys(volume).filter((name) => name !== 'name');
   if (sources.length === 0) faults.required('', 'must specify a volume type');
-  for (const extra of sources.slice(1)) faults.forbidden(extra, 'may not specify more than 1 volume type');
-  checkSource(volume, faults);
+  if (sources.length < 2) return;
+  const ordered = [...new Set([...sourceOrder, ...sources])] as (keyof Volume)[];
+  firstAlternative(volume, ordered, 'may not specify more than 1 volume type', faults);
+}
+
+export function warnOfVolume(volume: Volume, warnings: WarningList): void {
+  const { emptyDir, secret, configMap, downwardAPI, projected } = volume;
+  if (emptyDir?.medium !== undefined && emptyDir.medium !== 'Memory')
+    warnings.add('emptyDir.medium', `no node can make a volume of "${emptyDir.medium}"; expected "Memory" or no value`);
+  const sources = projected?.sources ?? [given({ secret, configMap, downwardAPI })];
+  if (projected?.sources?.some((source) => Object.keys(source).length === 0) === true)
+    warnings.say(`volume "${volume.name}" (Projected) has no sources provided`);
+  const paths = new Set<string>();
+  // Sorted, a directory comes before the paths below it.
+  for (const path of sources.flatMap(projectedPaths).sort()) {
+    const names = path.split('/', 32);
+    const other = names.map((_, last) => names.slice(0, last + 1).join('/')).find((above) => paths.has(above));
+    if (other !== undefined) warnings.say(`volume "${volume.name}": overlapping paths: "${path}" with "${other}"`);
+    paths.add(path);
+  }
 }
 
 function checkSource(source: VolumeSource, faults: FaultList): void {
-  const { hostPath, secret, configMap, downwardAPI, projected, ephemeral } = source;
-  const stepUp = hostPath?.path === undefined ? undefined : checkNoStepUp(hostPath.path);
-  if (stepUp !== undefined) faults.invalid('hostPath.path', hostPath?.path, stepUp);
+  const { csi, secret, configMap, downwardAPI, projected, ephemeral } = source;
+  if (csi?.nodePublishSecretRef !== undefined)
+    checkReference('csi.nodePublishSecretRef', csi.nodePublishSecretRef, faults);
   if (secret !== undefined) {
     if (secret.secretName === undefined || secret.secretName === '') faults.required('secret.secretName');
     faults.within('secret', () => checkItems(secret.items, faults));
@@ -53,17 +89,14 @@ function checkDownwardFiles(items: readonly DownwardAPIVolumeFile[] | undefined,
       faults.within(index, () => {
         checkFilePath('path', path, faults);
         if (fieldRef === undefined && resourceFieldRef === undefined) {
-          faults.required('fieldRef', 'one of fieldRef and resourceFieldRef is required');
+          faults.required('', 'one of fieldRef and resourceFieldRef is required');
         }
         if (fieldRef !== undefined && resourceFieldRef !== undefined) {
-          faults.invalid(
-            'resourceFieldRef',
-            'resource',
-            'fieldRef and resourceFieldRef can not be specified simultaneously',
-          );
+          faults.discard('resourceFieldRef');
+          faults.invalid('', 'resource', 'fieldRef and resourceFieldRef can not be specified simultaneously');
         }
         if (fieldRef !== undefined) checkFieldPath('fieldRef', fieldRef, volumeFieldPaths, faults);
-        if (resourceFieldRef !== undefined) {
+        else if (resourceFieldRef !== undefined) {
           checkResourceField('resourceFieldRef', resourceFieldRef, faults, { containerNeeded: true });
         }
       });
@@ -73,20 +106,20 @@ function checkDownwardFiles(items: readonly DownwardAPIVolumeFile[] | undefined,
 
 function checkProjected({ sources = [] }: ProjectedVolumeSource, faults: FaultList): void {
   const paths = new Set<string>();
-  sources.forEach((source, index) => {
-    faults.within('sources', () => {
-      faults.within(index, () => checkProjection(source, paths, faults));
-    });
-  });
+  for (const [index, source] of sources.entries()) {
+    faults.within(`sources[${index}]`, () => checkProjection(source, faults));
+    // Kubernetes only warns when the token has the path of another file.
+    const { serviceAccountToken: _, ...files } = source;
+    for (const path of projectedPaths(files)) {
+      if (paths.has(path)) faults.invalid('', path, 'conflicting duplicate paths');
+      paths.add(path);
+    }
+  }
 }
 
-function checkProjection(source: VolumeProjection, paths: Set<string>, faults: FaultList): void {
+function checkProjection(source: VolumeProjection, faults: FaultList): void {
   const { secret, configMap, downwardAPI, serviceAccountToken, clusterTrustBundle, podCertificate } = source;
-  const given = [secret, configMap, downwardAPI, serviceAccountToken, clusterTrustBundle, podCertificate].filter(
-    (projection) => projection !== undefined,
-  );
-  if (given.length === 0) faults.required('', 'must specify one source');
-  if (given.length > 1) faults.forbidden('', 'may not specify more than 1 volume type per source');
+  if (Object.keys(source).length > 1) faults.forbidden('', 'may not specify more than 1 volume type per source');
   for (const [name, projection] of Object.entries({ secret, configMap })) {
     if (projection === undefined) continue;
     checkReference(name, projection, faults);
@@ -97,10 +130,6 @@ function checkProjection(source: VolumeProjection, paths: Set<string>, faults: F
   checkFilePath('clusterTrustBundle.path', clusterTrustBundle?.path, faults);
   for (const field of ['credentialBundlePath', 'keyPath', 'certificateChainPath'] as const)
     checkFilePath(`podCertificate.${field}`, podCertificate?.[field], faults);
-  for (const path of projectedPaths(source)) {
-    if (paths.has(path)) faults.invalid('path', path, `conflicting duplicate paths`);
-    paths.add(path);
-  }
 }
 
 function projectedPaths(source: VolumeProjection): readonly string[] {
@@ -112,12 +141,13 @@ function projectedPaths(source: VolumeProjection): readonly string[] {
     serviceAccountToken,
     clusterTrustBundle,
   ];
-  const paths = files.map((file) => file?.path).filter((path) => path !== undefined);
+  const paths = files
+    .map((file) => file?.path)
+    .filter((path) => path !== undefined && path !== '') as readonly string[];
   return podCertificate === undefined ? paths : [...paths, ...certificatePaths(podCertificate)];
 }
 
 export function checkVolumeMount(mount: VolumeMount, faults: FaultList): void {
-  if (mount.mountPath?.includes(':')) faults.invalid('mountPath', mount.mountPath, "must not contain ':'");
   const fault = mount.subPath === undefined ? undefined : checkRelativePath(mount.subPath);
   if (fault !== undefined) faults.invalid('subPath', mount.subPath, fault);
   const exprFault = mount.subPathExpr === undefined ? undefined : checkRelativePath(mount.subPathExpr);

@@ -73,7 +73,7 @@ import {
   storageOSVolumeSource,
 } from './volume-network.ts';
 import { type ProjectedVolumeSource, projectedVolumeSource } from './volume-projected.ts';
-import { checkVolume } from './volume-validation.ts';
+import { checkVolume, warnOfVolume } from './volume-validation.ts';
 
 export interface VolumeSource {
   readonly hostPath?: HostPathVolumeSource;
@@ -175,4 +175,5 @@ export const volume: Message<Volume> = message({
   union: true,
   fill: fillVolume,
   check: checkVolume,
+  warn: warnOfVolume,
 });

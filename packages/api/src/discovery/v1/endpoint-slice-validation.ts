@@ -1,6 +1,6 @@
 import type { FaultList } from '../../errors/fault-list.ts';
 import { checkEndpointAddress } from '../../text/endpoint-address.ts';
-import { isIpv4, isIpv6 } from '../../text/ip-address.ts';
+import { checkIpAddress, isIpAddress, isIpv4, isIpv6 } from '../../text/ip-address.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import type { EndpointSlice } from './endpoint-slice.ts';
 
@@ -22,6 +22,7 @@ export function checkEndpointSlice(
 }
 
 function addressFault(addressType: string, address: string): string | undefined {
+  if (addressType.startsWith('IPv') && !isIpAddress(address)) return checkIpAddress(address);
   switch (addressType) {
     case 'IPv4':
       return isIpv4(address) ? checkEndpointAddress(address) : 'must be an IPv4 address';

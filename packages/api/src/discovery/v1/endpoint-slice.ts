@@ -1,11 +1,11 @@
 import { type ObjectReference, objectReference } from '../../core/v1/object-reference.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers } from '../../kind/kind.ts';
-import { required } from '../../schema/field.ts';
+import { filled, required } from '../../schema/field.ts';
 import { flag, int32, list, nested, text, textMap, texts } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
-import { dnsLabel, dnsSubdomain, qualifiedName } from '../../schema/text-formats.ts';
+import { addressText, dnsLabel, dnsSubdomain, labelValue, qualifiedName } from '../../schema/text-formats.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { endpointSliceColumns } from './endpoint-slice-columns.ts';
 import { checkEndpointSlice } from './endpoint-slice-validation.ts';
@@ -34,7 +34,7 @@ const forZone: Message<ForZone> = message({
   name: 'discovery.v1.ForZone',
   description: 'A zone.',
   fields: {
-    name: required(text(1, 'Its name.')),
+    name: filled(text(1, 'Its name.', { format: labelValue })),
   },
 });
 
@@ -46,7 +46,7 @@ const forNode: Message<ForNode> = message({
   name: 'discovery.v1.ForNode',
   description: 'A node.',
   fields: {
-    name: required(text(1, 'Its name.')),
+    name: required(text(1, 'Its name.', { format: dnsSubdomain })),
   },
 });
 
@@ -59,8 +59,8 @@ const endpointHints: Message<EndpointHints> = message({
   name: 'discovery.v1.EndpointHints',
   description: 'Who should use an endpoint.',
   fields: {
-    forZones: list(1, 'Clients in these zones.', forZone, { ...atomicList, itemsMax: 8 }),
-    forNodes: list(2, 'Clients on these nodes.', forNode, { ...atomicList, itemsMax: 8 }),
+    forZones: list(1, 'Clients in these zones.', forZone, { ...atomicList, unique: 'name', itemsMax: 8 }),
+    forNodes: list(2, 'Clients on these nodes.', forNode, { ...atomicList, unique: 'name', itemsMax: 8 }),
   },
 });
 
@@ -79,7 +79,14 @@ const endpoint: Message<Endpoint> = message({
   name: 'discovery.v1.Endpoint',
   description: 'One place behind a service, usually a pod.',
   fields: {
-    addresses: required(texts(1, 'Its addresses; clients use the first.', { listType: 'set', itemsMax: 100 })),
+    addresses: required(
+      texts(1, 'Its addresses; clients use the first.', {
+        listType: 'set',
+        mayRepeat: true,
+        itemsMax: 100,
+        each: { format: addressText },
+      }),
+    ),
     conditions: nested(2, 'Whether it can be used.', endpointConditions, { default: {} }),
     hostname: text(3, 'Host name of the pod.', { keepZero: true, format: dnsLabel }),
     targetRef: nested(4, 'The pod.', objectReference),
@@ -87,6 +94,9 @@ const endpoint: Message<Endpoint> = message({
     nodeName: text(6, 'Its node.', { keepZero: true, format: dnsSubdomain }),
     zone: text(7, 'The zone of its node.', { keepZero: true }),
     hints: nested(8, 'Who should use it.', endpointHints),
+  },
+  fill(value) {
+    delete value.deprecatedTopology;
   },
 });
 
@@ -102,9 +112,9 @@ const endpointSlicePort: Message<EndpointSlicePort> = message({
   description: 'A port of the endpoints.',
   atomic: true,
   fields: {
-    name: text(1, "Name of the service's port.", { keepZero: true, default: '' }),
+    name: text(1, "Name of the service's port.", { keepZero: true, default: '', mayBeEmpty: true, format: dnsLabel }),
     protocol: text(2, 'Transport protocol.', { keepZero: true, default: 'TCP', values: ['SCTP', 'TCP', 'UDP'] }),
-    port: int32(3, 'The port; absent means all ports.', { keepZero: true, min: 1, max: 65535 }),
+    port: int32(3, 'The port; absent means all ports.', { keepZero: true, min: 0, max: 65535 }),
     appProtocol: text(4, 'Application protocol.', { keepZero: true, format: qualifiedName }),
   },
 });
@@ -130,6 +140,9 @@ const endpointSliceMessage: Message<EndpointSlice> = message({
     addressType: required(text(4, 'What the addresses are.', { values: ['FQDN', 'IPv4', 'IPv6'], immutable: true })),
   },
   check: checkEndpointSlice,
+  warn({ addressType }, warnings) {
+    if (addressType === 'FQDN') warnings.add('addressType', 'FQDN endpoints are deprecated');
+  },
 });
 
 export const endpointSlice: Kind<EndpointSlice> = kind({

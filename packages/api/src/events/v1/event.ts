@@ -11,10 +11,12 @@ import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind } from '../../kind/kind.ts';
 import { conversionBetween } from '../../kind/kind-conversion.ts';
 import type { Column } from '../../kind/table-column.ts';
+import { deepEqual } from '../../schema/deep-equal.ts';
 import { required } from '../../schema/field.ts';
 import { given, int32, microTime, nested, text, time } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
-import { checkDnsSubdomain } from '../../text/name-format.ts';
+import { asksForSomething } from '../../schema/request-of-field.ts';
+import { checkDnsSubdomain, checkQualifiedName } from '../../text/name-format.ts';
 
 export interface EventSeries {
   readonly count: number;
@@ -69,12 +71,42 @@ const eventMessage: Message<Event> = message({
   },
 });
 
+/** The fields that core/v1 lacks or names differently, with the names that Kubernetes reports them under. */
+const legacyFields = {
+  deprecatedFirstTimestamp: 'firstTimestamp',
+  deprecatedLastTimestamp: 'lastTimestamp',
+  deprecatedCount: 'count',
+} as const;
+
 /** More than core/v1 asks: there an event may be without most of them. */
 function checkCreate(event: Event, faults: FaultList): void {
+  const {
+    metadata: { name },
+    reportingController,
+    type = '',
+    deprecatedSource,
+  } = event;
+  if (name !== undefined) faults.invalidIf('metadata.name', name, checkDnsSubdomain(name));
   for (const field of ['eventTime', 'reportingController', 'reportingInstance', 'action', 'reason'] as const)
     if ((event[field] ?? '') === '') faults.required(field);
-  for (const field of ['deprecatedFirstTimestamp', 'deprecatedLastTimestamp', 'deprecatedCount'] as const)
-    if (event[field] !== undefined) faults.invalid(field, event[field], 'needs to be unset');
+  if (reportingController !== undefined)
+    faults.invalidIf('reportingController', reportingController, checkQualifiedName(reportingController));
+  if (type !== 'Normal' && type !== 'Warning') faults.unsupported('type', type, ['Normal', 'Warning']);
+  for (const [field, path] of Object.entries(legacyFields)) {
+    const value = event[field as keyof typeof legacyFields];
+    if (value !== undefined) faults.invalid(path, value, `${field} needs to be unset`);
+  }
+  if (asksForSomething(deprecatedSource))
+    faults.invalid('source', deprecatedSource, 'deprecatedSource needs to be unset');
+}
+
+/** Only the series of an event goes on. */
+function checkUpdate(event: Event, old: Event, faults: FaultList): void {
+  const [{ metadata: _, series: _series, ...next }, before] = [stored(event), stored(old)];
+  for (const field of Object.keys({ ...next, ...before }) as (keyof typeof next | 'metadata' | 'series')[]) {
+    if (field === 'metadata' || field === 'series' || deepEqual(next[field], before[field])) continue;
+    faults.invalid(field === 'reportingComponent' ? 'reportingController' : field, next[field], 'field is immutable');
+  }
 }
 
 /** Those of core/v1, each reading the event as that version has it. */
@@ -100,6 +132,7 @@ export const event: Kind<Event> = kind({
   nameFault: checkDnsSubdomain,
   conversion: conversionBetween(coreEvent, shown, stored),
   checkCreate,
+  checkUpdate,
   columns,
   selectableFields: {
     'regarding.kind': ({ regarding }) => regarding?.kind,

@@ -1,7 +1,9 @@
+import type { FaultList } from '../../errors/fault-list.ts';
 import { filled, required } from '../../schema/field.ts';
 import { int64, text, time } from '../../schema/field-builder.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
+import { checkQualifiedName } from '../../text/name-format.ts';
 
 export interface Condition {
   readonly type: string;
@@ -25,3 +27,17 @@ export const condition: Message<Condition> = message({
     message: filled(text(6, 'Why, in a sentence; may be empty.', { bytesMax: 32768 })),
   },
 });
+
+/** The rules for conditions that clients write, besides those of their single fields. */
+export function checkConditions(conditions: readonly Condition[] = [], faults: FaultList): void {
+  const types = new Set<string>();
+  for (const [index, { type, reason, lastTransitionTime }] of conditions.entries())
+    faults.within(`status.conditions[${index}]`, () => {
+      if (types.has(type)) faults.duplicate('type', type);
+      types.add(type);
+      faults.invalidIf('type', type, checkQualifiedName(type));
+      if (lastTransitionTime === undefined) faults.required('lastTransitionTime');
+      if (!/^[A-Za-z](?:[\w,:]*\w)?$/.test(reason))
+        faults.invalid('reason', reason, "must be one word that starts with a letter, e.g. 'DisruptionAllowed'");
+    });
+}

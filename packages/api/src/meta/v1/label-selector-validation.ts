@@ -13,7 +13,7 @@ export function checkLabelSelectorRequirement(requirement: LabelSelectorRequirem
   if (wantsValues && values.length === 0) {
     faults.required('values', "must be specified when `operator` is 'In' or 'NotIn'");
   }
-  if (!wantsValues && values.length > 0) {
+  if ((operator === 'Exists' || operator === 'DoesNotExist') && values.length > 0) {
     faults.forbidden('values', "may not be specified when `operator` is 'Exists' or 'DoesNotExist'");
   }
   const keyFault = key === undefined || key === '' ? undefined : checkQualifiedName(key);

@@ -1,6 +1,8 @@
+import { FaultList } from '../../errors/fault-list.ts';
 import { required } from '../../schema/field.ts';
 import { list, text, textMap, texts } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
+import { validateFields } from '../../schema/field-validation.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkLabelSelector, checkLabelSelectorRequirement } from './label-selector-validation.ts';
 
@@ -39,3 +41,10 @@ export const labelSelector: Message<LabelSelector> = message({
   },
   check: checkLabelSelector,
 });
+
+/** Whether the selector passes validation. */
+export function isValidSelector(selector: LabelSelector): boolean {
+  const faults = new FaultList();
+  validateFields(labelSelector, selector, faults);
+  return faults.faults.length === 0;
+}

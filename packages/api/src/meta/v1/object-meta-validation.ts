@@ -18,8 +18,13 @@ const eventVersions: ReadonlySet<string> = new Set(['v1', 'events.k8s.io/v1', 'e
 /** Rules for labels, annotations, owners and finalizers; names are the business of each kind. */
 export function checkObjectMeta(meta: ObjectMeta, faults: FaultList): void {
   checkCustomMeta(meta, faults);
-  for (const [index, finalizer] of (meta.finalizers ?? []).entries())
-    if (!finalizer.includes('/') && !plainFinalizers.has(finalizer) && checkQualifiedName(finalizer) === undefined)
+  checkFinalizerDomains(meta.finalizers, faults);
+}
+
+/** Finalizers of built-in kinds need a domain, except those of Kubernetes itself. */
+export function checkFinalizerDomains(finalizers: readonly string[] = [], faults: FaultList): void {
+  for (const [index, finalizer] of finalizers.entries())
+    if (!finalizer.includes('/') && !plainFinalizers.has(finalizer))
       faults.invalid(
         `finalizers[${index}]`,
         finalizer,

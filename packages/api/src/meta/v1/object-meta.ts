@@ -90,7 +90,7 @@ export const objectMeta: Message<ObjectMeta> = message({
       6,
       'Set by the server; the revision of the last change. Sent with a write, the write is refused when the object has changed since.',
     ),
-    generation: int64(7, 'Set by the server; counts the changes to what is desired.'),
+    generation: int64(7, 'Set by the server; counts the changes to what is desired.', { min: 0 }),
     creationTimestamp: time(8, 'CreationTimestamp is a timestamp that the server sets: when the object was made.'),
     deletionTimestamp: time(
       9,
@@ -111,6 +111,7 @@ export const objectMeta: Message<ObjectMeta> = message({
     ),
     finalizers: texts(14, 'Names of those who must do something before the object goes; each removes its own.', {
       listType: 'set',
+      mayRepeat: true,
       patchStrategy: 'merge',
     }),
     managedFields: list(17, 'Who set which fields; kept for server-side apply.', managedFieldsEntry, {

@@ -5,7 +5,7 @@ import { int32, nested, text } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { portName } from '../../schema/text-formats.ts';
 import type { TextFormat } from '../../schema/value-type.ts';
-import { checkDns1035Label } from '../../text/name-format.ts';
+import { checkDns1035Label, checkDnsSubdomain, checkPathSegment } from '../../text/name-format.ts';
 
 const dns1035Label: TextFormat = { name: 'RFC 1035 label', check: checkDns1035Label };
 
@@ -55,13 +55,23 @@ export const ingressBackend: Message<IngressBackend> = message({
 });
 
 function checkPort({ name = '', number = 0 }: ServiceBackendPort, faults: FaultList): void {
-  if (name !== '' && number !== 0) faults.invalid('', { name, number }, 'cannot set both port name & port number');
-  else if (name === '' && number === 0) faults.required('', 'port name or number is required');
+  if (name !== '' && number !== 0) {
+    faults.discard('');
+    faults.invalid('', { name, number }, 'cannot set both port name & port number');
+  } else if (name === '' && number === 0) faults.required('', 'port name or number is required');
 }
 
 function checkBackend({ resource, service }: IngressBackend, faults: FaultList): void {
-  if (resource !== undefined && service !== undefined)
+  if (resource !== undefined && service !== undefined) {
+    faults.discard('');
     faults.invalid('', '', 'cannot set both resource and service backends');
-  else if (resource === undefined && service === undefined)
-    faults.invalid('', '', 'resource or service backend is required');
+  } else if (resource !== undefined) faults.within('resource', () => checkTypedReference(resource, faults));
+  else if (service === undefined) faults.invalid('', '', 'resource or service backend is required');
+}
+
+/** A controller makes a URL of the three parts. */
+export function checkTypedReference({ apiGroup, kind, name }: TypedLocalObjectReference, faults: FaultList): void {
+  if (apiGroup !== undefined) faults.invalidIf('apiGroup', apiGroup, checkDnsSubdomain(apiGroup));
+  faults.invalidIf('kind', kind, checkPathSegment(kind));
+  faults.invalidIf('name', name, checkPathSegment(name));
 }

@@ -4,7 +4,9 @@ import { ageColumn, nameColumn, none, textColumn } from '../../kind/table-column
 import { required } from '../../schema/field.ts';
 import { nested, text } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
+import { dnsLabel, domainPrefixedPath } from '../../schema/text-formats.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
+import { checkTypedReference } from './ingress-backend.ts';
 
 export interface IngressClassParametersReference {
   readonly apiGroup?: string;
@@ -26,7 +28,15 @@ const ingressClassParametersReference: Message<IngressClassParametersReference> 
       default: 'Cluster',
       values: ['Cluster', 'Namespace'],
     }),
-    namespace: text(5, 'Its namespace.', { keepZero: true }),
+    namespace: text(5, 'Its namespace.', { keepZero: true, format: dnsLabel }),
+  },
+  check(reference, faults) {
+    checkTypedReference(reference, faults);
+    const { scope, namespace } = reference;
+    if (scope === 'Namespace' && namespace === undefined)
+      faults.required('namespace', "`parameters.scope` is set to 'Namespace'");
+    if (scope === 'Cluster' && namespace !== undefined)
+      faults.forbidden('namespace', "`parameters.scope` is set to 'Cluster'");
   },
 });
 
@@ -39,8 +49,15 @@ const ingressClassSpec: Message<IngressClassSpec> = message({
   name: 'networking.v1.IngressClassSpec',
   description: 'Which controller is meant.',
   fields: {
-    controller: text(1, 'The name of the controller, like a path below a domain.', { immutable: true }),
+    controller: text(1, 'The name of the controller, like a path below a domain.', {
+      immutable: true,
+      format: domainPrefixedPath,
+      bytesMax: 250,
+    }),
     parameters: nested(2, 'Its settings.', ingressClassParametersReference),
+  },
+  check({ controller }, faults) {
+    if (controller === undefined) faults.required('controller');
   },
 });
 

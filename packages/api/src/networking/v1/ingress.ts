@@ -2,14 +2,26 @@ import type { FaultList } from '../../errors/fault-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, orNone, textColumn } from '../../kind/table-column.ts';
-import { required } from '../../schema/field.ts';
+import { filled, required } from '../../schema/field.ts';
 import { embedded, int32, list, nested, text, texts } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
+import { dnsSubdomain, hostName, ipAddress } from '../../schema/text-formats.ts';
+import type { TextFormat } from '../../schema/value-type.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { type IngressBackend, ingressBackend } from './ingress-backend.ts';
 
 const hostsShown = 3;
+/** How an Ingress named its class before there was a field for it. */
+export const ingressClassAnnotation = 'kubernetes.io/ingress.class';
+
+/** A `*` may stand for the first label. */
+const withoutWildcard = (host: string): string => host.replace(/^\*\./, 'a.');
+const ruleHost: TextFormat = { name: 'host name or wildcard', check: (host) => hostName.check(withoutWildcard(host)) };
+const tlsHost: TextFormat = {
+  name: 'host name or wildcard',
+  check: (host) => checkDnsSubdomain(withoutWildcard(host)),
+};
 
 export interface HTTPIngressPath {
   readonly path?: string;
@@ -65,7 +77,7 @@ const ingressRule: Message<IngressRule> = message({
   name: 'networking.v1.IngressRule',
   description: 'What becomes of requests for a host.',
   fields: {
-    host: text(1, 'The host; a * may stand for its first part. Every host when absent.'),
+    host: text(1, 'The host; a * may stand for its first part. Every host when absent.', { format: ruleHost }),
     ...embedded(2, ingressRuleValue),
   },
 });
@@ -79,8 +91,8 @@ const ingressTLS: Message<IngressTLS> = message({
   name: 'networking.v1.IngressTLS',
   description: 'A certificate for some hosts.',
   fields: {
-    hosts: texts(1, 'The hosts.', atomicList),
-    secretName: text(2, 'The Secret that holds it.'),
+    hosts: texts(1, 'The hosts.', { ...atomicList, each: { format: tlsHost } }),
+    secretName: text(2, 'The Secret that holds it.', { format: dnsSubdomain }),
   },
 });
 
@@ -95,7 +107,7 @@ const ingressSpec: Message<IngressSpec> = message({
   name: 'networking.v1.IngressSpec',
   description: 'Which requests from outside go to which service.',
   fields: {
-    ingressClassName: text(4, 'Which controller it is for.', { keepZero: true }),
+    ingressClassName: text(4, 'Which controller it is for.', { keepZero: true, format: dnsSubdomain }),
     defaultBackend: nested(1, 'Who answers where no rule fits.', ingressBackend),
     tls: list(2, 'Certificates.', ingressTLS, atomicList),
     rules: list(3, 'What becomes of requests, by host and path.', ingressRule, atomicList),
@@ -113,8 +125,8 @@ const ingressPortStatus: Message<IngressPortStatus> = message({
   name: 'networking.v1.IngressPortStatus',
   description: 'A port of the load balancer.',
   fields: {
-    port: required(int32(1, 'Its number.')),
-    protocol: required(text(2, 'Its protocol.')),
+    port: filled(int32(1, 'Its number.')),
+    protocol: filled(text(2, 'Its protocol.')),
     error: text(3, 'Why it does not work.', { keepZero: true }),
   },
 });
@@ -129,8 +141,8 @@ const ingressLoadBalancerIngress: Message<IngressLoadBalancerIngress> = message(
   name: 'networking.v1.IngressLoadBalancerIngress',
   description: 'Where requests come in.',
   fields: {
-    ip: text(1, 'An address.'),
-    hostname: text(2, 'A name.'),
+    ip: text(1, 'An address.', { format: ipAddress }),
+    hostname: text(2, 'A name.', { format: hostName }),
     ports: list(4, 'Ports.', ingressPortStatus, atomicList),
   },
 });
@@ -175,8 +187,11 @@ const ingressMessage: Message<Ingress> = message({
 });
 
 function checkPath({ path = '', pathType }: HTTPIngressPath, faults: FaultList): void {
-  if (pathType !== 'ImplementationSpecific' && !path.startsWith('/'))
-    faults.invalid('path', path, 'must be an absolute path');
+  const isCompared = pathType === 'Exact' || pathType === 'Prefix';
+  if (!isCompared && (pathType !== 'ImplementationSpecific' || path === '')) return;
+  if (!path.startsWith('/')) faults.invalid('path', path, 'must be an absolute path');
+  const unclear = isCompared ? /\/\/|\/\.\.?(?:\/|$)|%2f/i.exec(path) : null;
+  if (unclear !== null) faults.invalid('path', path, `must not contain '${unclear[0]}'`);
 }
 
 function checkIngress({ defaultBackend, rules = [] }: IngressSpec, faults: FaultList): void {
@@ -201,6 +216,19 @@ export const ingress: Kind<Ingress> = kind({
     object.status = { loadBalancer: {} };
   },
   specChanged: specDiffers,
+  checkCreate({ metadata, spec }, faults) {
+    const named = metadata.annotations?.[ingressClassAnnotation];
+    if (named !== undefined && (spec?.ingressClassName ?? named) !== named)
+      faults.invalid(
+        `annotations.${ingressClassAnnotation}`,
+        named,
+        'must match `ingressClassName` when both are specified',
+      );
+  },
+  warnOfCreate({ metadata, spec }, warnings) {
+    if (metadata.annotations?.[ingressClassAnnotation] !== undefined && spec?.ingressClassName === undefined)
+      warnings.say(`annotation "${ingressClassAnnotation}" is deprecated, please use 'spec.ingressClassName' instead`);
+  },
   columns: [
     nameColumn,
     textColumn('Class', 'Which controller it is for.', ({ spec }) => orNone(spec?.ingressClassName)),

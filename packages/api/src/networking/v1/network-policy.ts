@@ -1,3 +1,4 @@
+import { checkPortReference } from '../../core/v1/probe-validation.ts';
 import type { FaultList } from '../../errors/fault-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers } from '../../kind/kind.ts';
@@ -10,6 +11,7 @@ import { type Draft, type Message, message } from '../../schema/message.ts';
 import { cidr } from '../../schema/text-formats.ts';
 import { printLabelRequirements } from '../../selector/label-requirement.ts';
 import { labelSelectorTerms } from '../../selector/label-selector-match.ts';
+import { ambiguityOfCidr, parseNetwork } from '../../text/ip-number.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 
 export interface NetworkPolicyPort {
@@ -26,6 +28,7 @@ const networkPolicyPort: Message<NetworkPolicyPort> = message({
     port: intOrString(2, 'Its number or name; every port when absent.', { keepZero: true }),
     endPort: int32(3, 'The last port of a range that begins with port.', { keepZero: true, min: 1, max: 65_535 }),
   },
+  check: checkPort,
 });
 
 export interface IPBlock {
@@ -39,6 +42,11 @@ const ipBlock: Message<IPBlock> = message({
   fields: {
     cidr: required(text(1, 'The range.', { format: cidr })),
     except: texts(2, 'Ranges within it that do not belong to it.', { ...atomicList, each: { format: cidr } }),
+  },
+  check: checkIpBlock,
+  warn({ cidr: range, except = [] }, warnings) {
+    warnings.addIf('cidr', ambiguityOfCidr(range));
+    for (const [index, hole] of except.entries()) warnings.addIf(`except[${index}]`, ambiguityOfCidr(hole));
   },
 });
 
@@ -104,6 +112,7 @@ const networkPolicySpec: Message<NetworkPolicySpec> = message({
     policyTypes: texts(4, 'Whether it is about what comes in, what goes out, or both.', {
       ...atomicList,
       each: { values: ['Egress', 'Ingress'] },
+      itemsMax: 2,
     }),
   },
   fill: fillPolicyTypes,
@@ -121,6 +130,26 @@ const networkPolicyMessage: Message<NetworkPolicy> = message({
     spec: nested(2, 'Who may talk to whom.', networkPolicySpec, { default: { podSelector: {} } }),
   },
 });
+
+function checkPort({ port, endPort }: NetworkPolicyPort, faults: FaultList): void {
+  checkPortReference('port', port, faults);
+  if (endPort === undefined) return;
+  if (typeof port !== 'number') faults.invalid('endPort', endPort, 'may only be specified when `port` is a number');
+  else if (endPort < port) faults.invalid('endPort', endPort, 'must be greater than or equal to `port`');
+}
+
+function checkIpBlock({ cidr: range, except = [] }: IPBlock, faults: FaultList): void {
+  const outer = parseNetwork(range);
+  if (outer === undefined) return;
+  const hostBits = BigInt(outer.bits - outer.prefix);
+  for (const [index, hole] of except.entries()) {
+    const inner = parseNetwork(hole);
+    if (inner === undefined) continue;
+    const isInside =
+      inner.bits === outer.bits && inner.prefix > outer.prefix && inner.value >> hostBits === outer.value >> hostBits;
+    if (!isInside) faults.invalid(`except[${index}]`, hole, 'must be a strict subset of `cidr`');
+  }
+}
 
 function checkPeer({ ipBlock, namespaceSelector, podSelector }: NetworkPolicyPeer, faults: FaultList): void {
   const selects = podSelector !== undefined || namespaceSelector !== undefined;

@@ -7,6 +7,7 @@ import { checkLabels } from '../../meta/v1/object-meta-validation.ts';
 import { required } from '../../schema/field.ts';
 import { list, nested, quantityMap, text, textMap } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
+import { repeatedIndexes } from '../../schema/field-validation.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { dnsLabel } from '../../schema/text-formats.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
@@ -36,7 +37,11 @@ const scheduling: Message<Scheduling> = message({
     nodeSelector: textMap(1, 'Labels of those nodes.', { atomic: true }),
     tolerations: list(2, 'Added to those of the pods.', toleration, atomicList),
   },
-  check: ({ nodeSelector }, faults) => checkLabels('nodeSelector', nodeSelector, faults),
+  check({ nodeSelector, tolerations = [] }, faults) {
+    checkLabels('nodeSelector', nodeSelector, faults);
+    const keys = tolerations.map(({ key, operator, value, effect }) => JSON.stringify([key, operator, value, effect]));
+    for (const index of repeatedIndexes(keys)) faults.duplicate(`tolerations[${index}]`, tolerations[index]);
+  },
 });
 
 export interface RuntimeClass extends ApiObject {

@@ -3,14 +3,14 @@ import type { FaultList } from '../../errors/fault-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, numberColumn, textColumn } from '../../kind/table-column.ts';
-import { type Condition, condition } from '../../meta/v1/condition.ts';
+import { type Condition, checkConditions, condition } from '../../meta/v1/condition.ts';
 import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.ts';
 import { filled } from '../../schema/field.ts';
 import { int32, int64, intOrString, list, nested, text, timeMap } from '../../schema/field-builder.ts';
 import { mergedBy } from '../../schema/field-facts.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
-import { checkDnsSubdomain } from '../../text/name-format.ts';
+import { checkPathSegment } from '../../text/name-format.ts';
 
 const noBudget = {
   disruptionsAllowed: 0,
@@ -60,7 +60,7 @@ const podDisruptionBudgetStatus: Message<PodDisruptionBudgetStatus> = message({
   name: 'policy.v1.PodDisruptionBudgetStatus',
   description: 'Whether a pod may be evicted now.',
   fields: {
-    observedGeneration: int64(1, 'Generation that this status is about.', { min: 0 }),
+    observedGeneration: int64(1, 'Generation that this status is about.'),
     disruptedPods: timeMap(2, 'Pods that were evicted and are still there, and when.'),
     disruptionsAllowed: filled(int32(3, 'Pods that may be evicted now.', { min: 0 })),
     currentHealthy: filled(int32(4, 'Pods that are healthy.', { min: 0 })),
@@ -104,7 +104,9 @@ export const podDisruptionBudget: Kind<PodDisruptionBudget> = kind({
   message: podDisruptionBudgetMessage,
   verbs: allVerbs,
   subresources: [statusSubresource],
-  nameFault: checkDnsSubdomain,
+  nameFault: checkPathSegment,
+
+  checkClientStatus: ({ status }, _old, faults) => checkConditions(status?.conditions, faults),
   prepareForCreate: (object) => {
     object.status = { ...noBudget };
   },

@@ -20,6 +20,6 @@ export const bindingColumns: readonly Column<Binding>[] = [
 function namesOf({ subjects = [] }: Binding, kind: string): string {
   return subjects
     .filter((subject) => subject.kind === kind)
-    .map(({ name, namespace }) => (namespace === undefined ? name : `${namespace}/${name}`))
+    .map(({ name, namespace }) => (kind === 'ServiceAccount' ? `${namespace ?? ''}/${name}` : name))
     .join(', ');
 }

@@ -47,7 +47,7 @@ export const clusterRoleBinding: Kind<ClusterRoleBinding> = kind({
   subresources: [],
   nameFault: checkPathSegment,
   checkCreate: ({ roleRef }, faults) => {
-    if (roleRef.kind !== 'ClusterRole') faults.unsupported('roleRef.kind', roleRef.kind, ['ClusterRole']);
+    if (roleRef.kind === 'Role') faults.unsupported('roleRef.kind', roleRef.kind, ['ClusterRole']);
   },
   columns: bindingColumns,
   selectableFields: {},

@@ -1,7 +1,7 @@
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind } from '../../kind/kind.ts';
 import { createdColumn, nameColumn } from '../../kind/table-column.ts';
-import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.ts';
+import { isValidSelector, type LabelSelector, labelSelector } from '../../meta/v1/label-selector.ts';
 import { list, nested } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
@@ -22,6 +22,12 @@ const aggregationRule: Message<AggregationRule> = message({
       labelSelector,
       atomicList,
     ),
+  },
+  check({ clusterRoleSelectors = [] }, faults) {
+    if (clusterRoleSelectors.length === 0)
+      faults.required('clusterRoleSelectors', 'at least one is required in an aggregationRule');
+    for (const [index, selector] of clusterRoleSelectors.entries())
+      if (!isValidSelector(selector)) faults.unfit(`clusterRoleSelectors[${index}]`, 'invalid label selector');
   },
 });
 

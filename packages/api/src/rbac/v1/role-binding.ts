@@ -37,10 +37,6 @@ export const roleBinding: Kind<RoleBinding> = kind({
   createdByUpdate: true,
   subresources: [],
   nameFault: checkPathSegment,
-  checkCreate: ({ roleRef }, faults) => {
-    if (roleRef.kind !== 'Role' && roleRef.kind !== 'ClusterRole')
-      faults.unsupported('roleRef.kind', roleRef.kind, ['Role', 'ClusterRole']);
-  },
   columns: bindingColumns,
   selectableFields: {},
 });

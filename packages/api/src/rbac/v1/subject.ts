@@ -2,6 +2,7 @@ import type { FaultList } from '../../errors/fault-list.ts';
 import { required } from '../../schema/field.ts';
 import { text } from '../../schema/field-builder.ts';
 import { type Draft, type Message, message } from '../../schema/message.ts';
+import { pathSegment } from '../../schema/text-formats.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 
 const rbacGroup = 'rbac.authorization.k8s.io';
@@ -39,8 +40,8 @@ export const roleRef: Message<RoleRef> = message({
   atomic: true,
   fields: {
     apiGroup: text(1, 'Always rbac.authorization.k8s.io.', { default: rbacGroup, values: [rbacGroup] }),
-    kind: required(text(2, 'Role or ClusterRole.')),
-    name: required(text(3, 'The name of the role.')),
+    kind: required(text(2, 'Role or ClusterRole.', { values: ['ClusterRole', 'Role'] })),
+    name: required(text(3, 'The name of the role.', { format: pathSegment })),
   },
 });
 
@@ -50,7 +51,8 @@ function fillSubject(subject: Draft<Subject>): void {
 
 function checkSubject({ apiGroup = '', kind, name }: Subject, faults: FaultList): void {
   if (kind !== 'ServiceAccount') {
-    if (apiGroup !== rbacGroup) faults.unsupported('apiGroup', apiGroup, [rbacGroup]);
+    if ((kind === 'User' || kind === 'Group') && apiGroup !== rbacGroup)
+      faults.unsupported('apiGroup', apiGroup, [rbacGroup]);
     return;
   }
   const fault = checkDnsSubdomain(name);

@@ -52,6 +52,8 @@ export const priorityClass: Kind<PriorityClass> = kind({
   verbs: allVerbs,
   subresources: [],
   nameFault: checkDnsSubdomain,
+  // The generation stays 1: what a class means cannot change.
+  specChanged: () => false,
   checkCreate: ({ metadata: { name = '' }, value }, faults) => {
     if (name.startsWith('system-')) {
       if (systemPriorities[name] !== value)

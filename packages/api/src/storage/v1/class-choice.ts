@@ -5,7 +5,7 @@ export const defaultClassAnnotation = 'storageclass.kubernetes.io/is-default-cla
 /** Older manifests and charts still say it so. */
 const oldDefaultAnnotation = 'storageclass.beta.kubernetes.io/is-default-class';
 /** Where claims and volumes named their class before there was a field for it. */
-const oldClassAnnotation = 'volume.beta.kubernetes.io/storage-class';
+export const oldClassAnnotation = 'volume.beta.kubernetes.io/storage-class';
 
 interface Described {
   readonly metadata: Pick<ObjectMeta, 'annotations' | 'creationTimestamp' | 'name'>;
@@ -25,12 +25,15 @@ export function wantsToBeDefault({ metadata: { annotations } }: Described): bool
 }
 
 /** Of several classes that want to be the default, the newest is; of those of one second the first by name. */
-export function defaultAmong<T extends Described>(classes: readonly T[]): T | undefined {
+export function defaultAmong<T extends Described>(
+  classes: readonly T[],
+  isDefault: (each: T) => boolean = wantsToBeDefault,
+): T | undefined {
   const precedes = ({ metadata: left }: T, { metadata: right }: T): boolean =>
     left.creationTimestamp === right.creationTimestamp
       ? (left.name ?? '') < (right.name ?? '')
       : (left.creationTimestamp ?? '') > (right.creationTimestamp ?? '');
   return classes
-    .filter(wantsToBeDefault)
+    .filter(isDefault)
     .reduce<T | undefined>((best, each) => (best === undefined || precedes(each, best) ? each : best), undefined);
 }

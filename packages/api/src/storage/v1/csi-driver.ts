@@ -1,7 +1,7 @@
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, orNone, textColumn } from '../../kind/table-column.ts';
-import { required } from '../../schema/field.ts';
+import { filled, required } from '../../schema/field.ts';
 import { flag, int64, list, nested, text, texts } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
 import type { Int64 } from '../../schema/int64.ts';
@@ -17,7 +17,7 @@ const tokenRequest: Message<TokenRequest> = message({
   name: 'storage.v1.TokenRequest',
   description: "A token that the driver wants of the pods' accounts.",
   fields: {
-    audience: required(text(1, 'Whom the token is for.', { mayBeEmpty: true })),
+    audience: filled(text(1, 'Whom the token is for.', { mayBeEmpty: true })),
     expirationSeconds: int64(2, 'How long it is good.', { keepZero: true, min: 600, max: 2 ** 32 }),
   },
 });
@@ -46,6 +46,8 @@ const csiDriverSpec: Message<CSIDriverSpec> = message({
     podInfoOnMount: flag(2, 'Whether it is told of the pod when it mounts.', { keepZero: true, default: false }),
     volumeLifecycleModes: texts(3, 'Whether it serves lasting volumes, such as live with a pod, or both.', {
       listType: 'set',
+      mayRepeat: true,
+      each: { values: ['Ephemeral', 'Persistent'] },
       default: ['Persistent'],
       immutable: true,
     }),
@@ -55,7 +57,10 @@ const csiDriverSpec: Message<CSIDriverSpec> = message({
       default: 'ReadWriteOnceWithFSType',
       values: ['File', 'None', 'ReadWriteOnceWithFSType'],
     }),
-    tokenRequests: list(6, "Tokens that it wants of the pods' accounts.", tokenRequest, atomicList),
+    tokenRequests: list(6, "Tokens that it wants of the pods' accounts.", tokenRequest, {
+      ...atomicList,
+      unique: 'audience',
+    }),
     requiresRepublish: flag(7, 'Whether mounts are renewed now and then.', { keepZero: true, default: false }),
     seLinuxMount: flag(8, 'Whether volumes can be mounted with an SELinux label.', { keepZero: true, default: false }),
     nodeAllocatableUpdatePeriodSeconds: int64(9, 'How often the number of volumes for a node is asked anew.', {
@@ -93,6 +98,10 @@ export const csiDriver: Kind<CSIDriver> = kind({
   deletionShowsObject: true,
   nameFault: checkDnsSubdomain,
   specChanged: specDiffers,
+  prepareForCreate: ({ metadata }) => {
+    // Kubernetes begins to count with the first change.
+    delete metadata.generation;
+  },
   columns: [
     nameColumn,
     textColumn('AttachRequired', 'Whether volumes are attached first.', ({ spec }) =>

@@ -4,7 +4,9 @@ import { ageColumn, nameColumn, numberColumn } from '../../kind/table-column.ts'
 import { filled, required } from '../../schema/field.ts';
 import { int32, list, nested, text, texts } from '../../schema/field-builder.ts';
 import { atomicList, mergedBy } from '../../schema/field-facts.ts';
+import { repeatedIndexes } from '../../schema/field-validation.ts';
 import { type Message, message } from '../../schema/message.ts';
+import { driverName, qualifiedName } from '../../schema/text-formats.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 
 export interface VolumeNodeResources {
@@ -30,10 +32,16 @@ const csiNodeDriver: Message<CSINodeDriver> = message({
   name: 'storage.v1.CSINodeDriver',
   description: 'A storage driver on a node.',
   fields: {
-    name: required(text(1, 'The driver.')),
-    nodeID: required(text(2, 'How the driver calls the node.')),
-    topologyKeys: texts(3, 'Labels of nodes by which the driver tells places apart.', atomicList),
+    name: required(text(1, 'The driver.', { format: driverName })),
+    nodeID: required(text(2, 'How the driver calls the node.', { bytesMax: 256 })),
+    topologyKeys: texts(3, 'Labels of nodes by which the driver tells places apart.', {
+      ...atomicList,
+      each: { format: qualifiedName },
+    }),
     allocatable: nested(4, 'How much of it the node can take.', volumeNodeResources),
+  },
+  check({ topologyKeys = [] }, faults) {
+    for (const index of repeatedIndexes(topologyKeys)) faults.duplicate(`topologyKeys[${index}]`, topologyKeys[index]);
   },
 });
 
@@ -45,7 +53,7 @@ const csiNodeSpec: Message<CSINodeSpec> = message({
   name: 'storage.v1.CSINodeSpec',
   description: 'The storage drivers of a node.',
   fields: {
-    drivers: filled(list(1, 'The drivers.', csiNodeDriver, { ...mergedBy('name'), mayBeEmpty: true })),
+    drivers: filled(list(1, 'The drivers.', csiNodeDriver, { ...mergedBy('name'), unique: 'name' })),
   },
 });
 

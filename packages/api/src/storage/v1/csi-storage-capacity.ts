@@ -1,3 +1,4 @@
+import { checkNonNegative } from '../../core/v1/resource-validation.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind } from '../../kind/kind.ts';
 import { nameColumn, textColumn } from '../../kind/table-column.ts';
@@ -5,6 +6,7 @@ import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.
 import { required } from '../../schema/field.ts';
 import { nested, quantity, text } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
+import { dnsSubdomain } from '../../schema/text-formats.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 
 export interface CSIStorageCapacity extends ApiObject {
@@ -20,10 +22,11 @@ const csiStorageCapacityMessage: Message<CSIStorageCapacity> = message({
   fields: {
     ...apiObjectFields,
     nodeTopology: nested(2, 'The nodes; all when absent.', labelSelector, { immutable: true }),
-    storageClassName: required(text(3, 'The class that it is about.', { immutable: true })),
+    storageClassName: required(text(3, 'The class that it is about.', { immutable: true, format: dnsSubdomain })),
     capacity: quantity(4, 'The room that is left.', { keepZero: true }),
     maximumVolumeSize: quantity(5, 'The largest volume that could be made.', { keepZero: true }),
   },
+  check: ({ capacity = '0' }, faults) => checkNonNegative({ capacity }, (name) => name, faults),
 });
 
 export const csiStorageCapacity: Kind<CSIStorageCapacity> = kind({

@@ -4,8 +4,10 @@ import { ageColumn, type Column, nameColumn, textColumn } from '../../kind/table
 import { required } from '../../schema/field.ts';
 import { flag, list, text, textMap, texts } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
+import { repeatedIndexes } from '../../schema/field-validation.ts';
 import { type Message, message } from '../../schema/message.ts';
-import { checkDnsSubdomain } from '../../text/name-format.ts';
+import { qualifiedName } from '../../schema/text-formats.ts';
+import { checkDnsSubdomain, checkQualifiedName } from '../../text/name-format.ts';
 import { wantsToBeDefault } from './class-choice.ts';
 
 export interface TopologySelectorLabelRequirement {
@@ -17,8 +19,11 @@ const topologySelectorLabelRequirement: Message<TopologySelectorLabelRequirement
   name: 'core.v1.TopologySelectorLabelRequirement',
   description: 'A label that a node must have.',
   fields: {
-    key: required(text(1, 'The label.')),
+    key: required(text(1, 'The label.', { format: qualifiedName })),
     values: required(texts(2, 'One of these values.', atomicList)),
+  },
+  check({ values }, faults) {
+    for (const index of repeatedIndexes(values)) faults.duplicate(`values[${index}]`, values[index]);
   },
 });
 
@@ -31,7 +36,7 @@ const topologySelectorTerm: Message<TopologySelectorTerm> = message({
   description: 'Labels that a node must have, all of them.',
   atomic: true,
   fields: {
-    matchLabelExpressions: list(1, 'The labels.', topologySelectorLabelRequirement, atomicList),
+    matchLabelExpressions: list(1, 'The labels.', topologySelectorLabelRequirement, { ...atomicList, unique: 'key' }),
   },
 });
 
@@ -67,6 +72,18 @@ const storageClassMessage: Message<StorageClass> = message({
       immutable: true,
     }),
     allowedTopologies: list(8, 'Where volumes may be.', topologySelectorTerm, atomicList),
+  },
+  fill(storage) {
+    if (storage.reclaimPolicy === '') delete storage.reclaimPolicy;
+  },
+  check({ provisioner, allowedTopologies = [] }, faults) {
+    if (provisioner !== '') faults.invalidIf('provisioner', provisioner, checkQualifiedName(provisioner.toLowerCase()));
+    const terms = allowedTopologies.map(({ matchLabelExpressions = [] }) =>
+      String(matchLabelExpressions.map(({ key, values }) => `${key}=${values.toSorted()};`).sort()),
+    );
+    if (terms.includes('')) faults.required(`allowedTopologies[${terms.indexOf('')}].matchLabelExpressions`);
+    for (const index of repeatedIndexes(terms))
+      faults.duplicate(`allowedTopologies[${index}].matchLabelExpressions`, terms[index]);
   },
 });
 

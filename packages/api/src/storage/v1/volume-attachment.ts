@@ -5,6 +5,7 @@ import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
 import { required } from '../../schema/field.ts';
 import { flag, int32, nested, text, textMap, time } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
+import { dnsSubdomain, driverName } from '../../schema/text-formats.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 
 export interface VolumeAttachmentSource {
@@ -16,8 +17,13 @@ const volumeAttachmentSource: Message<VolumeAttachmentSource> = message({
   name: 'storage.v1.VolumeAttachmentSource',
   description: 'The volume that is to be attached.',
   fields: {
-    persistentVolumeName: text(1, 'A PersistentVolume.', { keepZero: true }),
+    persistentVolumeName: text(1, 'A PersistentVolume.', { keepZero: true, format: dnsSubdomain }),
     inlineVolumeSpec: nested(2, 'One that has no object of its own.', persistentVolumeSpec),
+  },
+  check(source, faults) {
+    if (Object.keys(source).length === 1) return;
+    faults.discard('');
+    faults.required('', 'must specify exactly one of inlineVolumeSpec and persistentVolumeName');
   },
 });
 
@@ -31,9 +37,9 @@ const volumeAttachmentSpec: Message<VolumeAttachmentSpec> = message({
   name: 'storage.v1.VolumeAttachmentSpec',
   description: 'What is to be attached where.',
   fields: {
-    attacher: required(text(1, 'The driver that does it.')),
+    attacher: required(text(1, 'The driver that does it.', { format: driverName })),
     source: required(nested(2, 'The volume.', volumeAttachmentSource)),
-    nodeName: required(text(3, 'The node.')),
+    nodeName: required(text(3, 'The node.', { format: dnsSubdomain })),
   },
 });
 

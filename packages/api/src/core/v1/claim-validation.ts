@@ -1,0 +1,110 @@
+import type { FaultList } from '../../errors/fault-list.ts';
+import type { ApiObject } from '../../kind/api-object.ts';
+import { compareQuantities, parseQuantity } from '../../quantity/quantity.ts';
+import { deepEqual } from '../../schema/deep-equal.ts';
+import type { WarningList } from '../../schema/field-warnings.ts';
+import type { Draft } from '../../schema/message.ts';
+import { oldClassAnnotation } from '../../storage/v1/class-choice.ts';
+import { checkDnsSubdomain, checkQualifiedName } from '../../text/name-format.ts';
+import { checkClaimSource, withBothSources } from './claim-source.ts';
+import type { PersistentVolumeClaim } from './persistent-volume-claim.ts';
+import { checkNonNegative, isExtended } from './resource-validation.ts';
+import type { PersistentVolumeClaimSpec } from './volume-claim.ts';
+
+const knownAccessModes: readonly string[] = ['ReadOnlyMany', 'ReadWriteMany', 'ReadWriteOnce', 'ReadWriteOncePod'];
+
+export function fillClaim(claim: Draft<PersistentVolumeClaim>): void {
+  claim.spec = { volumeMode: 'Filesystem', ...claim.spec };
+  claim.status = { phase: 'Pending', ...claim.status };
+}
+
+/** The rules that claims and volumes share. */
+export function checkAccessAndClass(
+  {
+    accessModes: modes = [],
+    storageClassName = '',
+  }: Pick<PersistentVolumeClaimSpec, 'accessModes' | 'storageClassName'>,
+  faults: FaultList,
+): void {
+  if (modes.length === 0) faults.required('spec.accessModes', 'at least 1 access mode is required');
+  for (const [index, mode] of modes.entries())
+    if (!knownAccessModes.includes(mode)) faults.unsupported(`spec.accessModes[${index}]`, mode, knownAccessModes);
+  if (modes.includes('ReadWriteOncePod') && new Set(modes).size > 1)
+    faults.forbidden('spec.accessModes', 'may not use ReadWriteOncePod with other access modes');
+  if (storageClassName !== '')
+    faults.invalidIf('spec.storageClassName', storageClassName, checkDnsSubdomain(storageClassName));
+}
+
+export function checkStorageSize(field: string, size: string | undefined, faults: FaultList): void {
+  if (size === undefined) faults.required(field);
+  else if (parseQuantity(size).nanos <= 0n) faults.invalid(field, size, 'must be greater than zero');
+}
+
+export function checkClaimSpec(spec: PersistentVolumeClaimSpec, faults: FaultList): void {
+  checkAccessAndClass(spec, faults);
+  checkStorageSize('spec.resources[storage]', spec.resources?.requests?.['storage'], faults);
+  checkClaimSource(spec, faults);
+}
+
+/** A claim may get its class and its volume, once; and change its size and its attributes when it has one. */
+export function checkClaimUpdate(
+  { metadata, spec = {} }: PersistentVolumeClaim,
+  old: PersistentVolumeClaim,
+  faults: FaultList,
+): void {
+  checkClaimSpec(spec, faults);
+  const { spec: before = {}, status } = old;
+  const fixed = ({ resources, ...rest }: PersistentVolumeClaimSpec): object => {
+    if (status?.phase !== 'Bound' || spec.resources?.requests === undefined) return { ...rest, resources };
+    const requests = { ...resources?.requests, storage: undefined };
+    return { ...rest, resources: { ...resources, requests }, volumeAttributesClassName: undefined };
+  };
+  // What the server fills in later.
+  const { storageClassName = spec.storageClassName, volumeName = spec.volumeName } = before;
+  if (!deepEqual(fixed(withBothSources(spec)), { ...fixed(withBothSources(before)), storageClassName, volumeName }))
+    faults.forbidden(
+      'spec',
+      'spec is immutable after creation except resources.requests and volumeAttributesClassName for bound claims',
+    );
+  if (spec.volumeMode !== before.volumeMode) faults.invalid('spec.volumeMode', spec.volumeMode, 'field is immutable');
+  const [named, namedBefore] = [metadata, old.metadata].map(({ annotations }) => annotations?.[oldClassAnnotation]);
+  const isMovedToField = named === undefined && spec.storageClassName === namedBefore;
+  if (named !== namedBefore && !isMovedToField)
+    faults.invalid(`metadata.annotations.${oldClassAnnotation}`, named, 'field is immutable');
+  // A request that the driver could not meet may be taken back, but not below what the volume has.
+  const size = parseQuantity(spec.resources?.requests?.['storage'] ?? '0');
+  const compared = (other = '0'): number => compareQuantities(size, parseQuantity(other));
+  if (compared(before.resources?.requests?.['storage']) < 0 && compared(status?.capacity?.['storage']) <= 0)
+    faults.forbidden('spec.resources.requests.storage', 'field can not be less than status.capacity');
+}
+
+const resizeStates = [
+  'ControllerResizeInProgress',
+  'ControllerResizeInfeasible',
+  'NodeResizePending',
+  'NodeResizeInProgress',
+  'NodeResizeInfeasible',
+];
+
+export function checkClaimStatus(
+  { status = {} }: PersistentVolumeClaim,
+  _old: PersistentVolumeClaim,
+  faults: FaultList,
+): void {
+  for (const field of ['capacity', 'allocatedResources'] as const)
+    checkNonNegative(status[field], (name) => `status.${field}[${name}]`, faults);
+  for (const field of ['allocatedResources', 'allocatedResourceStatuses'] as const)
+    for (const name of Object.keys(status[field] ?? {}))
+      if (name !== 'storage' && (!isExtended(name) || checkQualifiedName(name) !== undefined))
+        faults.invalid(`status.${field}`, name, "must be 'storage', or a qualified name with a domain");
+  for (const state of Object.values(status.allocatedResourceStatuses ?? {}))
+    if (!resizeStates.includes(state)) faults.unsupported('status.allocatedResourceStatuses', state, resizeStates);
+}
+
+export function warnOfClassAnnotation({ metadata }: ApiObject, warnings: WarningList): void {
+  if (metadata.annotations?.[oldClassAnnotation] !== undefined)
+    warnings.add(
+      `metadata.annotations[${oldClassAnnotation}]`,
+      'deprecated since v1.8; use "storageClassName" attribute instead',
+    );
+}

@@ -1,0 +1,48 @@
+import type { FaultList } from '../../errors/fault-list.ts';
+import { isIpv4 } from '../../text/ip-address.ts';
+import { checkDnsSubdomain } from '../../text/name-format.ts';
+import type { Pod } from './pod.ts';
+import type { Volume } from './volume.ts';
+
+/** Rules for a pod that do not hold for a template, which may have placeholders and has no name. */
+export function checkPod(pod: Pod, faults: FaultList): void {
+  for (const field of ['initContainers', 'containers'] as const)
+    pod.spec[field]?.forEach(({ image = '' }, index) => {
+      if (image !== image.trim())
+        faults.invalid(`spec.${field}[${index}].image`, image, 'must not have leading or trailing whitespace');
+    });
+  const { volumes = [] } = pod.spec;
+  if (!volumes.some(({ ephemeral }) => ephemeral !== undefined)) return;
+  const claimOf = ({ name }: Volume): string => `${pod.metadata.name}-${name}`;
+  const made = new Set(volumes.filter(({ ephemeral }) => ephemeral !== undefined).map(claimOf));
+  for (const [index, volume] of volumes.entries()) {
+    const used = volume.persistentVolumeClaim?.claimName;
+    if (used !== undefined && made.has(used))
+      faults.invalid(
+        `spec.volumes[${index}].persistentVolumeClaim.claimName`,
+        used,
+        'must not reference a PVC that gets created for an ephemeral volume',
+      );
+    const problem = volume.ephemeral === undefined ? undefined : checkDnsSubdomain(claimOf(volume));
+    if (problem !== undefined)
+      faults.invalid(`spec.volumes[${index}].name`, volume.name, `PVC name "${claimOf(volume)}": ${problem}`);
+  }
+}
+
+export function checkNewPod({ spec }: Pod, faults: FaultList): void {
+  // Debugging containers are added to pods that run already.
+  if (spec.ephemeralContainers !== undefined) faults.forbidden('spec.ephemeralContainers', 'cannot be set on create');
+  if (spec.nodeName !== undefined && spec.schedulingGates !== undefined)
+    faults.forbidden('spec.nodeName', 'cannot be set until all schedulingGates have been cleared');
+}
+
+export function checkPodAddresses({ status = {} }: Pod, _old: Pod, faults: FaultList): void {
+  const first = status.hostIPs?.[0]?.ip;
+  if (first !== undefined && first !== status.hostIP)
+    faults.invalid('status.hostIPs[0].ip', first, 'must be equal to `hostIP`');
+  for (const field of ['podIPs', 'hostIPs'] as const) {
+    const addresses = status[field] ?? [];
+    if (new Set(addresses.map(({ ip }) => isIpv4(ip))).size < addresses.length)
+      faults.invalid(`status.${field}`, addresses, 'may specify no more than one IP for each IP family');
+  }
+}

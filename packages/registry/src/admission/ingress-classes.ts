@@ -1,0 +1,20 @@
+import { defaultAmong, type Ingress, type IngressClass, ingressClassAnnotation, resources } from '@berth/api';
+import { storageRange } from '../stored/resource-key.ts';
+import { decodeStored } from '../stored/stored-object.ts';
+import type { AdmissionStep } from './admission-step.ts';
+
+const defaultAnnotation = 'ingressclass.kubernetes.io/is-default-class';
+
+/** A new Ingress that names no class, neither by its field nor by the old annotation, gets the default one. */
+export const defaultIngressClass: AdmissionStep = {
+  name: 'default-ingress-class',
+  concerns: ({ resource }, operation) => resource === resources.ingresses.resource && operation === 'create',
+  async complete(draft, { companions: { reader } }) {
+    const spec = draft['spec'] as Ingress['spec'];
+    if ((spec?.ingressClassName ?? draft.metadata.annotations?.[ingressClassAnnotation]) !== undefined) return;
+    const { kvs } = await reader.range(storageRange(resources.ingressClasses));
+    const classes = kvs.map((kv) => decodeStored<IngressClass>(kv));
+    const newest = defaultAmong(classes, ({ metadata }) => metadata.annotations?.[defaultAnnotation] === 'true');
+    if (newest !== undefined) draft['spec'] = { ...spec, ingressClassName: newest.metadata.name };
+  },
+};

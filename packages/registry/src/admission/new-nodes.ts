@@ -1,0 +1,22 @@
+import { type Node, resources } from '@berth/api';
+import { writerOf } from '../write/object-draft.ts';
+import type { AdmissionStep } from './admission-step.ts';
+
+const notReady = { key: 'node.kubernetes.io/not-ready', effect: 'NoSchedule' };
+
+/**
+ * A Node that a client creates gets no pods before the node controller has looked at it, unless it is created as ready.
+ * Agents register their nodes with the conditions already known.
+ */
+export const newNodeTaint: AdmissionStep = {
+  name: 'taint-nodes-by-condition',
+  concerns: ({ resource }, operation) => resource === resources.nodes.resource && operation === 'create',
+  complete(draft, { context }) {
+    const { spec, status } = draft as unknown as Node;
+    const { taints = [] } = spec;
+    const isReady = status?.conditions?.some((each) => each.type === 'Ready' && each.status === 'True') === true;
+    const isTainted = taints.some(({ key, effect }) => key === notReady.key && effect === notReady.effect);
+    if (writerOf(context) === 'client' && !isReady && !isTainted)
+      draft['spec'] = { ...spec, taints: [...taints, notReady] };
+  },
+};

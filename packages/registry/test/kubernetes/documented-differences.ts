@@ -1,0 +1,113 @@
+import type { Difference } from './replay.ts';
+
+interface Documented {
+  readonly what: RegExp;
+  readonly request?: RegExp;
+  /** Matches what Berth answered. */
+  readonly berth?: RegExp;
+}
+
+const any = /./;
+
+/** Each entry belongs to a row of `docs/kubernetes-differences.md`. */
+const documented: readonly Documented[] = [
+  // Fields that are refused.
+  { what: /refuses|fields/, berth: /not served by Berth|only kernel parameters that a pod has/ },
+  {
+    what: /fields/,
+    request:
+      /Pod\/\S+ add \/spec\/volumes\/\d\/(?:aws|azure|cephfs|cinder|fc|fl|gce|git|gluster|iscsi|photon|portworx|quobyte|rbd|scaleIO|storageos|vsphere)/,
+  },
+  { what: /values/, request: /Service\/headless/, berth: /^spec\.ipFamil/ },
+  { what: /takes/, request: /Service\/headless add \/spec\/selector/ },
+  { what: /warnings/, berth: /objects are stored, but|is not followed yet/ },
+  // Fields and warnings of later versions.
+  {
+    what: any,
+    request:
+      /stopSignal|volumeAttributesClassName|VolumeAttributesClassName|modifyVolumeStatus|terminatingReplicas|\/tolerance|\/forNodes|nodeAllocatableUpdate|\/errorCode|clusterTrustBundle|\/image \{\}|dataSourceRef\/namespace|Pod\S+ add \/spec\/resources |StatefulSet\S+ add \S+\/maxUnavailable|preferredHolder|Lease\S+ add \/spec\/strategy/,
+  },
+  { what: /values/, request: /Pod\//, berth: /^status\.\S*observedGeneration/ },
+  { what: /warnings/, berth: /ignored for headless/ },
+  { what: /takes/, request: /Autoscaler\/h replace \/spec\/minReplicas 0/ },
+  // Rejected at once, although Kubernetes stores it.
+  {
+    what: /refuses|fields/,
+    request: /StatefulSet/,
+    berth: /spec\.(?:template\.spec\.|volumeClaimTemplates\[0\]\.spec)/,
+  },
+  {
+    what: /refuses|fields/,
+    berth: /ports\[0\]\.(?:hostIP|port): Invalid|variables\[1\]\.name: Duplicate/,
+    request: /hostIP|EndpointSlice|variables/,
+  },
+  {
+    what: /refuses/,
+    request: /^create Service.*[nN]odePort -?\d+$|^update Service.*[nN]odePort -?\d+$/,
+    berth: /valid range|between 0 and/,
+  },
+  // Accepted, although Kubernetes rejects it.
+  {
+    what: /takes/,
+    request:
+      /preemptionPolicy(?: |":)"Never"|config\.mirror|alpha\.kubernetes\.io\/tolerations|pod-deletion-cost":"01|CronJob.*onPodConditions|\/reclaimPolicy ""/,
+  },
+  { what: /takes|fields/, request: /^update CSINode/ },
+  // Stored in another form.
+  {
+    what: any,
+    request: /"010\.0\.0\.1"|spec\.host"|\/reclaimPolicy ""|caBundle ""|deprecatedTopology|podFixed\/cpu "0.0001"/,
+  },
+  { what: /values/, berth: /(?:Status|Statuses|runtimeHandlers)\[0\]\.name = / },
+  { what: /values/, request: /Node\//, berth: /^spec\.podCIDR/ },
+  { what: /values/, request: /Service\/local.*nodePort(?:":| 0)/, berth: /^spec\.\S*[nN]odePort = / },
+  { what: /warnings/, request: /^update Pod\/placing.*preference/ },
+  { what: /warnings/, berth: /emptyDir\.medium|dataSource: is ignored/ },
+  {
+    what: /warnings/,
+    request:
+      /^update (?:Secret\/tls merge \{\}|ConfigMap\S+ add \/metadata\/ownerReferences\/-)|projected\/sources\/1\/downwardAPI\/items$/,
+  },
+  // Values of the wrong type are reported by the decoder, with their paths.
+  { what: /fields|code/, berth: /^400 .*cannot be handled as/ },
+  { what: /code/, request: /\/spec\/overhead/, berth: /^403/ },
+];
+
+/** The paths in an answer such as `422 <spec.a spec.b> …`. */
+function pathsOf(answer: string): readonly string[] {
+  return /<(.*?)> /.exec(answer)?.[1]?.split(' ') ?? [];
+}
+
+export function isDocumented(difference: Difference): boolean {
+  const { what, request, berth } = difference;
+  return (
+    documented.some(
+      (entry) => entry.what.test(what) && entry.request?.test(request) !== false && entry.berth?.test(berth) !== false,
+    ) ||
+    (what === 'fields' && differsInFollowUps(difference))
+  );
+}
+
+/** Requests with one mistake to which one side adds a fault that follows from it, or that the sides place differently. */
+const followUps = [
+  /Pod\/\S+ add \/spec\/tolerations \[\{\}\]|matchLabelKeys\/- |ports\/0\/containerPort(?: 0)?$/,
+  /Service\/\S+ \w+ \/spec\/(?:ports\/(?:-|\d\/protocol)|clusterIP |clusterIPs\/0 )/,
+  /PersistentVolume\/\S+ add \/spec\/(?:cephfs|fc|fl\w+|gce\w+|local|scaleIO|storageos) \{\}/,
+  /^update (?:EndpointSlice.*addressType|PersistentVolume.*0\/key|PersistentVolumeClaim\/bound.*(?:apiGroup|storage)|VolumeAttachment)/,
+  /^update (?:Node\S+ \w+ \/spec$|Event\/f \w+ \/regarding|StatefulSet.*serviceName|Job\/manual.*manualSelector)/,
+  /^create DaemonSet\S+ \w+ \/spec(?:\/selector|$)|completionMode ""|generateName":"A-"/,
+  /clientConfig\/service|ValidatingAdmissionPolicy\S+ \w+ \/(?:spec$|metadata|spec\/paramRef\/selector)/,
+];
+
+function differsInFollowUps({ request, kubernetes, berth }: Difference): boolean {
+  const ours = pathsOf(berth);
+  const onlyTheirs = pathsOf(kubernetes).filter((path) => !ours.includes(path));
+  // Kubernetes also reports each mount of an invalid volume as not found.
+  if (
+    onlyTheirs.length === 1 &&
+    /\.volume(?:Mounts|Devices)\[0\]\.name$/.test(onlyTheirs[0] ?? '') &&
+    request.includes('/spec/volumes/')
+  )
+    return true;
+  return followUps.some((pattern) => pattern.test(request));
+}
