@@ -290,6 +290,16 @@ export {
 } from './errors/request-error.ts';
 export { type StatusReason, type StatusReasonFacts, statusReasons } from './errors/status-reason.ts';
 export {
+  autoupdateSpecAnnotation,
+  defaultFlowSchemas,
+  defaultPriorityLevels,
+  hasDefaultSpec,
+  isMandatoryFlowObject,
+} from './flowcontrol/default-flows.ts';
+export { matchesFlowSchema } from './flowcontrol/flow-matching.ts';
+export type { FlowSchema, FlowSchemaSpec } from './flowcontrol/v1/flow-schema.ts';
+export type { PriorityLevelConfiguration } from './flowcontrol/v1/priority-level-configuration.ts';
+export {
   type ClusterHealth,
   type ControlPlaneHealth,
   clusterHealth,

@@ -71,6 +71,8 @@ export interface ServerOptions {
   /** Absent: certificates and service accounts alone say who asks. */
   readonly oidc?: OidcSettings;
   readonly http2: boolean;
+  /** Infinity: no limit. Absent: the default. */
+  readonly namespaceWriteBytesPerHour?: number;
   /** What the scheduler of the leader does for pods, by the scheduler that they name. */
   readonly schedulers: readonly SchedulerChoice[];
 }
@@ -119,6 +121,10 @@ export const serverFlags: Readonly<Record<string, Flag>> = {
   'oidc-groups-prefix': { value: 'TEXT', help: 'before each group (default: none)' },
   'oidc-required-claim': { value: 'CLAIM=VALUE', multiple: true, help: 'a claim that every token must have' },
   'oidc-ca-file': { value: 'FILE', help: "the provider's CA certificate (default: those of Node)" },
+  'namespace-write-limit': {
+    value: 'MIB',
+    help: "what a namespace's own users may write in an hour; off for no limit (default: 128)",
+  },
   'scheduler-config': {
     value: 'FILE',
     help: 'profiles of the scheduler, the same on all servers (default: default-scheduler packs)',
@@ -172,6 +178,7 @@ export function parseServerOptions(argv: readonly string[], sources: OptionSourc
       zone: flags.text('zone'),
       metricsListen,
       snapshots: snapshotSchedule(flags, dataDir),
+      namespaceWriteBytesPerHour: namespaceWriteLimit(flags),
       audit: auditSettings(flags, dataDir, sources),
       oidc: oidcSettings(flags, sources),
     }),
@@ -203,6 +210,12 @@ function joinOptions(flags: Flags, dataDir: string, { hasJoined, readFile }: Opt
   if (token === undefined)
     throw new UsageError('--join needs --token: make one with "berth token create --role server"');
   return { urls, token };
+}
+
+function namespaceWriteLimit(flags: Flags): number | undefined {
+  if (flags.text('namespace-write-limit') === 'off') return Number.POSITIVE_INFINITY;
+  const mebibytes = flags.count('namespace-write-limit');
+  return mebibytes === undefined ? undefined : mebibytes * 1024 * 1024;
 }
 
 function auditSettings(flags: Flags, dataDir: string, { readFile }: OptionSources): AuditSettings | undefined {

@@ -16,6 +16,7 @@ import { endpointsObjectController } from './endpoints/endpoints-controller.ts';
 import { kubernetesServiceController } from './endpoints/kubernetes-service-controller.ts';
 import { serviceAddressController } from './endpoints/service-address-controller.ts';
 import { eventExpiryController } from './event-expiry.ts';
+import { defaultFlowsController, flowSchemaStatusController } from './flow-control.ts';
 import { garbageCollector } from './garbage-collector/garbage-collector.ts';
 import { healthReportExpiryController } from './health-report-expiry.ts';
 import { jobController } from './job/job-controller.ts';
@@ -52,6 +53,8 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     systemPriorityController,
     defaultRolesController,
     roleAggregationController,
+    defaultFlowsController,
+    flowSchemaStatusController,
     serviceAccountController,
     rootCaController(settings),
     accountSecretsController(settings),

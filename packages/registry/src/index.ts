@@ -7,7 +7,7 @@ export { type Cause, controllerCause, parseCause, type Trigger } from './history
 export { type CauseChain, keyOf, type Origin } from './history/cause-chain.ts';
 export type { Moment } from './history/moment.ts';
 export type { Past } from './history/past.ts';
-export type { PastChange, PastChanges } from './history/past-changes.ts';
+export { foundBytesMax, type PastChange, type PastChanges } from './history/past-changes.ts';
 export { KindDirectory } from './kind-directory.ts';
 export { createRegistry, type RegistryOptions } from './open-registry.ts';
 export { listObjects, type ObjectPage } from './read/list-objects.ts';

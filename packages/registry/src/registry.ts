@@ -51,6 +51,8 @@ export interface WriteContext {
   readonly isPatched?: true;
   /** Length of the text that was sent: the steps of a large object's way are taken one at a time, with others in between. */
   readonly sentBytes?: number;
+  /** Called with the size of an object just before it is stored. May refuse the write by throwing an `ApiError`. */
+  beforeStoring?(bytes: number): void;
   /** Called with each warning for the client. */
   warn?(message: string): void;
   /** Called with notes that webhooks and policies leave in the log of requests. */

@@ -37,7 +37,14 @@ export async function openDashboardHost(log: string): Promise<AsyncDisposable & 
       openTunnel: async (_node, _request, signal) => written(log, signal),
       extend: {
         open(app) {
-          sessionRoutes(app, { door, ledger, limiter, serverName: 'server-1' });
+          sessionRoutes(app, {
+            door,
+            ledger,
+            limiter,
+            clock: realWorld.clock,
+            namespacesOf: () => [],
+            serverName: 'server-1',
+          });
           pageRoutes(app, new PageFiles());
         },
         guarded: (app) => serverRoutes(app, { store, self }),

@@ -273,6 +273,12 @@ const clusterRules: readonly AnnotationRule[] = [
     'With `false`, a default role or binding is not restored.',
   ),
   option(
+    'apf.kubernetes.io/autoupdate-spec',
+    ['FlowSchema', 'PriorityLevelConfiguration'],
+    boolean,
+    'With `false`, the spec of a default flow schema or priority level is not restored.',
+  ),
+  option(
     'kubectl.kubernetes.io/last-applied-configuration',
     [],
     anyText('JSON'),

@@ -11,22 +11,28 @@ const sessionPrefix = `${prefix}sessions/`;
 const linkLifetimeMs = 5 * 60_000;
 /** After a working day one enters anew. */
 export const sessionLifetimeMs: number = 12 * 3_600_000;
-/** Links and sessions together: a script that makes links in a loop must not fill the store. */
+/** Links that one user may have, and as many sessions. A further one replaces that user's oldest. */
+const entriesPerUserMax = 50;
+/** Links and sessions of all users. A further one replaces the oldest of the user who has the most. */
 const entriesMax = 1_000;
 
-/** What the cluster keeps of a link that was not followed yet. */
-interface StoredLink {
-  readonly secretHash: string;
-  readonly sealed: string;
+interface StoredEntry {
+  /** Whom it is counted for. Absent in entries of earlier releases. */
+  readonly holder?: string;
   readonly endsMs: number;
 }
 
+/** What the cluster keeps of a link that was not followed yet. */
+interface StoredLink extends StoredEntry {
+  readonly secretHash: string;
+  readonly sealed: string;
+}
+
 /** And of a browser that was let in: by whose certificate (DER in base64). */
-interface StoredSession {
+interface StoredSession extends StoredEntry {
   readonly secretHash: string;
   readonly certificate: string;
   readonly openedMs: number;
-  readonly endsMs: number;
 }
 
 export interface OpenSession {
@@ -42,8 +48,8 @@ type Entrance =
 
 /** Browsers that were let in, in the replicated store: opened at one server, good at all, gone everywhere once ended. */
 export interface SessionLedger {
-  /** A text that opens the dashboard once, as whoever has this credential. Undefined when there are too many. */
-  createLink(credential: Credential): Promise<{ readonly code: string; readonly endsMs: number } | undefined>;
+  /** A text that opens the dashboard once, as whoever has this credential. It is counted for `holder`. */
+  createLink(credential: Credential, holder: string): Promise<{ readonly code: string; readonly endsMs: number }>;
   /** Undefined for a link that was followed, has ended, or never was. */
   follow(code: string): Promise<Entrance | undefined>;
   /** `linearizable` asks a quorum: another server may have let the browser in a moment ago. */
@@ -62,19 +68,21 @@ export function sessionLedger(store: Pick<Store, 'range' | 'txn' | 'watch'>, wor
     const [kv] = (await store.range({ from: key, consistency: { kind } })).kvs;
     return kv === undefined ? undefined : { kv, entry: parsed<T>(kv) };
   };
+  const roomFor = async (
+    kindPrefix: string,
+    holder: string,
+  ): Promise<readonly { readonly kind: 'delete'; readonly from: string }[]> => {
+    const { kvs } = await store.range({ ...prefixRange(prefix), consistency: { kind: 'linearizable' } });
+    const keys = displaced(kvs, kindPrefix, holder, world.clock.wallMs()).slice(0, requestLimits.operations - 2);
+    return keys.map((from) => ({ kind: 'delete', from }));
+  };
   return {
-    async createLink(credential) {
-      const nowMs = world.clock.wallMs();
-      const { kvs } = await store.range({ ...prefixRange(prefix), consistency: { kind: 'linearizable' } });
-      const over = kvs.filter((kv) => parsed<StoredLink | StoredSession>(kv).endsMs <= nowMs);
-      if (kvs.length - over.length >= entriesMax) return undefined;
+    async createLink(credential, holder) {
       const [id, secret] = [hex(8), hex(16)];
-      const endsMs = nowMs + linkLifetimeMs;
-      const link: StoredLink = { secretHash: secretHash(secret), sealed: seal(credential, secret), endsMs };
-      const forgotten = over
-        .slice(0, requestLimits.operations - 1)
-        .map(({ key }): Operation => ({ kind: 'delete', from: key }));
-      await store.txn({ compare: [], success: [...forgotten, put(linkPrefix + id, link)], cause: 'browser:link' });
+      const endsMs = world.clock.wallMs() + linkLifetimeMs;
+      const link: StoredLink = { secretHash: secretHash(secret), sealed: seal(credential, secret), endsMs, holder };
+      const success = [...(await roomFor(linkPrefix, holder)), put(linkPrefix + id, link)];
+      await store.txn({ compare: [], success, cause: 'browser:link' });
       return { code: `${id}.${secret}`, endsMs };
     },
     async follow(code) {
@@ -93,16 +101,25 @@ export function sessionLedger(store: Pick<Store, 'range' | 'txn' | 'watch'>, wor
         endsMs: openedMs + sessionLifetimeMs,
       };
       const { certificate, endsMs } = session;
+      const { holder = '' } = found.entry;
       const stored: StoredSession = {
         secretHash: secretHash(sessionSecret),
         certificate: certificate.toString('base64'),
         openedMs,
         endsMs,
+        holder,
       };
       const { succeeded } = await store.txn({
         // Of two who follow it at once one is late.
         compare: [{ key: found.kv.key, target: 'mod', is: '=', revision: found.kv.modRevision }],
-        success: credential.kind === 'token' ? [used] : [used, put(sessionPrefix + sessionId, stored)],
+        success:
+          credential.kind === 'token'
+            ? [used]
+            : [
+                used,
+                ...(await roomFor(sessionPrefix, holder)).filter((other) => other.from !== found.kv.key),
+                put(sessionPrefix + sessionId, stored),
+              ],
         cause: 'browser:enter',
       });
       if (!succeeded) return undefined;
@@ -127,6 +144,23 @@ export function sessionLedger(store: Pick<Store, 'range' | 'txn' | 'watch'>, wor
     },
     onEnd: (listener) => followEnds(store, world, listener),
   };
+}
+
+/** The keys to delete so that `holder` can have one more entry below `kindPrefix`: expired entries, then those above a limit. */
+function displaced(kvs: readonly KeyValue[], kindPrefix: string, holder: string, nowMs: number): readonly string[] {
+  const entries = kvs
+    .toSorted((left, right) => left.createRevision - right.createRevision)
+    .map((kv) => ({ key: kv.key, holder: '', ...parsed<StoredEntry>(kv) }));
+  const live = entries.filter(({ endsMs }) => endsMs > nowMs);
+  const own = live.filter((entry) => entry.holder === holder && entry.key.startsWith(kindPrefix));
+  const surplus = own.slice(0, Math.max(0, own.length + 1 - entriesPerUserMax));
+  if (surplus.length === 0 && live.length >= entriesMax) {
+    const [largest = []] = [...Map.groupBy(live, (entry) => entry.holder).values()].sort(
+      (left, right) => right.length - left.length,
+    );
+    surplus.push(...largest.slice(0, 1));
+  }
+  return [...surplus, ...entries.filter(({ endsMs }) => endsMs <= nowMs)].map(({ key }) => key);
 }
 
 const retryMs = 1_000;

@@ -1,9 +1,14 @@
 import type { TLSSocket } from 'node:tls';
-import { ApiError, badRequest, formatTime, unauthorized } from '@berth/api';
+import { ApiError, badRequest, formatTime, tooManyRequests, unauthorized } from '@berth/api';
 import type { Requester } from '@berth/registry';
+import type { Clock } from '@berth/world';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { HourlyBudget } from '../fairness/hourly-budget.ts';
+import { holderOf } from '../fairness/shared-capacity.ts';
 import { tlsSocket } from '../http/request-hooks.ts';
+import { isAlmighty } from '../security/authorization.ts';
 import type { FailureLimiter } from '../security/failure-limiter.ts';
+import { groups } from '../security/identity.ts';
 import { type BrowserDoor, sessionOfToken } from './browser-door.ts';
 import type { Credential } from './sealed-credential.ts';
 import { isFromOwnPage, ownPageSession, sessionCookie, sessionLengthMax } from './session-cookie.ts';
@@ -14,25 +19,40 @@ export interface SessionRoutesOptions {
   readonly ledger: SessionLedger;
   readonly limiter: FailureLimiter;
   readonly serverName: string;
+  readonly clock: Clock;
+  /** The namespaces that the page opens for a user who may not see them all. */
+  namespacesOf(requester: Requester): readonly string[];
 }
 
 const path = '/berth/v1/session';
+/** Every link is a write that stays in the history. */
+const linksPerHourMax = 2_000;
 const bodyLimit = 16 * 1024;
 /** RFC 6750; all of it may stand in a cookie. */
 const tokenPattern = /^[\w.~+/-]+=*$/;
 
 /** How a browser gets in and out. For everybody: each route establishes by itself who asks, and nobody gets more than he has. */
 export function sessionRoutes(app: FastifyInstance, options: SessionRoutesOptions): void {
-  const { door, ledger, limiter, serverName } = options;
+  const { clock, door, ledger, limiter } = options;
+  const linkBudget = new HourlyBudget(linksPerHourMax, clock);
+  const creating = new Map<string, Promise<unknown>>();
 
   app.post(`${path}/links`, { bodyLimit }, async (request, reply) => {
     const { authorization } = request.headers;
     const socket = tlsSocket(request);
     const requester = await door.authenticate({ socket, authorization, path: `${path}/links` });
     if (requester === undefined) throw unauthorized();
-    const link = await ledger.createLink(shownCredential(socket, authorization));
-    if (link === undefined)
-      throw new ApiError('TooManyRequests', 'too many browsers are let in already: wait until some sessions end');
+    if (requester.groups.includes(groups.nodes)) throw new ApiError('Forbidden', 'a node cannot open the dashboard');
+    const holder = holderOf(requester);
+    const waitSeconds = isAlmighty(requester) ? 0 : linkBudget.waitSeconds(holder);
+    if (waitSeconds > 0)
+      throw tooManyRequests(
+        `${holder} has created more than ${linksPerHourMax} dashboard links in an hour`,
+        waitSeconds,
+      );
+    linkBudget.spend(holder, 1);
+    const credential = shownCredential(socket, authorization);
+    const link = await inTurn(creating, holder, () => ledger.createLink(credential, holder));
     void reply.code(201);
     return { code: link.code, expiresAt: formatTime(link.endsMs) };
   });
@@ -52,7 +72,7 @@ export function sessionRoutes(app: FastifyInstance, options: SessionRoutesOption
       throw new ApiError('Unauthorized', 'this token is not accepted: it has ended, or is of another cluster');
     }
     void reply.code(201).header('set-cookie', sessionCookie(session, sessionLifetimeMs));
-    return described(requester, serverName);
+    return described(requester, options);
   });
 
   app.get(path, async (request, reply) => {
@@ -61,7 +81,7 @@ export function sessionRoutes(app: FastifyInstance, options: SessionRoutesOption
     const requester = await door.authenticate({ socket: tlsSocket(request), authorization, path, session });
     if (requester === undefined) throw unauthorized();
     void reply.header('cache-control', 'no-store');
-    return described(requester, serverName);
+    return described(requester, options);
   });
 
   app.delete(path, async (request, reply): Promise<FastifyReply> => {
@@ -75,6 +95,17 @@ export function sessionRoutes(app: FastifyInstance, options: SessionRoutesOption
   });
 }
 
+/** Runs one user's work in order, so that each link is counted before the next is created. */
+async function inTurn<T>(turns: Map<string, Promise<unknown>>, holder: string, work: () => Promise<T>): Promise<T> {
+  const turn = (turns.get(holder) ?? Promise.resolve()).then(work, work);
+  turns.set(holder, turn);
+  try {
+    return await turn;
+  } finally {
+    if (turns.get(holder) === turn) turns.delete(holder);
+  }
+}
+
 /** What the person who asks for a link has proved himself with. */
 function shownCredential(socket: TLSSocket | undefined, authorization: string | undefined): Credential {
   if (authorization !== undefined) return { kind: 'token', text: authorization.replace(/^Bearer +/i, '') };
@@ -82,8 +113,8 @@ function shownCredential(socket: TLSSocket | undefined, authorization: string | 
   return { kind: 'certificate', der: socket.getPeerCertificate().raw };
 }
 
-function described({ groups, user }: Requester, serverName: string) {
-  return { user, groups, servedBy: serverName };
+function described(requester: Requester, { namespacesOf, serverName }: SessionRoutesOptions) {
+  return { user: requester.user, groups: requester.groups, servedBy: serverName, namespaces: namespacesOf(requester) };
 }
 
 /** The session that a link or a token opens; a token is not looked at yet. */

@@ -36,6 +36,7 @@ import { secretKeyRoutes } from '../secrets/secret-key-routes.ts';
 import { openApiDoor } from '../security/authentication.ts';
 import type { AuthorityRotation } from '../security/authority-rotation.ts';
 import { authorityRoutes } from '../security/authority-routes.ts';
+import { boundNamespaces } from '../security/authorization.ts';
 import { FailureLimiter } from '../security/failure-limiter.ts';
 import { issuerRoutes } from '../security/issuer-routes.ts';
 import { joinRoutes } from '../security/join-routes.ts';
@@ -99,6 +100,7 @@ export async function openApi(
     ca: certificate.current.caCertificate,
     http2: options.http2,
   });
+  const { namespaceWriteBytesPerHour } = options;
   const api = starting.use(
     await createApiServer({
       registry,
@@ -118,6 +120,7 @@ export async function openApi(
       world,
       log,
       clusterInfo: { serverName: self.name, advertisedAddress: self.apiAddress },
+      limits: namespaceWriteBytesPerHour === undefined ? {} : { namespaceWriteBytesPerHour },
       ...openAudit(ground, state, starting),
       extend: ownRoutes(ground, state, rotation, { door, exchange, monitor, sessions, usage }),
     }),
@@ -168,7 +171,14 @@ function ownRoutes(
       joinRoutes(app, { service, shown: () => trust.shown });
       streamRoute(app, { authenticate: door.authenticate, exchange });
       const limiter = new FailureLimiter(world.clock);
-      sessionRoutes(app, { door, ledger: sessions, limiter, serverName: self.name });
+      sessionRoutes(app, {
+        door,
+        ledger: sessions,
+        limiter,
+        serverName: self.name,
+        clock: world.clock,
+        namespacesOf: (requester) => boundNamespaces(cache, requester),
+      });
       pageRoutes(app, new PageFiles());
     },
     guarded(app, server) {

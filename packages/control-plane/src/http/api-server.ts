@@ -3,9 +3,10 @@ import type { Server as TlsServer } from 'node:tls';
 import { ApiError, routeNotFound } from '@berth/api';
 import type { FastifyInstance, FastifyPluginCallback } from 'fastify';
 import { passOnExtensions } from '../aggregation/extension-requests.ts';
+import { FlowControl } from '../fairness/flow-control.ts';
+import { UserShares } from '../fairness/user-shares.ts';
 import { proxyRoutes } from '../streams/proxy/proxy-routes.ts';
 import { ActiveRequests } from './active-requests.ts';
-import { ConcurrencyLimit } from './concurrency-limit.ts';
 import { discoveryRoutes } from './discovery-routes.ts';
 import { answerError } from './error-answer.ts';
 import { EventEncodings } from './event-encoding.ts';
@@ -48,7 +49,17 @@ export async function createApiServer(options: ApiServerOptions): Promise<ApiSer
   const streams = new OpenStreams();
   const metrics = createRequestMetrics(options.metrics);
   const largeBodies = new LargeBodies(options.world.timers);
-  const server: ServerParts = { ...options, limits, streams, metrics, encodings: new EventEncodings(), largeBodies };
+  const shares = new UserShares({ ...options, limits });
+  const flowControl = new FlowControl({ ...options, seats: limits.requestSeats });
+  const server: ServerParts = {
+    ...options,
+    limits,
+    shares,
+    streams,
+    metrics,
+    encodings: new EventEncodings(),
+    largeBodies,
+  };
   const { kinds } = options.registry;
   const standing = new StandingAccess({ ...options, isRefusal });
   const hooks = requestHooks({
@@ -58,7 +69,9 @@ export async function createApiServer(options: ApiServerOptions): Promise<ApiSer
     active,
     standing,
     streams,
-    limits: concurrencyLimits(limits),
+    limits,
+    flowControl,
+    shares,
   });
   metrics.observeInflight(hooks.inflight);
   metrics.observeObjects(() => options.cache.counts());
@@ -86,6 +99,7 @@ export async function createApiServer(options: ApiServerOptions): Promise<ApiSer
   });
   app.addHook('onClose', async () => {
     standing[Symbol.dispose]();
+    flowControl[Symbol.dispose]();
     await largeBodies[Symbol.asyncDispose]();
   });
   await app.ready();
@@ -152,11 +166,3 @@ function scoped(routes: (app: FastifyInstance) => Promise<void>): FastifyPluginC
 }
 
 const versionBytes = Buffer.from(`${JSON.stringify(serverVersion, null, 2)}\n`);
-
-function concurrencyLimits(limits: ServerLimits) {
-  return {
-    mutating: new ConcurrencyLimit(limits.mutatingRequests),
-    readOnly: new ConcurrencyLimit(limits.readOnlyRequests),
-    longRunning: new ConcurrencyLimit(limits.longRunningRequests),
-  };
-}

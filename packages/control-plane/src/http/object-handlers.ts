@@ -31,6 +31,7 @@ import { applyOf, isApply, patchOf } from './patch-body.ts';
 import { getConsistency, readConsistency } from './read-consistency.ts';
 import { parsedBody } from './request-body.ts';
 import { permit } from './request-hooks.ts';
+import { reserveAnswer } from './request-shares.ts';
 import { stateOf } from './request-state.ts';
 import { writeContext } from './write-context.ts';
 
@@ -42,8 +43,12 @@ export async function getObject(call: ApiCall): Promise<Answer> {
   if (queryFlag(query, 'history') === true) return await changeHistory(call);
   if (queryFlag(query, 'causes') === true) return await objectCauses(call, name);
   const moment = await momentOf(call);
-  if (moment === undefined) return objectAnswer(call, await server.registry.read(kind, name, getConsistency(query)));
-  return objectAnswer({ ...call, moment }, await server.registry.past.read(kind, name, moment.revision));
+  const { registry } = server;
+  const found = await (moment === undefined
+    ? registry.read(kind, name, getConsistency(query))
+    : registry.past.read(kind, name, moment.revision));
+  await reserveAnswer(call, found.value.length);
+  return objectAnswer(moment === undefined ? call : { ...call, moment }, found);
 }
 
 export async function listObjects(call: ApiCall): Promise<Answer> {
@@ -54,6 +59,10 @@ export async function listObjects(call: ApiCall): Promise<Answer> {
   const selection = call.scope.select(options);
   const fresh: Consistency = readConsistency(call.query);
   const page = await call.server.registry.list(call.kind, selection, options, fresh);
+  await reserveAnswer(
+    call,
+    page.items.reduce((bytes, { value }) => bytes + value.length, 0),
+  );
   return listAnswer(moment === undefined ? call : { ...call, moment }, page);
 }
 

@@ -2,6 +2,7 @@ import { badRequest, notFound, resources, unauthorized } from '@berth/api';
 import { type Explanation, type Suggestion, withVisiblePods } from '@berth/scheduler';
 import type { FastifyInstance } from 'fastify';
 import type { PlacementQuestions } from '../scheduling/placement-questions.ts';
+import { shareHolderOf } from './request-shares.ts';
 import { stateOf } from './request-state.ts';
 import type { ServerParts } from './server-parts.ts';
 import { Visibility } from './visibility.ts';
@@ -20,6 +21,7 @@ export function placementRoutes(app: FastifyInstance, server: ServerParts, quest
     const { requester } = stateOf(request);
     if (requester === undefined) throw unauthorized();
     const nodesMax = countIn(query, 'nodes', nodesDefault);
+    using _share = server.shares.takeExplanation(shareHolderOf(request));
     const answered = await questions.explain(params.namespace, params.name);
     if (answered === undefined) throw notFound({ group: '', resource: 'pods' }, params.name);
     const { revision, answer } = answered;

@@ -8,6 +8,7 @@ import { logOptions } from './log-options.ts';
 import { objectNameOf } from './object-handlers.ts';
 import { chosenContainer } from './pod-container.ts';
 import { getConsistency } from './read-consistency.ts';
+import { takeNodeStream } from './request-shares.ts';
 
 /** Of clients that want the log in messages. */
 const protocols = ['binary.k8s.io', 'base64.binary.k8s.io', ''];
@@ -26,6 +27,7 @@ export async function podLog(call: ApiCall): Promise<Answer> {
   if (nodeName === '') return nothingYet;
   if (options.previous && !hasPrevious(pod, container))
     throw badRequest(`previous terminated container "${container}" in pod "${name}" not found`);
+  using _share = takeNodeStream(call, nodeName);
   using presence = clientPresence(call);
   const request = { kind: 'logs', podUid: pod.metadata.uid ?? '', container, ...options } as const;
   const output = await openTunnel(nodeName, request, presence.signal);

@@ -1,5 +1,5 @@
 import type { TLSSocket } from 'node:tls';
-import { type Access, ApiError, accessDenied, pathDenied, tooManyRequests, unauthorized } from '@berth/api';
+import { type Access, ApiError, accessDenied, pathDenied, serviceUnavailable, unauthorized } from '@berth/api';
 import type { KindDirectory, Query, Requester } from '@berth/registry';
 import type { Store } from '@berth/store';
 import type { World } from '@berth/world';
@@ -7,17 +7,22 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { ExtensionApis } from '../aggregation/extension-apis.ts';
 import type { AuditTrail } from '../audit/audit-trail.ts';
 import { ownPageSession } from '../browser/session-cookie.ts';
+import type { FlowControl } from '../fairness/flow-control.ts';
+import { RequestPacing } from '../fairness/request-pacing.ts';
+import { holderOf } from '../fairness/shared-capacity.ts';
+import type { ShareHolder, UserShares } from '../fairness/user-shares.ts';
 import type { Authenticate, Authorize, Decision } from './access.ts';
 import { logAccess } from './access-log.ts';
 import type { ActiveRequests } from './active-requests.ts';
-import type { ConcurrencyLimit } from './concurrency-limit.ts';
 import { impersonated } from './impersonation.ts';
+import { largeBytes } from './large-bodies.ts';
 import type { OpenStreams } from './open-streams.ts';
-import type { RequestMetrics } from './request-metrics.ts';
+import { RequestHolds } from './request-holds.ts';
+import type { RequestKind, RequestMetrics } from './request-metrics.ts';
 import { setState, stateOf } from './request-state.ts';
 import { type RequestTarget, requestTarget } from './request-target.ts';
 import type { ResourcePath } from './resource-path.ts';
-import type { ClusterInfo } from './server-options.ts';
+import type { ClusterInfo, ServerLimits } from './server-options.ts';
 import type { StandingAccess } from './standing-access.ts';
 
 export interface RequestHooks {
@@ -31,7 +36,9 @@ export interface RequestHooks {
 export interface RequestHooksOptions {
   readonly authenticate: Authenticate;
   readonly authorize: Authorize;
-  readonly limits: Readonly<Record<RequestTarget['kind'], ConcurrencyLimit>>;
+  readonly limits: ServerLimits;
+  readonly flowControl: FlowControl;
+  readonly shares: UserShares;
   readonly metrics: RequestMetrics;
   readonly active: ActiveRequests;
   readonly kinds: KindDirectory;
@@ -44,10 +51,10 @@ export interface RequestHooksOptions {
   readonly world: World;
 }
 
-const retryAfterSeconds = 1;
-
 export function requestHooks(options: RequestHooksOptions): RequestHooks {
-  const { limits, metrics, world } = options;
+  const { flowControl, metrics, shares, world } = options;
+  const pacing = new RequestPacing(world.clock);
+  const inflight = { mutating: 0, readOnly: 0 };
   return {
     async begin(request, reply) {
       const target = requestTarget(request.method, request.url, request.query as Query, {
@@ -58,7 +65,7 @@ export function requestHooks(options: RequestHooksOptions): RequestHooks {
         startedMs: world.clock.monotonicMs(),
         target,
         requester: undefined,
-        place: undefined,
+        holds: new RequestHolds(),
         notes: new Map(),
       };
       setState(request, state);
@@ -70,22 +77,60 @@ export function requestHooks(options: RequestHooksOptions): RequestHooks {
         finish(request, reply, metrics, world);
         options.audit?.finished(request, reply);
       });
+      await pacing.turnOf(connectionOf(request));
     },
     async admit(request, reply) {
       const state = stateOf(request);
       const { own, requester } = await sender(options, request);
       state.requester = requester;
       if (requester !== own) state.impersonator = own;
-      state.decision = await permit(options.authorize, requester, state.target);
-      const place = limits[state.target.kind].enter();
-      if (place === undefined) throw tooManyRequests('Too many requests, please try again later.', retryAfterSeconds);
-      state.place = place;
-      if (state.target.kind !== 'longRunning') return;
+      const { holds, target } = state;
+      const classification = flowControl.classify(requester, target.attributes);
+      void reply.headers(classification.schema.headers);
+      const holder = { name: holderOf(requester), isExempt: classification.schema.level.isExempt };
+      state.holder = holder;
+      pacing.identified(connectionOf(request), holder);
+      const seat = flowControl.take(classification) ?? (await flowControl.wait(classification, holds.signal));
+      // A long-running request needs its seat only to be admitted.
+      using _admission = target.kind === 'longRunning' ? seat : undefined;
+      if (target.kind !== 'longRunning') holds.add(counted(inflight, target.kind, seat));
+      state.decision = await permit(options.authorize, requester, target);
+      if (holds.isClosed) throw serviceUnavailable('the client has left');
+      if (target.kind !== 'longRunning') return await reserveBody(options, request, holder);
+      holds.add(shares.takeLongRunning(holder));
+      // Such a handler writes its own headers, past the framework.
+      for (const [name, value] of Object.entries(classification.schema.headers)) reply.raw.setHeader(name, value);
       options.audit?.started(request);
       keepAdmitted(options, own, request, reply);
     },
-    inflight: () => ({ mutating: limits.mutating.running, readOnly: limits.readOnly.running }),
+    inflight: () => inflight,
   };
+}
+
+function counted(inflight: Record<RequestKind, number>, kind: RequestKind, seat: Disposable): Disposable {
+  inflight[kind] += 1;
+  return {
+    [Symbol.dispose]() {
+      inflight[kind] -= 1;
+      seat[Symbol.dispose]();
+    },
+  };
+}
+
+/** A large body is not read before there is memory for it. One without a declared length counts as the largest. */
+async function reserveBody(
+  { limits, shares }: RequestHooksOptions,
+  request: FastifyRequest,
+  holder: ShareHolder,
+): Promise<void> {
+  const { headers, method, raw } = request;
+  const isOpenEnded =
+    headers['transfer-encoding'] !== undefined ||
+    (raw.httpVersionMajor === 2 && method !== 'GET' && method !== 'DELETE');
+  const bytes = Number(headers['content-length'] ?? (isOpenEnded ? limits.bodyBytes : 0));
+  if (bytes <= largeBytes || bytes > limits.bodyBytes) return;
+  const { holds } = stateOf(request);
+  holds.add(await shares.reserveBytes(holder, 'bodies', bytes, holds.signal));
 }
 
 /** Who sends a request, and whom he counts as. */
@@ -140,8 +185,8 @@ function describeServer(
 }
 
 function finish(request: FastifyRequest, reply: FastifyReply, metrics: RequestMetrics, world: World): void {
-  const { startedMs, target, place } = stateOf(request);
-  place?.[Symbol.dispose]();
+  const { startedMs, target, holds } = stateOf(request);
+  holds.close();
   const elapsedMs = world.clock.monotonicMs() - startedMs;
   if (target.kind === 'longRunning') metrics.longRunning(target.labels, -1);
   metrics.finished(target.labels, reply.raw.statusCode, elapsedMs / 1000);
@@ -182,6 +227,11 @@ function refusalOf({ user }: Requester, { verb, path, resource }: Access): ApiEr
     ...(namespace === undefined ? {} : { namespace }),
     ...(name === undefined ? {} : { name }),
   });
+}
+
+function connectionOf(request: FastifyRequest): object {
+  const { session } = (request.raw as { readonly stream?: { readonly session?: object } }).stream ?? {};
+  return session ?? request.raw.socket ?? request;
 }
 
 /** HTTP/2 keeps the connection one level deeper; injected requests have none. */

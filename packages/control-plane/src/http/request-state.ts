@@ -1,6 +1,8 @@
 import type { Requester } from '@berth/registry';
 import type { FastifyRequest } from 'fastify';
+import type { ShareHolder } from '../fairness/user-shares.ts';
 import type { Decision } from './access.ts';
+import type { RequestHolds } from './request-holds.ts';
 import type { RequestTarget } from './request-target.ts';
 
 /** What the hooks know of a request and hand on to its handler. */
@@ -18,8 +20,9 @@ export interface RequestState {
   sentJson?: string;
   /** Of an object that is to be created: its path has none. Not known to be valid. */
   sentName?: unknown;
-  /** Among the requests at work; left when the response is closed. */
-  place: Disposable | undefined;
+  /** Whom the request is counted for, once it is classified. */
+  holder?: ShareHolder;
+  readonly holds: RequestHolds;
 }
 
 const states = new WeakMap<FastifyRequest, RequestState>();

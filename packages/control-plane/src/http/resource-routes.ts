@@ -79,8 +79,9 @@ export function resourceRoutes(app: FastifyInstance, server: ServerParts): void 
   app.removeAllContentTypeParsers();
   app.addContentTypeParser('*', receiveBody(server.limits.bodyBytes));
   const serve = async (request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> => {
-    const { decision, target, requester } = stateOf(request);
+    const { decision, holds, target, requester } = stateOf(request);
     if (target.path === undefined || requester === undefined || decision === undefined) throw routeNotFound();
+    using _work = holds.retain();
     const warnings = warningHeader(reply);
     using _large = isLarge(request) ? server.largeBodies.begin() : undefined;
     const text = isLarge(request) ? await largeText(server, request) : undefined;

@@ -72,12 +72,16 @@ export interface ClusterInfo {
 export interface ServerLimits {
   /** Of a request body; more is answered 413. */
   readonly bodyBytes: number;
-  /** Requests that change something, at work at once; more are answered 429. */
-  readonly mutatingRequests: number;
-  /** Reads at work at once, watches and logs aside. */
-  readonly readOnlyRequests: number;
-  /** Watches and followed logs at once. */
+  /** Requests served at once, long-running and exempt ones aside. The priority levels divide them. */
+  readonly requestSeats: number;
+  /** Watches, followed logs and streams at once. Exempt users have as many again, and so of the next two. */
   readonly longRunningRequests: number;
+  /** Of large request bodies that are being received or stored; more wait. */
+  readonly bodyBytesInFlight: number;
+  /** Of large answers that clients have not taken yet; more wait. */
+  readonly answerBytesInFlight: number;
+  /** What may be stored in one namespace by permissions from its RoleBindings; more is answered 429. Infinity: no limit. */
+  readonly namespaceWriteBytesPerHour: number;
   /** Waiting to be sent to one watcher; at more the watch is closed. */
   readonly watchBufferBytes: number;
   /** A watch without `timeoutSeconds` ends after a random time between this and its double. */
@@ -86,9 +90,11 @@ export interface ServerLimits {
 
 export const defaultLimits: ServerLimits = {
   bodyBytes: 3 * 1024 * 1024,
-  mutatingRequests: 200,
-  readOnlyRequests: 400,
+  requestSeats: 600,
   longRunningRequests: 10_000,
+  bodyBytesInFlight: 32 * 1024 * 1024,
+  answerBytesInFlight: 128 * 1024 * 1024,
+  namespaceWriteBytesPerHour: 128 * 1024 * 1024,
   watchBufferBytes: 4 * 1024 * 1024,
   watchSecondsMin: 1_800,
 };

@@ -1,3 +1,4 @@
+import type { UserShares } from '../fairness/user-shares.ts';
 import type { EventEncodings } from './event-encoding.ts';
 import type { LargeBodies } from './large-bodies.ts';
 import type { OpenStreams } from './open-streams.ts';
@@ -23,6 +24,7 @@ export interface ServerParts
     | 'clusterInfo'
   > {
   readonly limits: ServerLimits;
+  readonly shares: UserShares;
   readonly streams: OpenStreams;
   readonly encodings: EventEncodings;
   readonly metrics: RequestMetrics;

@@ -13,6 +13,7 @@ import { contentTypes } from './answer-form.ts';
 import { type ApiCall, formOf, includedObject } from './api-call.ts';
 import { acceptAsJson, protobufWatchForm, protobufWatchType } from './protobuf-answer.ts';
 import { readConsistency } from './read-consistency.ts';
+import { reserveInitialEvents } from './request-shares.ts';
 import { lingerMs, type StreamedResponse } from './response-stream.ts';
 import { upgradeOf } from './upgrade.ts';
 import { type WatchForm, watchForm } from './watch-form.ts';
@@ -33,6 +34,8 @@ export async function watchObjects(call: ApiCall): Promise<Answer> {
   // A watch that begins with a state has not asked for the past.
   const limit = from.resumes ? await scope.limitAfter(from.revision) : undefined;
   const start = { ...from, initial: await showAll(kind, initial), hiddenUpTo: limit?.revision ?? 0 };
+  using sending = new DisposableStack();
+  sending.use(await reserveInitialEvents(call, start.initial));
   const isProtobuf = acceptAsJson(call) !== undefined;
   const contentType = isProtobuf ? protobufWatchType : contentTypes[form.encoding];
   const response = await openResponse(call, {
@@ -42,11 +45,18 @@ export async function watchObjects(call: ApiCall): Promise<Answer> {
   });
   const json = watchForm(kind, form, includedObject(query), server.world);
   const lines = isProtobuf ? protobufWatchForm(kind, json, { framed: upgradeOf(request.raw) === undefined }) : json;
-  await followUntilEnd(call, response, lines, selection, options, start).catch((error: unknown) => {
+  await followUntilEnd(call, response, lines, selection, options, { ...start, sending }).catch((error: unknown) => {
     request.log.error({ err: error }, 'a watch failed');
     response.abort();
   });
   return { kind: 'streamed' };
+}
+
+interface AuthorizedStart extends WatchStart {
+  /** See `WatchStreamOptions`. */
+  readonly hiddenUpTo: number;
+  /** Disposed of when the initial objects are sent. */
+  readonly sending: Disposable;
 }
 
 async function followUntilEnd(
@@ -55,7 +65,7 @@ async function followUntilEnd(
   form: WatchForm,
   selection: Selection,
   options: WatchOptions,
-  start: WatchStart & { readonly hiddenUpTo: number },
+  start: AuthorizedStart,
 ): Promise<void> {
   const { world, streams, limits, metrics } = call.server;
   const ended = Promise.withResolvers<WatchEnd>();
@@ -73,6 +83,7 @@ async function followUntilEnd(
     close();
   });
   if (!(await sendState(response, form, start)) || response.isGone) return;
+  start.sending[Symbol.dispose]();
   following = true;
   const count = metrics.watchEventCounter(call.kind);
   sink = new WatchStream({

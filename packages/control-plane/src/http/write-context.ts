@@ -1,4 +1,4 @@
-import { ApiError } from '@berth/api';
+import { ApiError, resources } from '@berth/api';
 import type { WriteContext } from '@berth/registry';
 import { queryText } from '@berth/registry';
 import type { ApiCall } from './api-call.ts';
@@ -26,9 +26,19 @@ export function writeContext(call: ApiCall, bodyDryRun: readonly string[] = []):
     dryRun: asked.length > 0,
     fieldValidation,
     sentBytes: bodyBytes(call).length,
+    beforeStoring: (bytes) => countWrite(call, bytes),
     warn: (message) => call.warn(message),
     annotate: (key, value) => void stateOf(call.request).notes.set(key, value),
   };
+}
+
+/** Only writes that a RoleBinding allows are limited: a user with rights in the whole cluster is trusted with its history. */
+function countWrite({ kind, path, request, server }: ApiCall, bytes: number): void {
+  const { decision, holder, target } = stateOf(request);
+  const namespace = target.attributes.resource?.namespace;
+  if (decision?.isNamespaced !== true || holder?.isExempt === true || namespace === undefined) return;
+  const isDeletion = request.method === 'DELETE' || path.subresource === 'eviction';
+  server.shares.countWrite(namespace, bytes, { isDeletion, isLease: kind.resource === resources.leases.resource });
 }
 
 function unsupported(field: string, value: string, supported: readonly string[]): ApiError {

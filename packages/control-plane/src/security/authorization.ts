@@ -1,4 +1,4 @@
-import { type Access, type Authority, type PolicyRule, ruleAllows, serviceUnavailable } from '@berth/api';
+import { type Access, type Authority, type PolicyRule, resources, ruleAllows, serviceUnavailable } from '@berth/api';
 import type { ObjectCache, Requester } from '@berth/registry';
 import type { Authorize, Decision } from '../http/access.ts';
 import { groups } from './identity.ts';
@@ -68,6 +68,19 @@ export function authorityOf(cache: RoleCache, requester: Requester): Authority {
     const who = account === undefined ? requester : accountNamed(account);
     return isAlmighty(who) ? { allowed: true } : decide(cache, who, access);
   };
+}
+
+/** The namespaces in which a RoleBinding lets a user list pods. Empty for a user who may list them everywhere. */
+export function boundNamespaces(cache: RoleCache, requester: Requester): readonly string[] {
+  if (isAlmighty(requester)) return [];
+  const names = cache
+    .of(resources.namespaces)
+    .list()
+    .map(({ metadata }) => metadata.name);
+  return names.filter((namespace) => {
+    const resource = { group: '', version: 'v1', plural: 'pods', namespace };
+    return decide(cache, requester, { verb: 'list', path: '', resource }).isNamespaced === true;
+  });
 }
 
 /** `system:serviceaccount:NAMESPACE:NAME` */

@@ -6,6 +6,7 @@ import { createWebSocketStream } from 'ws';
 import type { Answer } from '../http/answer.ts';
 import type { ApiCall } from '../http/api-call.ts';
 import { confirmConnection } from '../http/connection-request.ts';
+import { takeNodeStream } from '../http/request-shares.ts';
 import { upgradeOf } from '../http/upgrade.ts';
 import { clientPresence } from './client-presence.ts';
 import { join, NodeConnection } from './node-connection.ts';
@@ -30,8 +31,13 @@ export async function podPortForward(call: ApiCall): Promise<Answer> {
   if (upgrade === undefined) throw badRequest('Upgrade request required');
   await confirmConnection(call, { kind: 'PodPortForwardOptions', ports: portsOf(call.query) });
   using presence = clientPresence(call);
-  const dial: Dial = async (port) =>
-    new NodeConnection(await call.server.openStream(nodeName, { kind: 'connect', podUid, port }, presence.signal));
+  const dial: Dial = async (port) => {
+    using opening = new DisposableStack();
+    opening.use(takeNodeStream(call, nodeName));
+    const node = await call.server.openStream(nodeName, { kind: 'connect', podUid, port }, presence.signal);
+    const share = opening.move();
+    return new NodeConnection(node).once('close', () => share.dispose());
+  };
   if (!isWebSocket(upgrade)) {
     const socket = acceptSpdy(upgrade, [spdyProtocol]);
     call.reply.hijack();

@@ -4,6 +4,7 @@ import type { Answer } from '../http/answer.ts';
 import type { ApiCall } from '../http/api-call.ts';
 import { confirmConnection } from '../http/connection-request.ts';
 import { chosenContainer } from '../http/pod-container.ts';
+import { takeNodeStream } from '../http/request-shares.ts';
 import type { AttachStream, ExecStream } from '../http/stream-port.ts';
 import { type Upgrade, upgradeOf } from '../http/upgrade.ts';
 import { clientPresence } from './client-presence.ts';
@@ -63,6 +64,7 @@ async function serveProgram(
   if (upgrade === undefined) throw badRequest('Upgrade request required');
   await confirmConnection(call, { ...options, container, ...wish });
   const request = requestOf({ podUid: pod.metadata.uid ?? '', container }, wish);
+  using _share = takeNodeStream(call, nodeOf(pod));
   using presence = clientPresence(call);
   const node = await call.server.openStream(nodeOf(pod), request, presence.signal);
   const client = await accept(call, upgrade, wish);

@@ -1,4 +1,4 @@
-import { memoryStore } from '@berth/store';
+import { memoryStore, prefixRange } from '@berth/store';
 import { expect, test } from 'vitest';
 import { sessionLedger, sessionLifetimeMs } from '../../src/browser/session-ledger.ts';
 import { ManualWorld } from '../loops/manual-world.ts';
@@ -10,7 +10,7 @@ test('a link is good for five minutes, and a session for a working day', async (
   const world = new ManualWorld();
   await using store = memoryStore(world);
   const ledger = sessionLedger(store, world);
-  const links = [await ledger.createLink(certificate), await ledger.createLink(certificate)];
+  const links = [await ledger.createLink(certificate, 'ann'), await ledger.createLink(certificate, 'ann')];
   await world.pass(5 * minuteMs - 1);
   const entrance = await ledger.follow(links[0]?.code ?? '');
   if (entrance?.kind !== 'session') throw new Error('the link lets nobody in');
@@ -39,7 +39,7 @@ test('whoever follows the ends of sessions hears of each, also after a watch tha
   const following = ledger.onEnd((id) => ended.push(id));
   broken[0]?.();
   await world.pass(1_000);
-  const { code = '' } = (await ledger.createLink(certificate)) ?? {};
+  const { code } = await ledger.createLink(certificate, 'ann');
   const entrance = await ledger.follow(code);
   if (entrance?.kind !== 'session') throw new Error('the link lets nobody in');
   await ledger.end(entrance.session.id);
@@ -48,4 +48,33 @@ test('whoever follows the ends of sessions hears of each, also after a watch tha
   broken[1]?.();
   following[Symbol.dispose]();
   expect(world.waiting).toBe(idle);
+});
+
+test('a further link or session replaces the oldest of the same user', async () => {
+  const world = new ManualWorld();
+  await using store = memoryStore(world);
+  const ledger = sessionLedger(store, world);
+  const enter = async (holder: string): Promise<string> =>
+    (await ledger.follow((await ledger.createLink(certificate, holder)).code))?.text ?? '';
+  const isOpen = async (session: string): Promise<boolean> => (await ledger.find(session, 'local')) !== undefined;
+  const [ofAnn, first, second] = [await enter('ann'), await enter('mallory'), await enter('mallory')];
+  const { code: oldestLink } = await ledger.createLink(certificate, 'mallory');
+  for (let count = 0; count < 50; count += 1) await ledger.createLink(certificate, 'mallory');
+  expect([await ledger.follow(oldestLink), await isOpen(first)]).toEqual([undefined, true]);
+  for (let count = 0; count < 49; count += 1) await enter('mallory');
+  expect([await isOpen(ofAnn), await isOpen(first), await isOpen(second)]).toEqual([true, false, true]);
+});
+
+test('when all users together have too many, the user with the most loses one', async () => {
+  const world = new ManualWorld();
+  await using store = memoryStore(world);
+  const ledger = sessionLedger(store, world);
+  const { code } = await ledger.createLink(certificate, 'ann');
+  for (let count = 0; count < 1_050; count += 1) await ledger.createLink(certificate, `user-${count % 25}`);
+  const stored = await store.range({
+    ...prefixRange('/berth/browsers/'),
+    countOnly: true,
+    consistency: { kind: 'local' },
+  });
+  expect([stored.count, (await ledger.follow(code))?.kind]).toEqual([1_000, 'session']);
 });

@@ -54,7 +54,7 @@ test('a link lets a browser in once, as whoever made it, at every server', async
   const first = await browser.ask(urlOf('s2'), session, { method: 'POST', body: { code } });
   expect([first.code, first.body]).toEqual([
     201,
-    { user: 'ann', groups: ['system:masters', 'system:authenticated'], servedBy: 's2' },
+    { user: 'ann', groups: ['system:masters', 'system:authenticated'], servedBy: 's2', namespaces: [] },
   ]);
   expect(String(first.headers['set-cookie'])).toMatch(
     /^__Host-berth-session=[^;]+; Max-Age=43200; Path=\/; Secure; HttpOnly; SameSite=Strict$/,

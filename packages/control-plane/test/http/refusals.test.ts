@@ -366,20 +366,3 @@ describe('a store that refuses', () => {
     expect(server.logged.join('')).toContain('secret detail');
   });
 });
-
-test('more requests at once than allowed are refused with 429', async () => {
-  await using small = await openServer({ limits: { mutatingRequests: 1 } });
-  const gate = Promise.withResolvers<void>();
-  const { txn } = small.store;
-  small.store.txn = async (request) => {
-    await gate.promise;
-    return txn.call(small.store, request);
-  };
-  const first = small.call('POST', pods, pod('a'));
-  const second = await small.call('POST', pods, pod('b'));
-  expect([second.code, second.json.reason, second.headers['retry-after']]).toEqual([429, 'TooManyRequests', '1']);
-  expect((await small.call('GET', pods)).code).toBe(200);
-  gate.resolve();
-  expect((await first).code).toBe(201);
-  expect((await small.call('POST', pods, pod('c'))).code).toBe(201);
-});

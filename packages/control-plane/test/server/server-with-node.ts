@@ -27,7 +27,11 @@ export async function startServerWithNode(): Promise<ServerWithNode> {
 
 /** Joins with a new token and reports a node with room for pods. `ports` are those that the server was started with. */
 export async function joinScriptedNode(
-  { admin, ports, server }: Pick<ServerWithNode, 'admin' | 'server'> & { readonly ports: readonly number[] },
+  {
+    admin,
+    ports,
+    server,
+  }: { readonly admin: ApiClient; readonly server: Pick<Server, 'url'>; readonly ports: readonly number[] },
   name: string,
 ): Promise<ScriptedAgent> {
   const { body } = await admin.send('/berth/v1/tokens', { method: 'POST', body: { role: 'agent' } });

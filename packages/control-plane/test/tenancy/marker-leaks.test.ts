@@ -233,7 +233,7 @@ test.each<[string, readonly Marker[]]>([
   ['editor', ['own', 'otherObject', 'secret']],
   ['named', ['own', 'secret']],
   ['nobody', []],
-])('%s is answered exactly the markers %j', { timeout: 120_000 }, async (user, allowed) => {
+])('%s is answered exactly the markers %j', async (user, allowed) => {
   const asked = allRequests();
   expect(asked.length).toBeGreaterThan(1_500);
   const seen = await markersSeen(await cluster.user(user), asked);

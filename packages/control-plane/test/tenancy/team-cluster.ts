@@ -2,7 +2,7 @@ import diagnostics from 'node:diagnostics_channel';
 import { readFile } from 'node:fs/promises';
 import { Agent } from 'node:https';
 import { join } from 'node:path';
-import { memoryStore, type Retention } from '@berth/store';
+import { memoryStore, type Retention, type Store } from '@berth/store';
 import { realWorld, type World } from '@berth/world';
 import type { FastifyInstance } from 'fastify';
 import { generateKeyPair, issueCertificate } from '../../src/security/x509.ts';
@@ -30,6 +30,7 @@ export interface TeamClusterOptions {
 /** A whole server over a store in memory, for tests with several users. */
 export interface TeamCluster extends AsyncDisposable {
   readonly server: Server;
+  readonly store: Store;
   readonly ports: readonly number[];
   readonly admin: ApiClient;
   /** Every route, as it was registered with the HTTP framework. */
@@ -61,6 +62,13 @@ export async function openTeamCluster({ flags = [], retention = {} }: TeamCluste
   const { monotonicMs, wallMs } = realWorld.clock;
   const world: World = { ...realWorld, clock: { monotonicMs, wallMs: () => wallMs() + aheadMs } };
   const routes: Route[] = [];
+  const addresses = {
+    name: 's1',
+    apiAddress: `127.0.0.1:${ports[0]}`,
+    gatewayAddress: `127.0.0.1:${ports[1]}`,
+    peerAddress: '',
+  };
+  const store = memoryStore(world, { member: { memberId: '1', ...addresses }, retention });
   using _recording = recordRoutes(routes);
   const server = starting.use(
     await startTestServer({
@@ -69,8 +77,8 @@ export async function openTeamCluster({ flags = [], retention = {} }: TeamCluste
       ports,
       flags,
       world,
-      openStore: async ({ addresses }) => ({
-        store: memoryStore(world, { member: { memberId: '1', ...addresses }, retention }),
+      openStore: async () => ({
+        store,
         memberId: '1',
         addMember: async () => undefined,
         abdicate: async () => undefined,
@@ -87,6 +95,7 @@ export async function openTeamCluster({ flags = [], retention = {} }: TeamCluste
   const identity = (name: string, group = 'people'): Promise<AgentIdentity> => issueIdentity(dataDir, name, group);
   return {
     server,
+    store,
     ports,
     admin,
     routes,
@@ -132,7 +141,7 @@ function revisionOf({ body, status }: Answer): number {
 }
 
 /** A client certificate of the CA in a server's data directory. */
-async function issueIdentity(dataDir: string, commonName: string, group: string): Promise<AgentIdentity> {
+export async function issueIdentity(dataDir: string, commonName: string, group: string): Promise<AgentIdentity> {
   const [certificate = '', privateKey = ''] = await Promise.all(
     ['ca.crt', 'ca.key'].map((name) => readFile(join(dataDir, 'pki', name), 'utf8')),
   );

@@ -51,7 +51,7 @@ const blockBytes = 8 * 1024 * 1024;
 const searchedMax = 20_000;
 const searchedBytesMax = 64 * 1024 * 1024;
 /** A request ends once the old and new values of the changes that it has found are this large. */
-const foundBytesMax = 16 * 1024 * 1024;
+export const foundBytesMax: number = 16 * 1024 * 1024;
 
 /** What is still to be looked at: everything up to `upTo`, or that transaction alone when it is known to be the next one. */
 interface Search {

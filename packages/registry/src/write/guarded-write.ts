@@ -129,6 +129,7 @@ async function carryOut<T extends ApiObject>(
   }
   const txn = transaction(write, key, current, decision, companions);
   if (write.context.dryRun === true) return rehearse(store, txn, key, current, decision);
+  if (decision.kind === 'put') write.context.beforeStoring?.(decision.value.length);
   const sent = store.txn(txn);
   companions.send();
   const response = await sent;

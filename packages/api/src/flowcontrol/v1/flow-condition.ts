@@ -1,10 +1,6 @@
 import { text, time } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
 
-/** What whoever makes one of these objects is told. */
-export const flowsUnheeded =
-  'all requests share one limit, in which nobody comes before others, as long as there is no priority and fairness';
-
 /** A condition of its own form: all fields may be absent. */
 export interface FlowCondition {
   readonly type?: string;

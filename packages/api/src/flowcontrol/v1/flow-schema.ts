@@ -6,7 +6,8 @@ import { int32, list, nested, text } from '../../schema/field-builder.ts';
 import { atomicList, mergedBy } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
-import { type FlowCondition, flowCondition, flowsUnheeded } from './flow-condition.ts';
+import { checkMandatorySpec, defaultFlowSchemas } from '../default-flows.ts';
+import { type FlowCondition, flowCondition } from './flow-condition.ts';
 import { type FlowRule, flowRule } from './flow-rule.ts';
 
 interface PriorityLevelReference {
@@ -91,10 +92,13 @@ export const flowSchema: Kind<FlowSchema> = kind({
   verbs: allVerbs,
   subresources: [statusSubresource],
   nameFault: checkDnsSubdomain,
-  checkCreate: ({ spec }, faults) => {
-    if (spec === undefined) faults.required('spec');
+  checkCreate: (object, faults) => {
+    if (object.spec === undefined) faults.required('spec');
+    else checkMandatorySpec(object, defaultFlowSchemas, faults);
   },
-  unheeded: flowsUnheeded,
+  checkUpdate: (object, old, faults) => {
+    if (specDiffers(object, old)) checkMandatorySpec(object, defaultFlowSchemas, faults);
+  },
   specChanged: specDiffers,
   columns: [
     nameColumn,
@@ -110,6 +114,11 @@ export const flowSchema: Kind<FlowSchema> = kind({
       ({ spec }) => spec?.distinguisherMethod?.type ?? '<none>',
     ),
     ageColumn,
+    textColumn(
+      'MissingPL',
+      'Whether the priority level does not exist.',
+      ({ status }) => status?.conditions?.find(({ type }) => type === 'Dangling')?.status ?? '?',
+    ),
   ],
   selectableFields: {},
 });

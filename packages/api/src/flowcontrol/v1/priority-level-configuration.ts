@@ -7,7 +7,8 @@ import { int32, list, nested, text } from '../../schema/field-builder.ts';
 import { mergedBy } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
-import { type FlowCondition, flowCondition, flowsUnheeded } from './flow-condition.ts';
+import { checkMandatorySpec, defaultPriorityLevels } from '../default-flows.ts';
+import { type FlowCondition, flowCondition } from './flow-condition.ts';
 
 interface Queuing {
   readonly queues?: number;
@@ -137,6 +138,12 @@ const priorityLevelConfigurationMessage: Message<PriorityLevelConfiguration> = m
   },
 });
 
+function queuingColumn(name: string, description: string, field: keyof Queuing) {
+  return textColumn(name, description, ({ spec }: PriorityLevelConfiguration) =>
+    String(spec?.limited?.limitResponse?.queuing?.[field] ?? '<none>'),
+  );
+}
+
 export const priorityLevelConfiguration: Kind<PriorityLevelConfiguration> = kind({
   group: 'flowcontrol.apiserver.k8s.io',
   version: 'v1',
@@ -150,10 +157,13 @@ export const priorityLevelConfiguration: Kind<PriorityLevelConfiguration> = kind
   verbs: allVerbs,
   subresources: [statusSubresource],
   nameFault: checkDnsSubdomain,
-  checkCreate: ({ spec }, faults) => {
-    if (spec === undefined) faults.required('spec');
+  checkCreate: (object, faults) => {
+    if (object.spec === undefined) faults.required('spec');
+    else checkMandatorySpec(object, defaultPriorityLevels, faults);
   },
-  unheeded: flowsUnheeded,
+  checkUpdate: (object, old, faults) => {
+    if (specDiffers(object, old)) checkMandatorySpec(object, defaultPriorityLevels, faults);
+  },
   specChanged: specDiffers,
   columns: [
     nameColumn,
@@ -161,6 +171,9 @@ export const priorityLevelConfiguration: Kind<PriorityLevelConfiguration> = kind
     textColumn('NominalConcurrencyShares', 'Its share of the requests.', ({ spec }) =>
       String((spec?.limited ?? spec?.exempt)?.nominalConcurrencyShares ?? '<none>'),
     ),
+    queuingColumn('Queues', 'Number of queues.', 'queues'),
+    queuingColumn('HandSize', 'How many queues one flow may fill.', 'handSize'),
+    queuingColumn('QueueLengthLimit', 'How many requests wait in one queue at most.', 'queueLengthLimit'),
     ageColumn,
   ],
   selectableFields: {},

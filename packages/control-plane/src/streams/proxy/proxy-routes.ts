@@ -1,6 +1,7 @@
 import { methodNotAllowed, routeNotFound, serviceUnavailable } from '@berth/api';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { confirmConnection } from '../../http/connection-request.ts';
+import { takeNodeStream } from '../../http/request-shares.ts';
 import { stateOf } from '../../http/request-state.ts';
 import type { ServerParts } from '../../http/server-parts.ts';
 import { upgradeOf } from '../../http/upgrade.ts';
@@ -45,6 +46,7 @@ async function proxy(server: ServerParts, request: FastifyRequest, reply: Fastif
   if (requester !== undefined)
     await confirmConnection({ server, path, requester }, { kind: proxyOptions[path.plural] ?? '', path: rest });
   const upgrade = upgradeOf(request.raw);
+  using _share = target.way.kind === 'node' ? takeNodeStream({ request, server }, target.way.nodeName) : undefined;
   using presence = clientPresence({ reply, server });
   const connection = await connectToTarget(server.openStream, target, presence.signal);
   const answer = await exchange(target.scheme === 'https' ? unverified(connection) : connection, target.host, {
