@@ -24,6 +24,8 @@ export interface ToldChange {
   readonly fields: readonly FieldDifference[];
   /** Fields that changed beyond those. */
   readonly moreFields: number;
+  /** The change is older than the kept history: only its writer, object and time are known. */
+  readonly valuesDropped?: true;
 }
 
 /** Whether this is the wish to delete the object; that it is gone is a change of its own. */

@@ -12,10 +12,11 @@ export function writerText({ client, kind, name = '' }: ToldChange['by']): strin
 
 /** `spec.replicas 3 → 5, +metadata.labels.tier=web`; with `whole` every field that the server told. */
 export function changeText(
-  { fields, moreFields, type }: Pick<ToldChange, 'fields' | 'moreFields' | 'type'>,
+  { fields, moreFields, type, valuesDropped }: Pick<ToldChange, 'fields' | 'moreFields' | 'type' | 'valuesDropped'>,
   { whole }: { readonly whole: boolean },
 ): string {
   if (type !== 'changed') return type;
+  if (valuesDropped === true) return 'changed (the values are no longer kept)';
   if (beginsRemoval({ fields, type })) return 'is to be deleted';
   const shown: string[] = [];
   let length = 0;

@@ -4,6 +4,7 @@ import type { Fence } from '@berth/store';
 import type { ExtensionApis } from '../aggregation/extension-apis.ts';
 import { ExtensionObjects } from '../aggregation/extension-objects.ts';
 import { NamespaceSweeps } from '../aggregation/namespace-sweeps.ts';
+import { ChangeRecorder } from '../audit/change-recorder.ts';
 import { apiServerAddresses } from '../cluster/server-list.ts';
 import type { EventReport } from '../loops/event-recorder.ts';
 import { duringReigns } from '../loops/leader-reigns.ts';
@@ -95,6 +96,7 @@ function startLoops(
         recordEvent: (event) => recordEvent(schedulingReport(event)),
       }),
     );
+    loops.use(new ChangeRecorder({ store, fence, world, log }));
     return loops;
   });
 }

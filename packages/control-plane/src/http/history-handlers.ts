@@ -1,6 +1,7 @@
-import { ApiError, badRequest, type ToldChange } from '@berth/api';
+import { ApiError, badRequest, parseTime, type ToldChange } from '@berth/api';
 import {
   decodeStored,
+  foundBytesMax,
   keyOf,
   type ObjectName,
   type Past,
@@ -8,11 +9,14 @@ import {
   type Query,
   queryInteger,
   queryText,
+  type Selects,
 } from '@berth/registry';
-import { type Consistency, type KeyRange, type Revision, revision, type StoreEvent } from '@berth/store';
+import { type KeyRange, type Revision, revision, type StoreEvent } from '@berth/store';
 import { type Answer, jsonBytes } from './answer.ts';
 import type { ApiCall } from './api-call.ts';
 import { readConsistency } from './read-consistency.ts';
+import { recordedChanges } from './recorded-history.ts';
+import { reserveAnswer } from './request-shares.ts';
 import type { ServerParts } from './server-parts.ts';
 import { toldChange, withheld } from './told-change.ts';
 import { Visibility } from './visibility.ts';
@@ -22,30 +26,37 @@ const changesMax = 500;
 const apiVersion = 'berth.dev/v1';
 
 /** `?history=true`: what happened to an object or to the objects of a list, newest first, also when they are gone. */
-export async function changeHistory({ path, query, scope, server }: ApiCall): Promise<Answer> {
+export async function changeHistory(call: ApiCall): Promise<Answer> {
+  const { path, query, scope, server } = call;
+  await reserveAnswer(call, foundBytesMax);
   const [labelSelector = '', fieldSelector = ''] = ['labelSelector', 'fieldSelector'].map((name) =>
     queryText(query, name),
   );
-  const { range, selects } = scope.select(path.name === undefined ? { labelSelector, fieldSelector } : {});
-  const wants = async ({ event }: PastChange): Promise<boolean> => {
-    if (selects === undefined) return true;
-    const versions = [event.previous, event.kind === 'put' ? event.kv : undefined];
-    await server.registry.steps.next(valueBytes(event));
-    return versions.some((version) => version !== undefined && selects(decodeStored(version)));
+  const selectors = path.name === undefined ? { labelSelector, fieldSelector } : {};
+  const { range, selects } = scope.select(selectors);
+  // The scope has the name already. Any other selector needs the values.
+  const isByValue =
+    (selectors.labelSelector ?? '') !== '' || !/^(metadata\.name=[^,]*)?$/.test(selectors.fieldSelector ?? '');
+  const filter: ChangeFilter = {
+    range,
+    namespace: scope.namespace,
+    firstRevision: await scope.firstRevision(),
+    shows: (key) => scope.contains(key),
+    ...(isByValue && selects !== undefined ? { selects } : {}),
   };
-  return whole(await changeList(server, query, { range, firstRevision: await scope.firstRevision(), wants }));
+  return whole(await changeList(server, query, filter));
 }
 
 /** `?causes=true`: the last change of an object, and what it followed from. Of objects that the user may not read only the kind is shown. */
-export async function objectCauses(
-  { kind, query, requester, scope, server }: ApiCall,
-  name: ObjectName,
-): Promise<Answer> {
+export async function objectCauses(call: ApiCall, name: ObjectName): Promise<Answer> {
+  const { kind, query, requester, scope, server } = call;
+  await reserveAnswer(call, foundBytesMax);
   const { until } = await boundsOf(server, query);
+  if (until?.expired !== undefined) throw until.expired;
   const { origin, steps } = await server.registry.past.causes(kind, name, {
     fresh: readConsistency(query),
     after: revisionBefore(await scope.firstRevision()),
-    ...(until === undefined ? {} : { before: until }),
+    ...(until?.revision === undefined ? {} : { before: until.revision }),
   });
   const visibility = new Visibility(server, requester, 'get');
   const items: ToldChange[] = [];
@@ -73,35 +84,48 @@ export interface ChangeFilter {
   readonly range: KeyRange;
   /** No change before this revision is shown, or searched for. */
   readonly firstRevision: Revision;
-  wants(change: PastChange): Promise<boolean>;
+  /** The one namespace of the changes, if there is one. */
+  readonly namespace: string | undefined;
+  shows(key: string, revision: number): boolean | Promise<boolean>;
+  /** Only changes of objects that match before or after the change. */
+  readonly selects?: Selects;
 }
 
-/** Changes of a range as the query wants them: `limit`, `by` a kind of writer, `before` a revision, `since` and `until` a revision or time. */
-export async function changeList(
-  server: ServerParts,
-  query: Query,
-  { firstRevision, range, wants }: ChangeFilter,
-): Promise<ChangeList> {
+/** Changes as the query wants them: `limit`, `by` a kind of writer, `before` a revision, `since` and `until` a revision or time. */
+export async function changeList(server: ServerParts, query: Query, filter: ChangeFilter): Promise<ChangeList> {
   const limit = queryInteger(query, 'limit') ?? changesDefault;
   if (limit < 1 || limit > changesMax) throw badRequest(`limit: wanted 1 to ${changesMax}, got ${limit}`);
-  const { past } = server.registry;
   const { since, until } = await boundsOf(server, query);
   const by = queryText(query, 'by');
-  const { before, changes } = await past.changes({
-    ...range,
-    fresh: readConsistency(query),
-    limit,
-    wants,
-    after: revision(Math.max(since ?? 0, revisionBefore(firstRevision))),
-    ...(by === undefined ? {} : { by }),
-    ...(until === undefined ? {} : { before: until }),
-  });
-  const items: ToldChange[] = [];
-  for (const change of changes) {
-    await server.registry.steps.next(valueBytes(change.event));
-    items.push(toldChange(change));
-  }
-  const oldest = await past.oldest(firstRevision);
+  const after = revision(Math.max(since?.revision ?? 0, revisionBefore(filter.firstRevision)));
+  const search = { fresh: readConsistency(query), limit, after, ...(by === undefined ? {} : { by }) };
+  const kept: Pick<ChangeList, 'before' | 'items'> =
+    until?.expired === undefined
+      ? await keptChanges(server, filter, {
+          ...search,
+          ...(until?.revision === undefined ? {} : { before: until.revision }),
+        })
+      : { items: [] };
+  const { compactRevision } = server.store.status();
+  const goesOn =
+    kept.before === undefined && after < compactRevision && (by ?? 'user') === 'user' && filter.selects === undefined;
+  const recorded: typeof kept = goesOn
+    ? await recordedChanges(server, {
+        ...filter,
+        after,
+        before: Math.min(
+          compactRevision,
+          until?.revision ?? compactRevision,
+          kept.items.at(-1)?.revision ?? compactRevision,
+        ),
+        sinceMs: since?.wallMs ?? 0,
+        untilMs: until?.wallMs ?? Number.POSITIVE_INFINITY,
+        limit: limit - kept.items.length,
+      })
+    : { items: [] };
+  if (until?.expired !== undefined && recorded.items.length === 0) throw until.expired;
+  const oldest = await server.registry.past.oldest(filter.firstRevision);
+  const before = kept.before ?? recorded.before;
   return {
     kind: 'ChangeList',
     apiVersion,
@@ -109,36 +133,63 @@ export async function changeList(
       ? {}
       : { oldest: { revision: oldest.revision, time: new Date(oldest.wallMs).toISOString() } }),
     ...(before === undefined ? {} : { before }),
-    items,
+    items: [...kept.items, ...recorded.items],
   };
 }
 
-/** `until` is told as the revision before which to look. */
+async function keptChanges(
+  { registry: { past, steps } }: ServerParts,
+  { range, selects, shows }: ChangeFilter,
+  search: Omit<Parameters<Past['changes']>[0], 'from'>,
+): Promise<Pick<ChangeList, 'before' | 'items'>> {
+  const wants = async ({ event, revision: at }: PastChange): Promise<boolean> => {
+    if (!(await shows(keyOf(event), at))) return false;
+    if (selects === undefined) return true;
+    await steps.next(valueBytes(event));
+    const versions = [event.previous, event.kind === 'put' ? event.kv : undefined];
+    return versions.some((version) => version !== undefined && selects(decodeStored(version)));
+  };
+  const { changes, ...next } = await past.changes({ ...range, ...search, wants });
+  const items: ToldChange[] = [];
+  for (const change of changes) {
+    await steps.next(valueBytes(change.event));
+    items.push(toldChange(change));
+  }
+  return { items, ...next };
+}
+
+/** One end of the period that a query asks for. A time before the kept history has no revision. */
+interface Bound {
+  readonly revision?: Revision;
+  readonly wallMs?: number;
+  /** The answer to a request for the state at that moment, if it is before the kept history. */
+  readonly expired?: ApiError;
+}
+
+/** The revision of `until` is the first one that is not wanted. */
 async function boundsOf(
   { registry: { past } }: ServerParts,
   query: Query,
-): Promise<{ readonly since?: Revision; readonly until?: Revision }> {
+): Promise<{ readonly since: Bound | undefined; readonly until: Bound | undefined }> {
   const fresh = readConsistency(query);
   const [since, until, before] = ['since', 'until', 'before'].map((name) => queryText(query, name));
   if (until !== undefined && before !== undefined) throw badRequest('before: goes with since, not with until');
   if (before !== undefined && !/^[0-9]{1,15}$/.test(before))
     throw badRequest(`before: wanted a revision, got ${JSON.stringify(before)}`);
-  const last = until === undefined ? undefined : (await past.moment(until, fresh)).revision + 1;
-  const upper = before === undefined ? last : Number(before);
-  return {
-    ...(since === undefined ? {} : { since: await beginningOf(past, since, fresh) }),
-    ...(upper === undefined ? {} : { until: revision(upper) }),
+  const boundAt = async (text: string, offset: number): Promise<Bound> => {
+    try {
+      return { revision: revision((await past.moment(text, fresh)).revision + offset) };
+    } catch (expired) {
+      if (!(expired instanceof ApiError) || expired.reason !== 'Expired') throw expired;
+      const wallMs = parseTime(text);
+      return wallMs === undefined ? { revision: revision(Number(text) + offset), expired } : { wallMs, expired };
+    }
   };
-}
-
-/** Who wants to know more than is kept is told all that is. */
-async function beginningOf(past: Past, since: string, fresh: Consistency): Promise<Revision> {
-  try {
-    return (await past.moment(since, fresh)).revision;
-  } catch (error) {
-    if (error instanceof ApiError && error.reason === 'Expired') return revision(0);
-    throw error;
-  }
+  const upper = before === undefined ? undefined : { revision: revision(Number(before)) };
+  return {
+    since: since === undefined ? undefined : await boundAt(since, 0),
+    until: until === undefined ? upper : await boundAt(until, 1),
+  };
 }
 
 function revisionBefore(first: Revision): Revision {

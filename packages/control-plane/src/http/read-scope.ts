@@ -1,5 +1,13 @@
 import { type Access, ApiError, type Kind, resources } from '@berth/api';
-import { type Requester, type Selection, type SelectionRequest, selectionOf, storageKey } from '@berth/registry';
+import {
+  parseStorageKey,
+  type Requester,
+  type Selection,
+  type SelectionRequest,
+  selectionOf,
+  storageKey,
+  storageRange,
+} from '@berth/registry';
 import { type Revision, revision } from '@berth/store';
 import type { Decision } from './access.ts';
 import type { ServerParts } from './server-parts.ts';
@@ -37,14 +45,27 @@ export class ReadScope {
     this.#allowed = allowed;
   }
 
+  /** The one namespace of the authorized objects, if there is one. */
+  get namespace(): string | undefined {
+    return this.#allowed.kind.namespaced ? this.#allowed.access.resource?.namespace : undefined;
+  }
+
+  /** Whether a storage key is that of an authorized object. */
+  contains(key: string): boolean {
+    const { access, kind } = this.#allowed;
+    const name = access.resource?.name;
+    const isInRange = key.startsWith(storageRange(kind, this.namespace).from);
+    return isInRange && (name === undefined || parseStorageKey(key)?.name === name);
+  }
+
   /** The authorized objects that also match the client's selectors. */
   select(selectors: Pick<SelectionRequest, 'fieldSelector' | 'labelSelector'> = {}): Selection {
     const { access, kind } = this.#allowed;
-    const { name, namespace } = access.resource ?? {};
+    const [name, namespace] = [access.resource?.name, this.namespace];
     const selection = selectionOf(kind, {
       ...selectors,
       ...(name === undefined ? {} : { name }),
-      ...(namespace === undefined || !kind.namespaced ? {} : { namespace }),
+      ...(namespace === undefined ? {} : { namespace }),
     });
     return { ...selection, isReadableAt: async (at) => (await this.limitAfter(at)) === undefined };
   }

@@ -1,8 +1,9 @@
 import { badRequest } from '@berth/api';
-import { keyOf, parseStorageKey, type Query, queryText } from '@berth/registry';
+import { foundBytesMax, parseStorageKey, type Query, queryText } from '@berth/registry';
 import { prefixRange, type Revision, revision } from '@berth/store';
 import type { FastifyInstance } from 'fastify';
 import { type ChangeList, changeList } from './history-handlers.ts';
+import { reserveAnswer } from './request-shares.ts';
 import { stateOf } from './request-state.ts';
 import type { ServerParts } from './server-parts.ts';
 import { Visibility } from './visibility.ts';
@@ -12,9 +13,11 @@ const unasked = new Set(['events', 'leases.coordination.k8s.io', 'endpoints', 'e
 
 /** `GET /berth/v1/history`: what happened to all objects of all kinds, of those that the asker may list. */
 export function timelineRoutes(app: FastifyInstance, server: ServerParts): void {
-  app.get('/berth/v1/history', async (request): Promise<ChangeList> => {
-    const { requester } = stateOf(request);
+  app.get('/berth/v1/history', async (request, reply): Promise<ChangeList> => {
+    const { holds, requester } = stateOf(request);
     if (requester === undefined) throw new Error('the timeline is asked for by nobody');
+    using _work = holds.retain();
+    await reserveAnswer({ server, request, reply }, foundBytesMax);
     const query = request.query as Query;
     const namespace = queryText(query, 'namespace');
     const kinds = wantedKinds(server, query);
@@ -24,10 +27,11 @@ export function timelineRoutes(app: FastifyInstance, server: ServerParts): void 
       range: prefixRange('/registry/'),
       firstRevision:
         namespace === undefined ? revision(0) : await firstVisible(server, visibility, namespace, isWanted),
-      async wants({ event, revision: at }) {
-        const place = parseStorageKey(keyOf(event));
+      namespace,
+      shows(key, at) {
+        const place = parseStorageKey(key);
         if (place === undefined || (namespace !== undefined && place.namespace !== namespace)) return false;
-        return isWanted(place.resource) && (await visibility.showsChange(keyOf(event), at));
+        return isWanted(place.resource) && visibility.showsChange(key, at);
       },
     });
   });

@@ -19,6 +19,7 @@ export function ChangeSentence({ change }: { readonly change: ToldChange }): Rea
         {isRemoval ? 'began to delete' : type} {object.kind}{' '}
         <span className="name">{object.name ?? 'that you may not see'}</span>
         {object.namespace === undefined ? null : <small> in {object.namespace}</small>}
+        {change.valuesDropped === true ? <small> (the values are no longer kept)</small> : null}
       </p>
       <FieldChanges fields={shown} more={more} />
     </>

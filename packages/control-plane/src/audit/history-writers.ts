@@ -1,0 +1,118 @@
+import { defaultRetention, type Operation, type Retention, type Store, StoreError } from '@berth/store';
+
+/** Who has filled the history, by the hour. The change recorder keeps this in the store, so that every server can report it. */
+
+const progressKey = '/berth/change-records/progress';
+const hourMs = 3_600_000;
+/** Writers that are remembered for each hour. */
+const writersMax = 10;
+
+export interface HistoryWriter {
+  /** `user:NAME`, `controller:NAME`, `node:NAME`, `scheduler`… */
+  readonly writer: string;
+  /** Where it wrote; absent for objects without a namespace. */
+  readonly namespace?: string;
+  readonly bytes: number;
+}
+
+interface WrittenHour {
+  /** Hours since 1970. */
+  readonly hour: number;
+  readonly bytes: number;
+  readonly writers: readonly HistoryWriter[];
+}
+
+export interface RecorderProgress {
+  /** The history up to this revision is recorded. */
+  readonly through: number;
+  readonly hours: readonly WrittenHour[];
+}
+
+export async function readProgress(
+  store: Pick<Store, 'range'>,
+  consistency: 'linearizable' | 'local',
+): Promise<RecorderProgress> {
+  const [kv] = (await store.range({ from: progressKey, consistency: { kind: consistency } })).kvs;
+  return kv === undefined
+    ? { through: 0, hours: [] }
+    : (JSON.parse(Buffer.from(kv.value).toString()) as RecorderProgress);
+}
+
+/** Stores that the history up to `through` is recorded, and who wrote the part that is new. */
+export function progressWrite(
+  { hours }: RecorderProgress,
+  {
+    nowMs,
+    through,
+    writers,
+  }: { readonly through: number; readonly nowMs: number; readonly writers: readonly HistoryWriter[] },
+): Operation {
+  const hour = Math.floor(nowMs / hourMs);
+  const present = hours.find((each) => each.hour === hour);
+  const written: WrittenHour = {
+    hour,
+    bytes: writers.reduce((sum, { bytes }) => sum + bytes, present?.bytes ?? 0),
+    writers: largestFirst([...(present?.writers ?? []), ...writers]).slice(0, writersMax),
+  };
+  const earlier = recentHours(hours, nowMs, defaultRetention).filter((each) => each !== present);
+  const progress: RecorderProgress = { through, hours: [...earlier, written] };
+  return { kind: 'put', key: progressKey, value: Buffer.from(JSON.stringify(progress)) };
+}
+
+/** The size limit has dropped history that was not old enough to go. */
+export interface HistoryShortening {
+  /** The time of the oldest revision that can still be read. */
+  readonly oldestMs: number;
+  /** How far the history reaches back now, and how far it should. */
+  readonly keptMs: number;
+  readonly wantedMs: number;
+  /** Who has written the most bytes within `wantedMs`. */
+  readonly largestWriter: HistoryWriter;
+}
+
+/** Undefined while the history is as long as it should be. Reads only this server's state, so it also answers without a quorum. */
+export async function historyShortening(
+  store: Pick<Store, 'history' | 'range' | 'status'>,
+  nowMs: number,
+  retention: Retention = defaultRetention,
+): Promise<HistoryShortening | undefined> {
+  const hours = recentHours((await readProgress(store, 'local')).hours, nowMs, retention);
+  const [largestWriter] = largestFirst(hours.flatMap(({ writers }) => writers));
+  // With so little written, the history was cut for another reason, such as an administrator's request.
+  const writtenBytes = hours.reduce((sum, { bytes }) => sum + bytes, 0);
+  if (largestWriter === undefined || writtenBytes < retention.historyBytes / 4) return undefined;
+  const oldestMs = await compactedAtMs(store);
+  // A compaction by age stops at a revision that is old enough to go.
+  if (oldestMs === undefined || nowMs - oldestMs >= retention.historyMs) return undefined;
+  return { oldestMs, keptMs: Math.max(0, nowMs - oldestMs), wantedMs: retention.historyMs, largestWriter };
+}
+
+/** The time of the revision at which the history was cut; undefined if it never was. */
+async function compactedAtMs(store: Pick<Store, 'history' | 'status'>): Promise<number | undefined> {
+  for (;;) {
+    const from = store.status().compactRevision;
+    try {
+      return from <= 1 ? undefined : (await store.history({ from, limit: 1 })).transactions[0]?.wallMs;
+    } catch (error) {
+      const wasCutMeanwhile =
+        error instanceof StoreError && error.code === 'compacted' && store.status().compactRevision > from;
+      if (!wasCutMeanwhile) throw error;
+    }
+  }
+}
+
+function recentHours(hours: readonly WrittenHour[], nowMs: number, { historyMs }: Retention): readonly WrittenHour[] {
+  return hours.filter(({ hour }) => (hour + 1) * hourMs > nowMs - historyMs);
+}
+
+/** Adds up the entries of the same writer in the same namespace. */
+function largestFirst(writers: readonly HistoryWriter[]): readonly HistoryWriter[] {
+  const sums = new Map<string, HistoryWriter>();
+  for (const each of writers) addWriter(sums, each);
+  return [...sums.values()].sort((left, right) => right.bytes - left.bytes);
+}
+
+export function addWriter(sums: Map<string, HistoryWriter>, added: HistoryWriter): void {
+  const key = `${added.namespace ?? ''}/${added.writer}`;
+  sums.set(key, { ...added, bytes: added.bytes + (sums.get(key)?.bytes ?? 0) });
+}
