@@ -22,7 +22,9 @@ test.each([...stories])('%s takes down the cluster that it starts', (_page, bloc
 
 test('fences name only languages and words that mean something', () => {
   const machines = ['machine-1', 'machine-2', 'machine-3'];
-  const known = new Set(['', 'text', 'sh', 'ts', 'json', 'yaml', 'ini', 'runnable', 'cluster', ...machines]);
+  // Run by test/system/local-cluster/team.ts.
+  const users = ['as-administrator', 'as-team-member'];
+  const known = new Set(['', 'text', 'sh', 'ts', 'json', 'yaml', 'ini', 'runnable', 'cluster', ...machines, ...users]);
   const odd = sourceFiles()
     .filter((file) => file.endsWith('.md'))
     .flatMap((page) =>

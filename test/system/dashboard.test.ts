@@ -153,6 +153,40 @@ test('a service account enters with its token, and sees its own namespace', asyn
   await page.getByRole('heading', { name: 'You cannot see nodes here' }).waitFor();
 });
 
+test('a user with a role in one namespace lands there, and sees its explanations and its timeline', async () => {
+  const rbac = '/apis/rbac.authorization.k8s.io/v1';
+  await fleet.ask({
+    method: 'POST',
+    path: `${rbac}/namespaces/default/rolebindings`,
+    body: {
+      metadata: { name: 'visitor' },
+      roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: 'view' },
+      subjects: [{ kind: 'ServiceAccount', name: 'visitor', namespace: 'kube-public' }],
+    },
+  });
+  // Of another namespace, so that its name does not tell the page where it has a role.
+  const path = '/api/v1/namespaces/kube-public/serviceaccounts';
+  await fleet.ask({ method: 'POST', path, body: { metadata: { name: 'visitor' } } });
+  const made = await fleet.ask<{ readonly status: { readonly token: string } }>({
+    method: 'POST',
+    path: `${path}/visitor/token`,
+    body: { spec: {} },
+  });
+  const { page } = await watched(browser, {});
+  await page.goto(`${fleet.url}/dashboard/`);
+  await page.getByLabel('Or enter with a token').fill(made.status.token);
+  await page.getByRole('button', { name: 'Enter' }).click();
+  await page.getByRole('link', { name: /^mailer / }).waitFor();
+  await open(page, 'Why');
+  await page.getByRole('link', { name: /huge-/ }).click();
+  await page.getByRole('heading', { name: /^0 of \d nodes would take it/ }).waitFor();
+  await page.getByRole('heading', { name: 'How it came to this' }).waitFor();
+  expect(await page.getByText(/forbidden/).count()).toBe(0);
+  await open(page, 'Timeline');
+  await page.getByText(/created Deployment huge/).waitFor();
+  expect(await page.getByText(/RoleBinding|forbidden/).count()).toBe(0);
+});
+
 test('the page has its looks also when the browser has dropped them once', async () => {
   const { page } = await watched(browser, {});
   await page.route('**/*.css', (route) => route.abort('failed'), { times: 1 });

@@ -15,6 +15,7 @@ import { services } from './local-cluster/services.ts';
 import { stacks } from './local-cluster/stacks.ts';
 import { npmRunUp, start } from './local-cluster/start.ts';
 import { streams } from './local-cluster/streams.ts';
+import { team } from './local-cluster/team.ts';
 import { volumes } from './local-cluster/volumes.ts';
 import { workloads } from './local-cluster/workloads.ts';
 import { suiteWithCluster } from './support/cluster-suite.ts';
@@ -40,6 +41,7 @@ describe('scheduling', () => scheduling(cluster));
 sideBySide('applications', {
   rollouts: () => rollouts(cluster),
   services: () => services(cluster),
+  team: () => team(cluster),
   workloads: () => workloads(cluster),
 });
 sideBySide('containers', {

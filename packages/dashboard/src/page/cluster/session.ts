@@ -6,6 +6,8 @@ export interface Person {
   readonly groups: readonly string[];
   /** Name of the server that answered. */
   readonly servedBy: string;
+  /** Where a RoleBinding lets the user list pods. Empty for a user who may do so everywhere; absent with servers of earlier releases. */
+  readonly namespaces?: readonly string[];
 }
 
 const path = '/berth/v1/session';

@@ -1,11 +1,13 @@
 import { useEffect, useState } from 'react';
-import { ask } from './api-request.ts';
+import { ask, Refusal } from './api-request.ts';
 
 export interface Answer<T> {
   /** The last one, also while another is asked for. */
   readonly value: T | undefined;
   /** Why the last question was not answered. */
   readonly problem: string | undefined;
+  /** The user has no permission to ask. */
+  readonly isForbidden?: boolean;
 }
 
 interface AnswerOptions {
@@ -34,7 +36,8 @@ export function useAnswer<T>(path: string | undefined, { everyMs, of }: AnswerOp
       } catch (error) {
         if (signal.aborted) return;
         const problem = error instanceof Error ? error.message : String(error);
-        setAnswer((before) => ({ path, value: before.path === path ? before.value : undefined, problem }));
+        const isForbidden = error instanceof Refusal && error.code === 403;
+        setAnswer((before) => ({ path, value: before.path === path ? before.value : undefined, problem, isForbidden }));
       }
       if (everyMs !== undefined && !signal.aborted) waiting = setTimeout(() => void look(), everyMs);
     };

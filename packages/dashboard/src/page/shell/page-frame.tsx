@@ -25,7 +25,9 @@ interface PageFrameProps {
 /** What stands around every view. */
 export function PageFrame({ children, onLeave, person, routing }: PageFrameProps): ReactElement {
   const { href, route } = routing;
-  const [, own] = /^system:serviceaccount:([^:]+):/.exec(person.user) ?? [];
+  const { namespaces = [] } = person;
+  const [, ofAccount] = /^system:serviceaccount:([^:]+):/.exec(person.user) ?? [];
+  const own = namespaces.find((name) => name === ofAccount) ?? namespaces[0] ?? ofAccount;
   return (
     <>
       <button type="button" className="skip" onClick={() => document.getElementById('view')?.focus()}>
@@ -46,7 +48,7 @@ export function PageFrame({ children, onLeave, person, routing }: PageFrameProps
             </a>
           ))}
         </nav>
-        <NamespaceChoice routing={routing} />
+        <NamespaceChoice routing={routing} bound={namespaces} />
         <details className="person">
           <summary>{person.user}</summary>
           <div className="menu">
@@ -68,20 +70,25 @@ export function PageFrame({ children, onLeave, person, routing }: PageFrameProps
   );
 }
 
-/** A service account that may not see every namespace is shown its own. */
+/** A user who may not see every namespace is shown one of their own. */
 function OwnNamespace({ own, routing: { go, route } }: { readonly own: string; readonly routing: Routing }): null {
   const { state } = useObjects('pods', 'glance');
   const isLost = state === 'refused' && route.namespace === undefined;
   useEffect(() => {
-    if (isLost) go({ namespace: own, view: 'applications' }, { replace: true });
+    if (isLost) go({ namespace: own, view: route.view === 'fleet' ? 'applications' : route.view }, { replace: true });
   });
   return null;
 }
 
-/** Also for those who may not list namespaces: they write the name of theirs. */
-function NamespaceChoice({ routing: { go, route } }: { readonly routing: Routing }): ReactElement {
+interface NamespaceChoiceProps {
+  readonly routing: Routing;
+  /** Offered to a user who may not list namespaces. */
+  readonly bound: readonly string[];
+}
+
+function NamespaceChoice({ bound, routing: { go, route } }: NamespaceChoiceProps): ReactElement {
   const { items } = useObjects('namespaces');
-  const names = items.map(({ metadata }) => metadata.name).toSorted(byName);
+  const names = [...new Set([...bound, ...items.map(({ metadata }) => metadata.name)])].toSorted(byName);
   return (
     <form
       className="namespace"

@@ -67,6 +67,14 @@ export function useChanges(by: string | undefined): Changes {
 
 type Read = (query: Readonly<Record<string, string>>, signal?: AbortSignal) => Promise<ChangeList>;
 
+/** A page is empty when the server has only searched through changes of others. The search then goes on. */
+async function firstChanges(read: Read, until: string | undefined, signal: AbortSignal): Promise<ChangeList> {
+  let list = await read(until === undefined ? {} : { until }, signal);
+  while (list.items.length === 0 && list.before !== undefined)
+    list = await read({ before: String(list.before) }, signal);
+  return list;
+}
+
 async function follow(
   read: Read,
   until: string | undefined,
@@ -78,7 +86,7 @@ async function follow(
   while (!signal.aborted) {
     try {
       if (newest === undefined) {
-        const { before, items } = await read(until === undefined ? {} : { until }, signal);
+        const { before, items } = await firstChanges(read, until, signal);
         setKnown({ items, before, isRead: true });
         newest = items[0]?.revision;
       } else {

@@ -30,9 +30,9 @@ const everyMs = 3_000;
 /** Entries that a member may lack while it keeps up. */
 const lagMax = 1_000;
 
-/** The servers, who leads them, and whether anything can be changed. */
-export function ControlPlane(): ReactElement {
-  const { problem, value } = useAnswer<ServerList>('/berth/v1/servers', { everyMs });
+/** The servers, who leads them, and whether anything can be changed. Not shown to users who may not list the servers. */
+export function ControlPlane(): ReactElement | null {
+  const { isForbidden, problem, value } = useAnswer<ServerList>('/berth/v1/servers', { everyMs });
   const { value: members } = useAnswer<MemberList>(value === undefined ? undefined : '/berth/v1/members', { everyMs });
   const lastIndex = members?.log?.lastIndex;
   const matches = new Map(members?.items.map(({ matchIndex, name }) => [name, matchIndex]));
@@ -46,6 +46,7 @@ export function ControlPlane(): ReactElement {
       ? { health: 'bad', word: `${lag.toLocaleString('en')} entries behind` }
       : { health: 'good', word: 'keeps up' };
   };
+  if (isForbidden === true) return null;
   return (
     <section className="control-plane" aria-labelledby="servers-title">
       <h2 id="servers-title">Control plane</h2>
