@@ -57,6 +57,7 @@ export function openServerLink(options: ServerLinkOptions): ServerLink {
     onSynced: (uids) => reports.retainOnly(uids),
     onNode: (node) => network.nodeChanged(node),
     onNetwork: (table) => network.cluster.offer(table),
+    onVolumes: (volumes) => storage.disk.learn(volumes),
     onRemoveFolder: (request) => void storage.folderVolumes.remove(request),
     leftovers: () => files.uids(),
   });

@@ -2,12 +2,13 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, wr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { folderDriver, folderMadeAnnotation, type PersistentVolume } from '@berth/api';
+import type { agentV1 } from '@berth/wire';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { silentLog } from '../src/logging/log.ts';
 import { directAccess } from '../src/volume/files/volume-operations.ts';
 import { FolderVolumes } from '../src/volume/folder-volumes.ts';
 import { PodFolders } from '../src/volume/pod-folders.ts';
-import { type NodeVolume, VolumeDisk } from '../src/volume/volume-disk.ts';
+import { VolumeDisk } from '../src/volume/volume-disk.ts';
 import { FakeWorld } from './support/fake-world.ts';
 import { intercept } from './support/file-faults.ts';
 
@@ -53,7 +54,7 @@ function volume(name: string, annotations = {}): PersistentVolume {
   return { apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name, uid: name, annotations }, spec };
 }
 
-function listed(name: string, more: Partial<NodeVolume> = {}): NodeVolume {
+function listed(name: string, more: Partial<agentV1.NodeVolume> = {}): agentV1.NodeVolume {
   const claim = { claimNamespace: 'shop', claimName: `data-${name}` };
   return { name, uid: name, folder: name, ...claim, made: true, removing: false, ...more };
 }

@@ -81,7 +81,7 @@ export class AgentSession {
   /** Sends everything that is assigned to the node. */
   sendAll(): void {
     const folders = this.#assignment.foldersToRemove().map(folderMark);
-    this.#outbox.mark('node', ...this.#assignment.podKeys().map(podMark), ...folders, 'network');
+    this.#outbox.mark('node', 'volumes', ...this.#assignment.podKeys().map(podMark), ...folders, 'network');
   }
 
   /** Sends everything again that is not up to date, and behind it `synced`. */
@@ -115,6 +115,7 @@ export class AgentSession {
 
   /** A persistent volume has changed that may be a folder of this node. */
   volumeChanged(name: string): void {
+    if (this.#assignment.concernsVolume(name)) this.#outbox.mark('volumes');
     if (this.#assignment.removal(name).length > 0) this.#outbox.mark(folderMark(name));
   }
 
@@ -163,6 +164,7 @@ export class AgentSession {
 
   #render(mark: string): readonly Message[] {
     if (mark === 'node') return this.#assignment.node();
+    if (mark === 'volumes') return this.#assignment.volumes();
     if (mark === 'servers') return [{ $case: 'servers', value: this.#options.servers() }];
     if (mark === 'network') return this.#renderNetwork();
     if (mark === 'synced') return [{ $case: 'synced', value: { revision: this.#options.confirmedRevision() } }];

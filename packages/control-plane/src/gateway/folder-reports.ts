@@ -23,12 +23,19 @@ export interface FolderReportsOptions {
   readonly log: Logger;
 }
 
-/** Volumes that are folders of this node, and whose objects are only waiting for it to remove them. */
-export function foldersToRemove(cache: Pick<ObjectCache, 'of'>, nodeName: string): readonly Stored<PersistentVolume>[] {
+/** The volumes that are directories of this node. */
+export function nodeVolumes(cache: Pick<ObjectCache, 'of'>, nodeName: string): agentV1.NodeVolume[] {
   return cache
     .of(persistentVolumes)
     .list()
-    .filter((volume) => mustRemove(volume, nodeName));
+    .filter((volume) => volumeFolder(volume)?.nodeName === nodeName)
+    .map((volume) => {
+      const { annotations, name, uid } = volume.metadata;
+      const { name: claimName = '', namespace: claimNamespace = '' } = volume.spec?.claimRef ?? {};
+      const folder = volumeFolder(volume)?.folder ?? '';
+      const made = annotations?.[folderMadeAnnotation] !== undefined;
+      return { name, uid, folder, claimNamespace, claimName, made, removing: mustRemove(volume, nodeName) };
+    });
 }
 
 /** Whether the data of a volume is to go: its object is deleted, and nobody else holds it. */

@@ -17,7 +17,7 @@ import {
 import { type ObjectCache, objectKey } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
 import { configKinds } from './config-kinds.ts';
-import { foldersToRemove, mustRemove } from './folder-reports.ts';
+import { mustRemove, nodeVolumes } from './folder-reports.ts';
 import { isSelected, selectedReferences } from './selected-references.ts';
 
 type Message = NonNullable<agentV1.ServerMessage['message']>;
@@ -52,6 +52,7 @@ export class NodeAssignment {
   readonly #pods = new Map<string, SentPod>();
   readonly #configs = new Map<string, ReferredConfig>();
   #node: Stored<Node> | undefined;
+  #volumes: readonly agentV1.NodeVolume[] | undefined;
 
   constructor(nodeName: string, source: AssignmentSource) {
     this.#nodeName = nodeName;
@@ -85,7 +86,22 @@ export class NodeAssignment {
 
   /** Names of the volumes whose data is no longer wanted here. */
   foldersToRemove(): readonly string[] {
-    return foldersToRemove(this.#source, this.#nodeName).map(({ metadata }) => metadata.name);
+    return nodeVolumes(this.#source, this.#nodeName).flatMap(({ name, removing }) => (removing ? [name] : []));
+  }
+
+  /** Whether a volume is a directory of this node, or was one when the list was last sent. */
+  concernsVolume(name: string): boolean {
+    const volume = this.#source.of(resources.persistentVolumes).get(name);
+    if (volume !== undefined && volumeFolder(volume)?.nodeName === this.#nodeName) return true;
+    return this.#volumes?.some((each) => each.name === name) === true;
+  }
+
+  /** The list of the node's volumes, unless the agent has it already. */
+  volumes(): readonly Message[] {
+    const volumes = nodeVolumes(this.#source, this.#nodeName);
+    if (JSON.stringify(volumes) === JSON.stringify(this.#volumes)) return [];
+    this.#volumes = volumes;
+    return [{ $case: 'volumes', value: { volumes } }];
   }
 
   /** The order to remove the data of a volume; nothing while somebody wants it. */

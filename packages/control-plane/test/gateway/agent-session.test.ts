@@ -42,6 +42,7 @@ describe('the beginning of a session', () => {
     expect(upToSynced).toEqual([
       'welcome',
       'servers',
+      'volumes',
       'ServiceAccount default',
       'Pod late',
       'ConfigMap settings',

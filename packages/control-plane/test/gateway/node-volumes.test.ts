@@ -152,3 +152,20 @@ test("a driver whose topology contradicts the node's zone is left out, and the n
   });
   expect(refused(await report('dc-1', 2))).toBeUndefined();
 });
+
+test('an agent is told which volumes are directories of its node, and when that changes', async () => {
+  const { uid } = (await bench.registry.put(volumeRef, volume(folder))).metadata;
+  const [agent, other] = [await connected('n1'), await connected('n2')];
+  const lists = ({ received }: ScriptedAgent) =>
+    received.flatMap((each) => (each.$case === 'volumes' ? [each.value.volumes] : []));
+  const listed = { name: 'v', uid, folder: 'pvc-1', claimNamespace: '', claimName: '', made: false, removing: false };
+  expect(lists(agent)).toEqual([[listed]]);
+  const spec = { csi: folder, claimRef: { namespace: 'shop', name: 'data' } };
+  await bench.registry.put(volumeRef, { ...volume(folder, { annotations: { 'folder.berth.dev/made': 'x' } }), spec });
+  await expect
+    .poll(() => lists(agent).at(-1))
+    .toMatchObject([{ claimNamespace: 'shop', claimName: 'data', made: true }]);
+  await bench.registry.put(volumeRef, volume(disk));
+  await expect.poll(() => lists(agent).at(-1)).toEqual([]);
+  expect(lists(other)).toEqual([[]]);
+});

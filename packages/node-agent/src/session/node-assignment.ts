@@ -17,6 +17,7 @@ export interface NodeAssignmentOptions {
   readonly onSynced: (uids: ReadonlySet<string>) => void;
   readonly onNode: (node: Node) => void;
   readonly onNetwork: (table: agentV1.NetworkTable) => void;
+  readonly onVolumes?: (volumes: agentV1.NodeVolumes) => void;
   readonly onRemoveFolder?: (request: agentV1.RemoveFolder) => void;
   /** Pods of which only files are left. */
   readonly leftovers: () => Promise<readonly string[]>;
@@ -123,6 +124,9 @@ export class NodeAssignment {
         return;
       case 'removeFolder':
         this.#options.onRemoveFolder?.(word.value);
+        return;
+      case 'volumes':
+        this.#options.onVolumes?.(word.value);
         return;
       case 'welcome':
       case 'servers':

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { checkDnsSubdomain } from '@berth/api';
+import type { agentV1 } from '@berth/wire';
 import type { Timers } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
 import { boundedCall } from '../host/bounded-call.ts';
@@ -12,18 +13,7 @@ import type { PodFolders } from './pod-folders.ts';
 const markerName = '.berth-volumes';
 const claimsName = '.claims';
 
-/** A PersistentVolume that is a directory of this node, as the servers know it. */
-export interface NodeVolume {
-  readonly name: string;
-  readonly uid: string;
-  readonly folder: string;
-  readonly claimNamespace: string;
-  readonly claimName: string;
-  readonly made: boolean;
-  readonly removing: boolean;
-}
-
-type Claim = Pick<NodeVolume, 'claimName' | 'claimNamespace'>;
+type Claim = Pick<agentV1.NodeVolume, 'claimName' | 'claimNamespace'>;
 
 interface DiskState {
   /** Why no volume may be created, opened or removed; undefined when the disk is there. */
@@ -40,7 +30,7 @@ export class VolumeDisk {
   readonly #folders: PodFolders;
   readonly #state: () => Promise<DiskState | undefined>;
   /** The volumes of this node; undefined until a server has listed them, which earlier versions do not do. */
-  #volumes: readonly NodeVolume[] | undefined;
+  #volumes: readonly agentV1.NodeVolume[] | undefined;
   /** What was written to the claim files, by directory. */
   readonly #claimTexts = new Map<string, string>();
 
@@ -49,11 +39,11 @@ export class VolumeDisk {
     this.#state = boundedCall(timers, () => this.#inspect());
   }
 
-  get volumes(): readonly NodeVolume[] | undefined {
+  get volumes(): readonly agentV1.NodeVolume[] | undefined {
     return this.#volumes;
   }
 
-  learn({ volumes }: { readonly volumes: readonly NodeVolume[] }): void {
+  learn({ volumes }: agentV1.NodeVolumes): void {
     this.#volumes = volumes;
   }
 
@@ -124,7 +114,7 @@ export class VolumeDisk {
     return { problem: { reason: 'DiskNotMounted', message }, directories };
   }
 
-  #missingProblem(missing: readonly NodeVolume[]): NodeProblem | undefined {
+  #missingProblem(missing: readonly agentV1.NodeVolume[]): NodeProblem | undefined {
     if (missing.length === 0) return undefined;
     const names = missing.map((each) => `${each.folder} (claim ${each.claimNamespace}/${each.claimName})`);
     const message = `${this.#folders.persistent} lacks the directories ${someOf(names)}. Restore them from a backup, or delete the claims`;

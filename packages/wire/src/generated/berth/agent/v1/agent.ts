@@ -288,6 +288,7 @@ export interface ServerMessage {
     | { $case: "reportPod"; value: ReportPod }
     | { $case: "removeFolder"; value: RemoveFolder }
     | { $case: "impairment"; value: Impairment }
+    | { $case: "volumes"; value: NodeVolumes }
     | undefined;
 }
 
@@ -346,6 +347,29 @@ export interface RemoveFolder {
   uid: string;
   /** Of the folder: its name below `volumes` in the agent's data directory. */
   folder: string;
+}
+
+/**
+ * All persistent volumes that are directories of this node: before the first `synced`, and again with each change. Servers of earlier versions do not
+ * send it, and agents of earlier versions ignore it.
+ */
+export interface NodeVolumes {
+  volumes: NodeVolume[];
+}
+
+export interface NodeVolume {
+  /** Of the PersistentVolume. */
+  name: string;
+  uid: string;
+  /** As in `RemoveFolder`. */
+  folder: string;
+  /** Empty while it has no claim. */
+  claimNamespace: string;
+  claimName: string;
+  /** The agent has reported that it created the directory. */
+  made: boolean;
+  /** `RemoveFolder` is ordered for it. */
+  removing: boolean;
 }
 
 /** An object that a pod of this node refers to, or the volume of a claim that one does. */
@@ -2585,6 +2609,9 @@ export const ServerMessage: MessageFns<ServerMessage> = {
       case "impairment":
         Impairment.encode(message.message.value, writer.uint32(122).fork()).join();
         break;
+      case "volumes":
+        NodeVolumes.encode(message.message.value, writer.uint32(130).fork()).join();
+        break;
     }
     return writer;
   },
@@ -2720,6 +2747,14 @@ export const ServerMessage: MessageFns<ServerMessage> = {
             }
 
             message.message = { $case: "impairment", value: Impairment.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 16: {
+            if (tag !== 130) {
+              break;
+            }
+
+            message.message = { $case: "volumes", value: NodeVolumes.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -3141,6 +3176,164 @@ export const RemoveFolder: MessageFns<RemoveFolder> = {
             }
 
             message.folder = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseNodeVolumes(): NodeVolumes {
+  return { volumes: [] };
+}
+
+export const NodeVolumes: MessageFns<NodeVolumes> = {
+  encode(message: NodeVolumes, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.volumes) {
+      NodeVolume.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodeVolumes {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodeVolumes();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.volumes.push(NodeVolume.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseNodeVolume(): NodeVolume {
+  return { name: "", uid: "", folder: "", claimNamespace: "", claimName: "", made: false, removing: false };
+}
+
+export const NodeVolume: MessageFns<NodeVolume> = {
+  encode(message: NodeVolume, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.uid !== "") {
+      writer.uint32(18).string(message.uid);
+    }
+    if (message.folder !== "") {
+      writer.uint32(26).string(message.folder);
+    }
+    if (message.claimNamespace !== "") {
+      writer.uint32(34).string(message.claimNamespace);
+    }
+    if (message.claimName !== "") {
+      writer.uint32(42).string(message.claimName);
+    }
+    if (message.made !== false) {
+      writer.uint32(48).bool(message.made);
+    }
+    if (message.removing !== false) {
+      writer.uint32(56).bool(message.removing);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodeVolume {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodeVolume();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.uid = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.folder = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.claimNamespace = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.claimName = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.made = reader.bool();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.removing = reader.bool();
             continue;
           }
         }
