@@ -1,6 +1,6 @@
 import { resources } from '@berth/api';
 import { expect, test } from 'vitest';
-import { madeObject } from './made-object.ts';
+import { createFaults, madeObject } from './made-object.ts';
 
 test.each([
   [{ reference: 'models:1' }, 'IfNotPresent'],
@@ -10,4 +10,11 @@ test.each([
   const spec = { containers: [{ name: 'c', image: 'c:1' }], volumes: [{ name: 'v', image }] };
   const pod = madeObject(resources.pods, { metadata: { name: 'p' }, spec });
   expect(pod.spec.volumes).toEqual([{ name: 'v', image: { ...image, pullPolicy } }]);
+});
+
+test('a pod with an image volume that names no image is refused', () => {
+  const spec = { containers: [{ name: 'c', image: 'c:1' }], volumes: [{ name: 'v', image: {} }] };
+  expect(createFaults(resources.pods, { metadata: { name: 'p', namespace: 'default' }, spec })).toEqual([
+    'spec.volumes[0].image.reference: Required value',
+  ]);
 });

@@ -1,3 +1,4 @@
+import { annotationTables } from './annotation-tables.ts';
 import { apiTables } from './api-tables.ts';
 import { commandTables } from './command-tables.ts';
 import { errorTables } from './error-tables.ts';
@@ -9,6 +10,7 @@ import { stackTables } from './stack-tables.ts';
 
 /** Every table of the documentation that says what the code says. */
 export const pageTables: readonly TableSource[] = [
+  ...annotationTables,
   ...apiTables,
   ...commandTables,
   ...errorTables,

@@ -13,6 +13,8 @@ export interface AnnotationSchema {
 export interface AnnotationRule {
   /** A key that ends in `/` is a prefix, which the name of a container follows. */
   readonly key: string;
+  /** For a prefix that the name of a volume follows instead. */
+  readonly isPerVolume?: true;
   /** The kinds on which it has an effect. `Pod` includes the pod templates of workloads. */
   readonly kinds: readonly string[];
   /** For the manual, in Markdown. */

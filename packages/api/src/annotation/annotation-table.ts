@@ -101,12 +101,15 @@ const podRules: readonly AnnotationRule[] = [
     { description: '`KIND/NAME`, separated by commas', fault: dependenciesFault },
     'The pod does not wait for these dependencies if they are missing or have failed.',
   ),
-  checked(
-    'nfs.berth.dev/',
-    pod,
-    { description: 'options such as `nfsvers=3,nolock`', fault: nfsOptionsFault },
-    'Mount options of the `nfs` volume whose name follows the slash.',
-  ),
+  {
+    ...checked(
+      'nfs.berth.dev/',
+      pod,
+      { description: 'options such as `nfsvers=3,nolock`', fault: nfsOptionsFault },
+      'Mount options of the `nfs` volume whose name follows the slash.',
+    ),
+    isPerVolume: true,
+  },
   checked(
     'berth.dev/volume-handover',
     pod,

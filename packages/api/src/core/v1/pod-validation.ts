@@ -34,6 +34,10 @@ export function checkNewPod({ spec }: Pod, faults: FaultList): void {
   if (spec.ephemeralContainers !== undefined) faults.forbidden('spec.ephemeralContainers', 'cannot be set on create');
   if (spec.nodeName !== undefined && spec.schedulingGates !== undefined)
     faults.forbidden('spec.nodeName', 'cannot be set until all schedulingGates have been cleared');
+  // As in Kubernetes, a template may leave it out.
+  for (const [index, { image }] of (spec.volumes ?? []).entries())
+    if (image !== undefined && (image.reference ?? '') === '')
+      faults.required(`spec.volumes[${index}].image.reference`);
 }
 
 export function checkPodAddresses({ status = {} }: Pod, _old: Pod, faults: FaultList): void {
