@@ -95,3 +95,10 @@ test('a date that does not exist is never due', () => {
   const schedule = parseCronSchedule('0 0 30 2 *');
   expect(typeof schedule === 'string' ? schedule : nextCronTime(schedule, 'Europe/Berlin', 0)).toBeUndefined();
 });
+
+test.each([
+  ['1,,2, * * * *', '1,2 * * * *'],
+  ['*-5/10 * *-3 * 1', '*/10 * * * 1'],
+])('%s means %s, as in Kubernetes', (odd, plain) => {
+  expect(parseCronSchedule(odd)).toEqual(parseCronSchedule(plain));
+});

@@ -82,7 +82,7 @@ export function parseCronSchedule(text: string): CronSchedule | string {
     Set<number>,
   ];
   // As in Kubernetes, and unlike in some crons, a star with a step limits its field.
-  const isLimited = (part = ''): boolean => !part.split(',').some((range) => /^[*?](?:\/1)?$/.test(range));
+  const isLimited = (part = ''): boolean => !part.split(',').some((range) => /^[*?](?:-[^/]*)?(?:\/1)?$/.test(range));
   const eitherDay = isLimited(parts[2]) && isLimited(parts[4]);
   const hasFixedHours = hours.size < 24 && !/[*?]/.test(parts[1] ?? '');
   return { kind: 'fields', minutes, hours, days, months, weekdays, eitherDay, hasFixedHours };
@@ -97,7 +97,9 @@ function parseInterval(text: string): CronInterval | string {
 
 function parseField(text: string, field: CronField): ReadonlySet<number> | string {
   const allowed = new Set<number>();
-  for (const part of text.split(',')) {
+  // Like Kubernetes, skip empty items of a list.
+  const parts = text.split(',').filter((part) => part !== '');
+  for (const part of parts.length === 0 ? [text] : parts) {
     const range = parseRange(part, field);
     if (typeof range === 'string') return range;
     for (let value = range.first; value <= range.last; value += range.step) allowed.add(value);
@@ -110,7 +112,8 @@ function parseRange(text: string, field: CronField): { first: number; last: numb
   const step = stepText === undefined ? 1 : Number(stepText);
   const wrong = `${JSON.stringify(text)} is no ${field.name}: a number from ${field.min} to ${field.max}, a range, a list or * is wanted`;
   if (rest.length > 0 || !Number.isSafeInteger(step) || step < 1 || stepText === '') return wrong;
-  if (span === '*' || span === '?') return { first: field.min, last: field.max, step };
+  // Kubernetes ignores the end of a range that begins with a star.
+  if (/^[*?](?:-|$)/.test(span)) return { first: field.min, last: field.max, step };
   const [from = '', to, ...more] = span.split('-');
   const first = parseValue(from, field);
   const last = to === undefined ? (stepText === undefined ? first : field.max) : parseValue(to, field);

@@ -26,6 +26,7 @@ export function keepAllocated(service: Draft<Service>, { spec: old }: Service): 
     spec.clusterIP = old.clusterIP;
     spec.clusterIPs = [...(old.clusterIPs ?? [old.clusterIP])];
   }
+  if (needsClusterIp(spec) && old.ipFamilyPolicy !== undefined) spec.ipFamilyPolicy ??= old.ipFamilyPolicy;
   if (getsNodePorts(spec)) keepNodePorts(spec.ports ?? [], old.ports ?? []);
   else if (!mayHaveNodePorts(spec)) dropNodePorts(spec.ports ?? [], old.ports ?? []);
   if (!needsHealthCheckPort(spec)) dropUnchanged('healthCheckNodePort');
