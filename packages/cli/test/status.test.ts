@@ -3,6 +3,7 @@ import { type HealthAnswer, type ProblemCode, problemCodes } from '@berth/api';
 import { StoreError } from '@berth/store';
 import { realWorld, type World } from '@berth/world';
 import { expect, test } from 'vitest';
+import { progressWrite } from '../../control-plane/src/audit/history-writers.ts';
 import { ApiClient as TestClient } from '../../control-plane/test/server/running-server.ts';
 import type { ApiClient } from '../src/client/api-client.ts';
 import { reportSubject, sendHealthReport } from '../src/commands/health-report.ts';
@@ -161,6 +162,15 @@ const provocations = {
   ServerMemoryHigh: [
     /^! Warning server server-1: the heap uses 1000 MiB of 1024 MiB/,
     ({ machine }) => Object.assign(machine, { heapUsedBytes: 1000 * 1024 ** 2 }),
+  ],
+  HistoryShortened: [
+    /^! Warning server server-1: the history covers \S+ instead of 24h: user:ci wrote 900 MiB in namespace builds/,
+    async ({ store }) => {
+      const writers = [{ writer: 'user:ci', namespace: 'builds', bytes: 900 * 1024 ** 2 }];
+      const through = store.status().revision;
+      const record = progressWrite({ through, hours: [] }, { through, nowMs: realWorld.clock.wallMs(), writers });
+      await store.compact((await store.txn({ compare: [], success: [record] })).revision);
+    },
   ],
   APIServiceUnavailable: [
     /^! Warning apiservice v1.example.com: the API is unavailable: /,
@@ -326,6 +336,7 @@ test.each(Object.entries(provocations))('berth status reports %s', async (code, 
 
 const onSeveralServers = {
   SnapshotOverdue: /^! Warning server s2: the last scheduled snapshot failed: /,
+  ClockSkew: /^! Warning server s2: its clock is \d+ seconds ahead of that of s\d/,
   ServerUnreachable: /^! Warning server s3: s1 cannot reach it at /,
   QuorumAtRisk: /^! Warning cluster: 2 of 3 voting servers are ready/,
 } satisfies Partial<Record<ProblemCode, RegExp>>;

@@ -48,7 +48,9 @@ export type ProblemCode =
   | 'StoreDamaged'
   | 'SnapshotOverdue'
   | 'CertificateExpiring'
+  | 'ClockSkew'
   | 'ServerMemoryHigh'
+  | 'HistoryShortened'
   | 'APIServiceUnavailable'
   | 'ZoneDown'
   | 'NodeNotReady'
@@ -111,9 +113,17 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
     "A server's certificate was not renewed in time, or the CA expires within 90 days.",
     'For a server, read its log for the cause. For the CA, run "berth ca rotate".',
   ),
+  ClockSkew: warning(
+    "A server's clock differs from those of most other servers by 5 seconds or more.",
+    'Run a time synchronization service, such as chrony, on every machine.',
+  ),
   ServerMemoryHigh: warning(
     'A server uses more than 85 % of its heap limit.',
     'Give the machine more memory, or delete objects that are no longer needed.',
+  ),
+  HistoryShortened: warning(
+    'The size limit has shortened the history below its retention time.',
+    'Reduce the size or the rate of the writes that the message names.',
   ),
   APIServiceUnavailable: warning(
     'An aggregated API does not answer.',

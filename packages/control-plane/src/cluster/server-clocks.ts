@@ -64,6 +64,12 @@ export class ServerClocks implements AsyncDisposable {
     return this.#offsets.filter(({ offsetMs }) => Math.abs(offsetMs) >= clockSkewMsMax);
   }
 
+  /** A server that differs from this one, if most of the servers that answered do. Then this server's clock is probably the wrong one. */
+  majorityOffset(): ClockOffset | undefined {
+    const skewed = this.skewedServers();
+    return 2 * skewed.length > this.#offsets.length ? skewed[0] : undefined;
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     this.#timer[Symbol.dispose]();
     await this.#round;

@@ -3,7 +3,14 @@ import type { ServerClients } from '../cluster/server-clients.ts';
 import { ControlPlaneMonitor } from '../health/control-plane-monitor.ts';
 import { healthMetrics } from '../health/health-metrics.ts';
 import { askServerHealth } from '../health/health-rpc.ts';
-import { certificateCheck, diskCheck, memoryCheck, readinessCheck, storeCheck } from '../health/server-checks.ts';
+import {
+  certificateCheck,
+  diskCheck,
+  historyCheck,
+  memoryCheck,
+  readinessCheck,
+  storeCheck,
+} from '../health/server-checks.ts';
 import type { ServerGround } from './server-ground.ts';
 import type { ServerState } from './server-state.ts';
 
@@ -25,6 +32,7 @@ export function openHealth(
     readinessCheck(readiness),
     diskCheck(resources, options.dataDir),
     memoryCheck(resources),
+    historyCheck(store, world.clock),
     certificateCheck(
       () => ({ server: certificate.current.certificate, authority: trust.issuer.certificate }),
       world.clock,

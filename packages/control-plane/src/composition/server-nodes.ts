@@ -19,6 +19,7 @@ import { podTokens } from '../gateway/pod-tokens.ts';
 import { StreamExchange } from '../gateway/stream-exchange.ts';
 import type { ControlPlaneMonitor } from '../health/control-plane-monitor.ts';
 import { checkHealthHandler } from '../health/health-rpc.ts';
+import { clockCheck } from '../health/server-checks.ts';
 import type { OpenStream } from '../http/stream-port.ts';
 import type { OpenTunnel } from '../http/tunnel-port.ts';
 import { openApiDoor } from '../security/authentication.ts';
@@ -35,8 +36,6 @@ export interface ServerNodes {
   readonly directory: SessionDirectory;
   /** What nodes and pods use, wherever their agents are connected. */
   readonly usage: UsageDirectory;
-  /** How far the clocks of the other servers are from this one's. */
-  readonly clocks: ServerClocks;
   readonly openTunnel: OpenTunnel;
   readonly openStream: OpenStream;
   /** Where agents connect for clients of this server. */
@@ -64,6 +63,7 @@ export async function openNodes(
       .filter(({ name }) => name !== self.name)
       .map((peer) => peerQuestions(clients, world, peer));
   const clocks = starting.use(new ServerClocks({ store, world, log, metrics, peers }));
+  monitor.add(clockCheck(clocks));
   const usage = starting.use(new UsageDirectory(world));
   const sharing = starting.use(new UsageSharing({ clients, world, otherGateways: others }));
   const contact = starting.use(new LeaderContact({ store, cache, world }));
@@ -130,7 +130,6 @@ export async function openNodes(
   nodeStreams.begin(openStream);
   return {
     directory,
-    clocks,
     usage,
     exchange,
     monitor,

@@ -1,6 +1,10 @@
 import { X509Certificate } from 'node:crypto';
 import { formatDuration, type ProblemCode } from '@berth/api';
+import type { Store } from '@berth/store';
 import type { Clock } from '@berth/world';
+import { historyShortening } from '../audit/history-writers.ts';
+import { offsetText } from '../cluster/clock-skew.ts';
+import type { ServerClocks } from '../cluster/server-clocks.ts';
 import type { Readiness } from '../http/readiness.ts';
 import type { MachineResources } from './machine-resources.ts';
 
@@ -64,6 +68,31 @@ export function storeCheck(faults: () => StoreFaults): ServerCheck {
     if (damagedFiles > 0)
       findings.push({ code: 'StoreDamaged', message: `${damagedFiles} files of the store are damaged` });
     return findings;
+  };
+}
+
+export function clockCheck(clocks: Pick<ServerClocks, 'majorityOffset'>): ServerCheck {
+  return () => {
+    const other = clocks.majorityOffset();
+    if (other === undefined) return [];
+    return [{ code: 'ClockSkew', message: `its clock is ${offsetText(-other.offsetMs)} that of ${other.name}` }];
+  };
+}
+
+/** All servers have the same history, so only the leader reports it. */
+export function historyCheck(
+  store: Pick<Store, 'history' | 'range' | 'status'>,
+  clock: Pick<Clock, 'wallMs'>,
+): ServerCheck {
+  return async () => {
+    const isLeader = store.status().leadership.kind === 'leader';
+    const shortening = isLeader ? await historyShortening(store, clock.wallMs()) : undefined;
+    if (shortening === undefined) return [];
+    const { keptMs, largestWriter, wantedMs } = shortening;
+    const place = largestWriter.namespace === undefined ? '' : ` in namespace ${largestWriter.namespace}`;
+    const cause = `${largestWriter.writer} wrote ${mebibytes(largestWriter.bytes)}${place}`;
+    const message = `the history covers ${formatDuration(keptMs)} instead of ${formatDuration(wantedMs)}: ${cause}`;
+    return [{ code: 'HistoryShortened', message }];
   };
 }
 
