@@ -12,6 +12,7 @@ import {
   node,
   pod,
   replicaSet,
+  resources,
   secret,
   service,
   serviceAccount,
@@ -259,4 +260,33 @@ test('an event, once and repeated', () => {
     Source: 'scheduler, s1',
   });
   expect(printed(event, { ...about, eventTime: ago(60) })).toMatchObject({ 'Last Seen': '60s', Count: 1 });
+});
+
+const average = { metric: { name: 'm' }, target: { type: 'AverageValue', averageValue: '20' } };
+const autoscaler = (...metrics: object[]) => ({
+  spec: { scaleTargetRef: { kind: 'Deployment', name: 'web' }, maxReplicas: 3, metrics },
+});
+const [ofPods, external] = [
+  { type: 'Pods', pods: average },
+  { type: 'External', external: average },
+];
+
+test.each<[Kind, object, object]>([
+  [
+    resources.replicationControllers,
+    { spec: { template } },
+    { Containers: expect.stringContaining('web'), Selector: 'app=web' },
+  ],
+  [
+    resources.horizontalPodAutoscalers,
+    autoscaler(ofPods, external, ofPods),
+    { Targets: '<unknown>/20, <unknown>/20 (avg) + 1 more...' },
+  ],
+  [
+    resources.roleBindings,
+    { roleRef: { kind: 'Role', name: 'r' }, subjects: [{ kind: 'Group', name: 'g', namespace: 'n' }] },
+    { Groups: 'g' },
+  ],
+])('a $kind has the cells that Kubernetes prints', (kind, body, cells) => {
+  expect(printed(kind, { metadata, ...body })).toMatchObject(cells);
 });

@@ -111,6 +111,12 @@ test('everybody may write into an emptyDir volume, also when an agent was killed
   expect(statSync(place.path).mode & 0o777).toBe(0o777);
 });
 
+test('an emptyDir volume with a misspelled medium is not put on the disk instead', async () => {
+  const place = { folders, mounts: {} as MountTool, path: folders.volumeOnDisk('a', 'data'), group: undefined };
+  await expect(makeEmptyDir(place, { medium: 'memory' })).rejects.toThrow('unknown storage medium "memory"');
+  expect(statSync(place.path, { throwIfNoEntry: false })).toBeUndefined();
+});
+
 test('everybody may write into the folder of a persistent volume, also when an agent was killed while it made it', async () => {
   const csi = { driver: folderDriver, volumeHandle: 'v', volumeAttributes: { node: 'n1' } };
   const volume: PersistentVolume = {

@@ -69,6 +69,6 @@ function checkParamRef({ name = '', parameterNotFoundAction, selector }: ParamRe
 
 /** As `kubectl get` shows it. */
 export function paramRefText({ name, namespace, selector }: ParamRef = {}): string {
-  if (name !== undefined) return namespace === undefined ? name : `${namespace}/${name}`;
+  if (name !== undefined) return `${namespace ?? '*'}/${name}`;
   return selector === undefined ? orNone('') : '*';
 }
