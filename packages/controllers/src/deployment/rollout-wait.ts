@@ -36,7 +36,8 @@ import { waitForDependencies } from './rollout-start.ts';
 
 type Conditions = readonly DeploymentCondition[];
 
-const briefWaits: ReadonlySet<string> = new Set(['CopiesStarting', 'CopiesReplaced', 'Paused']);
+/** Refused pods already cause the event `FailedCreate` of the ReplicaSet, and the condition `ReplicaFailure`. */
+const briefWaits: ReadonlySet<string> = new Set(['CopiesStarting', 'CopiesReplaced', 'Paused', 'PodsRefused']);
 const plainWaits: ReadonlySet<string> = new Set([...briefWaits, 'CopiesProving']);
 
 /** Waits that are worth no event. That copies prove themselves is worth one where the release may be undone. */
