@@ -16,6 +16,7 @@ import { stacks } from './local-cluster/stacks.ts';
 import { npmRunUp, start } from './local-cluster/start.ts';
 import { streams } from './local-cluster/streams.ts';
 import { team } from './local-cluster/team.ts';
+import { teamStacks } from './local-cluster/team-stacks.ts';
 import { volumes } from './local-cluster/volumes.ts';
 import { workloads } from './local-cluster/workloads.ts';
 import { suiteWithCluster } from './support/cluster-suite.ts';
@@ -48,6 +49,7 @@ sideBySide('containers', {
   pods: () => podFeatures(cluster),
   logs: () => logs(cluster),
   stacks: () => stacks(cluster),
+  'stacks of a team': () => teamStacks(cluster),
   streams: () => streams(cluster),
 });
 describe('volumes', () => volumes(cluster));
