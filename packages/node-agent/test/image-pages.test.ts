@@ -76,7 +76,10 @@ describe('an archive for a namespace', () => {
     engine.names.set(foreign, 'theirs').set('berth.dev/sandbox:1', 'system');
     const extras = { repositories: '{}', 'index.json': '{}', 'oci-layout': '{}', './x/../manifest.json': '[]' };
     expect(await load({ ...extras, ...savedImage('x', foreign, 'berth.dev/sandbox:1') })).toEqual([200, 'loaded']);
-    expect([engine.names.get(foreign), engine.names.get('berth.dev/sandbox:1')]).toEqual(['theirs', 'system']);
+    expect([...engine.names].filter(([name]) => !/^berth\.local\/team[/:]/.test(name))).toEqual([
+      [foreign, 'theirs'],
+      ['berth.dev/sandbox:1', 'system'],
+    ]);
     expect(engine.files.filter((name) => !/^blobs\/\d+$/.test(name))).toEqual(['manifest.json']);
     expect(await listed('/images/team?uid=u1')).toEqual([own]);
   });
