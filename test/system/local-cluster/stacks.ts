@@ -59,24 +59,24 @@ export function stacks(cluster: Cluster): void {
     await writeFile(join(folder, '.env'), 'WHO=somebody');
   });
   afterAll(async () => {
-    await cluster.attemptBerth(['stack', 'rm', 'shop', '--volumes']);
+    await cluster.attemptBerth(['stack', 'rm', 'blog', '--volumes']);
     await rm(folder, { recursive: true });
   });
   const file = (): string => join(folder, 'compose.yaml');
   const deploy = async (content: string) => {
     await writeFile(file(), content);
-    return cluster.attemptBerth(['stack', 'deploy', '-c', file(), 'shop']);
+    return cluster.attemptBerth(['stack', 'deploy', '-c', file(), 'blog']);
   };
   const answer = (): Promise<string> => run('curl', ['--silent', '--fail', url]);
   const inWeb = (script: string): Promise<string> =>
-    cluster.kubectl.run('exec', '-n', 'shop', 'deployment/web', '--', 'sh', '-c', script);
+    cluster.kubectl.run('exec', '-n', 'blog', 'deployment/web', '--', 'sh', '-c', script);
 
   test('deploy returns when everything is ready, and the port of the file answers', async () => {
     const { code, stderr, stdout } = await deploy(composeFile(image));
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
     expect(stdout).toMatch(/✓ setup: done[\s\S]*✓ web: 2\/2 ready[\s\S]*web answers at /);
     expect(await answer()).toMatch(/^web-\S+ version 1\n$/);
-    expect(await cluster.berth('stack', 'logs', 'shop', 'setup')).toMatch(/^setup-\S+ \| somebody was here\n$/);
+    expect(await cluster.berth('stack', 'logs', 'blog', 'setup')).toMatch(/^setup-\S+ \| somebody was here\n$/);
   });
 
   test('services find each other by the names of the file, and have their secrets and limits', async () => {
@@ -85,7 +85,7 @@ export function stacks(cluster: Cluster): void {
   });
 
   test('an update leaves no gap, and what is no longer in the file goes; its volume stays', async () => {
-    await cluster.kubectl.run('exec', '-n', 'shop', 'deployment/my-db', '--', 'touch', '/data/mine');
+    await cluster.kubectl.run('exec', '-n', 'blog', 'deployment/my-db', '--', 'touch', '/data/mine');
     let isOver = false;
     const update = deploy(smallerFile).finally(() => {
       isOver = true;
@@ -102,12 +102,12 @@ export function stacks(cluster: Cluster): void {
       isSo: (page) => /version 2/.test(page),
     });
     await deploy(composeFile(newerImage));
-    expect(await cluster.kubectl.run('exec', '-n', 'shop', 'deployment/my-db', '--', 'ls', '/data')).toBe('mine\n');
+    expect(await cluster.kubectl.run('exec', '-n', 'blog', 'deployment/my-db', '--', 'ls', '/data')).toBe('mine\n');
   });
 
   test('rm keeps the volumes, and deletes them when asked', async () => {
-    expect(await cluster.berth('stack', 'rm', 'shop')).toContain('volumes stay, with their data: data');
-    expect(await cluster.kubectl.run('get', 'pods,services', '-n', 'shop', '-o', 'name')).toBe('');
-    expect(await cluster.berth('stack', 'rm', 'shop', '--volumes')).toContain('namespace/shop deleted');
+    expect(await cluster.berth('stack', 'rm', 'blog')).toContain('volumes stay, with their data: data');
+    expect(await cluster.kubectl.run('get', 'pods,services', '-n', 'blog', '-o', 'name')).toBe('');
+    expect(await cluster.berth('stack', 'rm', 'blog', '--volumes')).toContain('namespace/blog deleted');
   });
 }
