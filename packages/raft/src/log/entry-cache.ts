@@ -6,7 +6,8 @@ const slackSlots = 1024;
 
 /** The youngest entries of the log, without gaps up to its end. */
 export class EntryCache {
-  #entries: Entry[] = [];
+  /** Undefined before `#head`: a thousand evicted entries can be a gigabyte. */
+  #entries: (Entry | undefined)[] = [];
   #head = 0;
   #bytes = 0;
 
@@ -42,7 +43,7 @@ export class EntryCache {
       const first = this.#entries[this.#head];
       if (first === undefined || first.index > index) break;
       this.#bytes -= first.frame.length;
-      this.#head++;
+      this.#entries[this.#head++] = undefined;
     }
     if (this.#head === this.#entries.length) this.clear();
     else if (this.#head > slackSlots && this.#head * 2 > this.#entries.length) {
@@ -65,7 +66,7 @@ export class EntryCache {
       if (count > 0 && bytes > maxBytes) break;
       count++;
     }
-    return this.#entries.slice(start, start + count);
+    return this.#entries.slice(start, start + count) as Entry[];
   }
 
   clear(): void {
