@@ -17,7 +17,7 @@ const turnMsMax = 1_000;
 const configMaps = '/api/v1/namespaces/default/configmaps';
 
 test.each([
-  { mode: 'hold', path: '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews', rejections: requests - 600 },
+  { mode: 'hold', path: '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews', rejections: 1_000 },
   { mode: 'send', path: configMaps, rejections: 2 * requests },
 ] as const)(
   'while one user floods a server with ten times its request limit ($mode), an administrator writes and the node stays ready',
@@ -64,17 +64,21 @@ test.each([
 
     const { caCertificate: ca, certificate: cert, privateKey: key } = await issueIdentity(dataDir, 'mallory', 'people');
     const workerData: Flood = { url: server.url, ca, cert, key, requests, mode, path };
-    stack.adopt(
+    const flood = stack.adopt(
       new Worker(new URL('./flooding-client.ts', import.meta.url), { workerData }),
       async (thread) => void (await thread.terminate()),
     );
+    let isAllSent = false;
+    flood.once('message', () => {
+      isAllSent = true;
+    });
     const rejected = async (): Promise<number> => {
       const lines = String((await admin.get('/metrics')).body).matchAll(
         /^apiserver_flowcontrol_rejected_requests_total\S* (\d+)/gm,
       );
       return [...lines].reduce((sum, [, count]) => sum + Number(count), 0);
     };
-    for (let writes = 0; writes < 20 || (await rejected()) < rejections; writes += 1)
+    for (let writes = 0; writes < 20 || !isAllSent || (await rejected()) < rejections; writes += 1)
       expect(await create('/api/v1/namespaces/kube-public/configmaps', { metadata: { generateName: 'during-' } })).toBe(
         201,
       );

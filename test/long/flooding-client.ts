@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { connect, createSecureContext, type TLSSocket } from 'node:tls';
-import { workerData } from 'node:worker_threads';
+import { parentPort, workerData } from 'node:worker_threads';
 
 /** A thread of its own that floods a server, so that the test's thread stays free to play a node. */
 
@@ -43,3 +43,4 @@ for (const socket of sockets) {
   socket.on('data', (bytes: Buffer) => send(bytes.toString('latin1').split('HTTP/1.1 ').length - 1));
   send(pipelined);
 }
+parentPort?.postMessage('all requests are sent');

@@ -2,7 +2,9 @@ import { once } from 'node:events';
 import { type ClientRequest, type IncomingMessage, request } from 'node:http';
 import { expect, test } from 'vitest';
 import { addNode, admin, pod } from '../../../registry/test/engine-fixture.ts';
+import { placementRoutes } from '../../src/http/placement-routes.ts';
 import type { ApiServerOptions } from '../../src/http/server-options.ts';
+import type { PlacementQuestions } from '../../src/scheduling/placement-questions.ts';
 import { openServer } from '../http/server-fixture.ts';
 
 const configMaps = '/api/v1/namespaces/default/configmaps';
@@ -153,4 +155,25 @@ test('a request keeps its seat until it is done, also when its client has left',
   expect(await executing()).toBe(1);
   gate.resolve();
   await expect.poll(executing).toBe(0);
+});
+
+test('a user waits for four explanations at most', async () => {
+  const computed = Promise.withResolvers<undefined>();
+  let asked = 0;
+  const explain = () => {
+    asked += 1;
+    return computed.promise;
+  };
+  const questions = { explain } as Partial<PlacementQuestions> as PlacementQuestions;
+  await using shared = await openShared({
+    extend: { guarded: (app, parts) => placementRoutes(app, parts, questions) },
+  });
+  const ask = async (user: string) => (await shared.open(user, '/berth/v1/explain/default/web')).statusCode;
+  const waiting = Array.from({ length: 4 }, () => ask('mallory'));
+  await expect.poll(() => asked).toBe(4);
+  const further = [ask('mallory'), ask('ann')];
+  await expect.poll(() => asked).toBeGreaterThan(4);
+  await expect.poll(() => shared.metric(/^berth_api_share_rejections_total\{limit="explanations"\} (\d+)/m)).toBe(1);
+  computed.resolve(undefined);
+  expect(await Promise.all([...waiting, ...further])).toEqual([404, 404, 404, 404, 429, 404]);
 });
