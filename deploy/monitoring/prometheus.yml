@@ -16,7 +16,7 @@ scrape_configs:
         regex: kubernetes
         action: keep
 
-  # Agents answer nobody but their cluster: each is asked through the API.
+  # Through the API server, which also reaches nodes behind NAT.
   - job_name: berth-nodes
     scheme: https
     authorization: { credentials_file: /var/run/secrets/kubernetes.io/serviceaccount/token }

@@ -1,6 +1,7 @@
 import { describe } from 'vitest';
 import { kubectlCommands } from './api/kubectl-commands.ts';
 import { refusals } from './api/refusals.ts';
+import { addOns } from './local-cluster/add-ons.ts';
 import { berthCommand } from './local-cluster/berth-command.ts';
 import { npmRunDown } from './local-cluster/down.ts';
 import { joining } from './local-cluster/joining.ts';
@@ -48,6 +49,7 @@ sideBySide('applications', {
 sideBySide('containers', {
   pods: () => podFeatures(cluster),
   logs: () => logs(cluster),
+  'add-ons': () => addOns(cluster),
   stacks: () => stacks(cluster),
   'stacks of a team': () => teamStacks(cluster),
   streams: () => streams(cluster),

@@ -55,6 +55,14 @@ export { templateGenerationAnnotation } from './apps/v1/daemon-set.ts';
 export type { Deployment, DeploymentCondition, DeploymentStatus } from './apps/v1/deployment.ts';
 export { deployment } from './apps/v1/deployment.ts';
 export type { DeploymentSpec, DeploymentStrategy, RollingUpdateDeployment } from './apps/v1/deployment-spec.ts';
+export {
+  imageDigestsAnnotation,
+  type PinnedRevision,
+  pinnedRevisionOf,
+  recordedDigests,
+  runningDigests,
+  withPinnedImages,
+} from './apps/v1/image-pinning.ts';
 export type { ReplicaSet, ReplicaSetCondition, ReplicaSetSpec, ReplicaSetStatus } from './apps/v1/replica-set.ts';
 export { replicaSet } from './apps/v1/replica-set.ts';
 export type * from './apps/v1/stateful-set.ts';

@@ -19,6 +19,7 @@ import { eventExpiryController } from './event-expiry.ts';
 import { defaultFlowsController, flowSchemaStatusController } from './flow-control.ts';
 import { garbageCollector } from './garbage-collector/garbage-collector.ts';
 import { healthReportExpiryController } from './health-report-expiry.ts';
+import { imagePinningController } from './image-pinning.ts';
 import { jobController } from './job/job-controller.ts';
 import { loadBalancerController } from './load-balancer/load-balancer-controller.ts';
 import { accountSecretsController } from './namespace/account-secrets.ts';
@@ -70,6 +71,7 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     disruptionBudgetController,
     autoscalerController,
     configFollowingController,
+    imagePinningController,
     podDependencyController,
     replicaSetController(settings),
     replicaSetController(settings, replicationControllerOwner),

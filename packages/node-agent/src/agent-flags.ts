@@ -1,10 +1,11 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { checkQualifiedName, parseQuantity, regionLabel, type Taint, zoneLabel } from '@berth/api';
 import { messageOf } from '@berth/world';
 import { type AgentOptions, type LogLevel, logLevels } from './agent-options.ts';
+import { defaultLogDir } from './container-logs/log-directory.ts';
 import type { NamedDevice } from './device/device-inventory.ts';
 import { isMember } from './identity/node-identity.ts';
 import type { ImageCleaningOptions } from './image/image-cleaner.ts';
@@ -56,6 +57,10 @@ export const agentUsage: string = `usage: berth agent --name NAME --data-dir DIR
                           an image used since then is kept, e.g. 30m (default 2m)
   --metrics-listen HOST:PORT
                           metrics and health, on a loopback address only
+  --kubelet-port PORT     HTTPS port for metrics at the node's address (default 10250; 0: none)
+  --container-log-dir DIR
+                          parent of pods/ and containers/, for log shippers (default /var/log,
+                          with --create-node-ip log/ in the data directory; off: none)
   --log-level LEVEL       ${logLevels.join(', ')} (default info)
 `;
 
@@ -97,6 +102,8 @@ export function parseAgentOptions(args: readonly string[]): AgentOptions {
     ...(values['verify-image-credentials'] === true ? { verifiesImageCredentials: true } : {}),
     imageCleaning: parseImageCleaning(values),
     metricsListen,
+    kubeletPort: parseKubeletPort(values['kubelet-port'] ?? '10250'),
+    containerLogDir: parseLogDir(values['container-log-dir'] ?? (createNodeIp ? join(dataDir, 'log') : defaultLogDir)),
     logLevel: parseLevel(values['log-level'] ?? 'info'),
   };
 }
@@ -149,6 +156,8 @@ function parseFlags(args: readonly string[]) {
         'image-gc-low-threshold': { type: 'string' },
         'minimum-image-ttl-duration': { type: 'string' },
         'metrics-listen': { type: 'string' },
+        'kubelet-port': { type: 'string' },
+        'container-log-dir': { type: 'string' },
         'log-level': { type: 'string' },
       },
     }).values;
@@ -248,6 +257,17 @@ function checkLoopback(text: string): void {
       `--metrics-listen must be HOST:PORT on a loopback address such as 127.0.0.1:9100, got ${JSON.stringify(text)}`,
     );
   }
+}
+
+function parseKubeletPort(text: string): number | undefined {
+  if (!/^\d{1,5}$/.test(text) || Number(text) > 65_535)
+    throw new FlagError(`--kubelet-port must be a port from 1 to 65535, or 0 for none, got ${JSON.stringify(text)}`);
+  return Number(text) === 0 ? undefined : Number(text);
+}
+
+function parseLogDir(text: string): string | undefined {
+  if (text === '') throw new FlagError('--container-log-dir must be a directory or "off", got ""');
+  return text === 'off' ? undefined : resolve(text);
 }
 
 function parseLevel(text: string): LogLevel {

@@ -40,6 +40,10 @@ export interface AgentOptions {
   readonly imageCleaning: ImageCleaningOptions;
   /** `host:port` on a loopback address; undefined = none. */
   readonly metricsListen: string | undefined;
+  /** The HTTPS port for monitoring tools, at the node's address; absent = none. */
+  readonly kubeletPort?: number | undefined;
+  /** Absolute: container logs are kept in `pods` and `containers` below it. Absent = no such files. */
+  readonly containerLogDir?: string | undefined;
   readonly logLevel: LogLevel;
   readonly world?: World;
 }

@@ -8,12 +8,14 @@ import type { Log } from './logging/log.ts';
 import { processLog } from './logging/process-log.ts';
 import { type Machine, openMachine } from './machine.ts';
 import { agentMetrics } from './metrics/agent-metrics.ts';
+import { KubeletPort } from './metrics/kubelet-port.ts';
 import { agentPages, MetricsServer } from './metrics/metrics-server.ts';
 import { bridgeName } from './network/interface-names.ts';
 import { addNodeAddress } from './network/node-bridge.ts';
 import { addressTowards } from './network/own-address.ts';
 import { describeNode } from './node/node-facts.ts';
 import type { NodeFacts } from './node/node-status.ts';
+import { nodePages } from './node-pages.ts';
 import { writeNodeRecord } from './node-record.ts';
 import { type NodeWork, openNodeWork } from './node-work.ts';
 import type { NodeScope } from './pod/container-identity.ts';
@@ -66,6 +68,8 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   };
   const askToken: AskToken = async (request) => await linked().issueToken(request);
   const askCertificate: AskCertificate = async (proof) => await linked().requestCertificate(proof);
+  const [nodeIp = ''] = facts.addresses;
+  const kubeletAddresses = options.kubeletPort === undefined ? [] : [{ ip: nodeIp, port: options.kubeletPort }];
   const work = starting.use(
     await openNodeWork({
       options,
@@ -75,7 +79,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
       facts,
       sandboxImage,
       metrics,
-      reservedAddresses: () => serverAddresses(servers.list.current),
+      reservedAddresses: () => [...serverAddresses(servers.list.current), ...kubeletAddresses],
       askToken,
       askCertificate,
       world,
@@ -90,7 +94,8 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
       .catch((error: unknown) => log.error({ error: messageOf(error) }, 'the removal could not be written down'));
   const notReady = () => [...work.notReady(), ...(late.link?.notReady() ?? [])];
   const images = { engine: machine.engine, provide: work.images.provide.bind(work.images) };
-  const pages = agentPages({ registry: metrics.registry, notReady, images });
+  const kubelet = nodePages({ options, work, metrics, identity: () => member.current, world });
+  const pages = agentPages({ registry: metrics.registry, kubelet, notReady, images });
   const link = starting.use(
     openServerLink({
       identity: () => member.current,
@@ -108,13 +113,28 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     }),
   );
   Object.assign(late, { work, link });
+  for (const { ip: host, port } of kubeletAddresses) {
+    starting.use(
+      new KubeletPort({
+        host,
+        port,
+        pages: kubelet,
+        identity: () => member.current,
+        askCertificate: link.issueServingCertificate,
+        askReview: link.reviewKubeletRequest,
+        onListening: (listening) => work.watch.listensAt(listening),
+        world,
+        log,
+      }),
+    );
+  }
   const metricsServer =
     options.metricsListen === undefined
       ? undefined
       : starting.use(await MetricsServer.open({ listen: options.metricsListen, registry: metrics.registry, notReady }));
 
   const running = starting.move();
-  log.info({ cluster: clusterId, nodeIp: facts.addresses[0] }, 'agent started');
+  log.info({ cluster: clusterId, nodeIp }, 'agent started');
   const dispose = async () => {
     stop.abort();
     await running.disposeAsync();
@@ -134,9 +154,9 @@ async function settleIn(
   scope: NodeScope,
   identity: NodeIdentity,
 ): Promise<NodeFacts> {
-  const { dataDir, runtimeDir, engineSocket, machinePid, nodeIp } = options;
+  const { containerLogDir, dataDir, runtimeDir, engineSocket, machinePid, nodeIp } = options;
   const seenThrough = machinePid === undefined ? {} : { machinePid };
-  await writeNodeRecord(dataDir, { ...scope, runtimeDir, engineSocket, ...seenThrough });
+  await writeNodeRecord(dataDir, { ...scope, runtimeDir, engineSocket, containerLogDir, ...seenThrough });
   if (options.createNodeIp && nodeIp !== undefined) await addNodeAddress(machine.commands, bridgeName(scope), nodeIp);
   return describeNode(options, machine, nodeIp ?? (await addressTowards(serverHost(identity))));
 }

@@ -1,4 +1,6 @@
 import { messageOf, realWorld } from '@berth/world';
+import { LogDirectory } from './container-logs/log-directory.ts';
+import { LogRecords } from './container-logs/log-records.ts';
 import { DockerEngine } from './engine/docker-engine.ts';
 import { HostCommands } from './host/host-commands.ts';
 import { processesOfPods } from './host/pod-processes.ts';
@@ -26,7 +28,7 @@ export interface CleanupOptions {
 }
 
 /**
- * Removes everything that the agent of this node has made on this machine: containers, bridge, rules, mounts, folders of pods. Its agent
+ * Removes everything that the agent of this node has made on this machine: containers, bridge, rules, mounts, log files, folders of pods. Its agent
  * must not run any more. The node's identity stays, so that it can come back; whoever wants that gone too removes the data directory. Does
  * nothing when there is nothing; may be called again.
  * When the containers cannot be listed or removed, it rejects and changes nothing else, because they may still be running.
@@ -62,6 +64,11 @@ export async function cleanup({ nodeName, dataDir, machinePid }: CleanupOptions)
     }
   };
   await attempt(() => removeNetwork(commands, folders.own(runtimeDir), scope, identity?.settings.podCidr));
+  await attempt(async () => {
+    await new LogRecords(folders, dataDir).removeAll();
+    if (record.containerLogDir !== undefined)
+      await new LogDirectory(record.containerLogDir, folders.root).removeIfEmpty();
+  });
   for (const path of [runtimeDir, folders.onDisk, folders.imageVolumes]) {
     await attempt(async () => {
       // Files of others may be mounted there: nothing is removed while they are.

@@ -29,6 +29,7 @@ export interface OpenedParts {
   readonly files: MachinePodFiles;
   readonly storage: NodeStorage;
   readonly images: ImageProvider;
+  readonly holdLog: PodPorts['holdLog'];
   readonly events: EventSink;
   readonly checker: HealthChecker;
   readonly podOf: (uid: string) => DeviceHolder['pod'];
@@ -88,6 +89,7 @@ export function machinePodPorts(parts: NodeWorkOptions, opened: OpenedParts): Po
       facts: () => ({ nodeName, hostIps, allocatable }),
     }),
     events,
+    holdLog: opened.holdLog,
     countRestart: () => metrics.containerRestarts.inc(),
     starts: new StartLimiter(startsPerCore * availableParallelism()),
     world,

@@ -37,10 +37,10 @@ export async function openMachine(
   log: Log,
   signal: AbortSignal,
 ): Promise<Machine> {
-  const { dataDir, runtimeDir, engineSocket } = options;
+  const { containerLogDir, dataDir, runtimeDir, engineSocket } = options;
   const commands = new HostCommands(options.machinePid);
   await commands.require(['ip', 'nft', 'nsenter', 'flock', 'mount', 'umount', 'sh'], 'iproute2, nftables, util-linux');
-  const folders = new PodFolders({ root: commands.filePrefix, dataDir, runtimeDir });
+  const folders = new PodFolders({ root: commands.filePrefix, dataDir, runtimeDir, containerLogDir });
   const mounts = new MountTool(commands);
   await mkdir(dataDir, { recursive: true });
   // Containers reach their volumes through mounts, whoever may look in here.

@@ -8,6 +8,7 @@ export interface NodeRecord {
   readonly clusterId: string;
   readonly runtimeDir: string;
   readonly engineSocket: string;
+  readonly containerLogDir?: string | undefined;
   readonly machinePid?: number;
 }
 

@@ -4,6 +4,7 @@ import { isFinalPhase, type Pod } from '@berth/api';
 import type { World } from '@berth/world';
 import type { AgentOptions } from './agent-options.ts';
 import { ConfigStore } from './container/config-store.ts';
+import { openContainerLogs } from './container-logs/open-container-logs.ts';
 import { machineResolver } from './dns/machine-resolver.ts';
 import { endStrays } from './host/stray-processes.ts';
 import type { NodeIdentity } from './identity/node-identity.ts';
@@ -48,10 +49,7 @@ export interface NodeWorkOptions {
   readonly scope: NodeScope;
   readonly facts: NodeFacts;
   readonly sandboxImage: string;
-  readonly metrics: Pick<
-    AgentMetrics,
-    'podStartSeconds' | 'containerRestarts' | 'probes' | 'networkVersion' | 'imagesRemoved'
-  >;
+  readonly metrics: Omit<AgentMetrics, 'registry'>;
   readonly reservedAddresses: NodeNetworkOptions['reservedAddresses'];
   readonly askToken: AskToken;
   readonly askCertificate: AskCertificate;
@@ -74,6 +72,7 @@ export interface NodeWork extends AsyncDisposable {
   readonly images: EngineImageProvider;
   readonly keeper: PodKeeper;
   readonly watch: NodeWatch;
+  readonly usage: { readonly groups: GroupUsage; readonly meter: UsageMeter };
   readonly gauges: Pick<AgentGauges, 'pods' | 'containers' | 'engineAnswers'>;
   /** What keeps the node from being of use, one sentence each. */
   notReady(): readonly string[];
@@ -88,6 +87,7 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
   const late: { work?: NodeWork } = {};
   const imageUse = await ImageUse.open(join(options.dataDir, 'images.json'), world, log);
   const privateImages = await PrivateImages.open(join(options.dataDir, 'private-images.json'), machine.engine, log);
+  const logs = await openContainerLogs({ ...options, machine, onGap: () => parts.metrics.logGaps.inc(), world, log });
   const containers = await ContainerTable.open({
     engine: machine.engine,
     world,
@@ -95,6 +95,7 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
     log,
     onChange: (uid) => {
       for (const imageId of imagesOf(late.work?.containers.ofPod(uid) ?? [])) imageUse.note(imageId);
+      if (late.work !== undefined) logs?.update(late.work.containers.existing());
       late.work?.keeper.containersChanged(uid);
       late.work?.network.pods.containersChanged();
     },
@@ -139,7 +140,8 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
     verifiesCredentials: options.verifiesImageCredentials === true,
     onUse: (imageId) => imageUse.note(imageId),
   });
-  const { keeper, prober } = openPods(parts, { containers, config, network, files, reports, storage, images });
+  const holdLog = logs && ((containerId: string) => logs.hold(containerId));
+  const { keeper, prober } = openPods(parts, { containers, config, network, files, reports, storage, images, holdLog });
   const watch = openNodeWatch(parts, storage, (health) =>
     reports.nodeStatus({ status: Buffer.from(JSON.stringify(nodeStatus(parts.facts, health))) }),
   );
@@ -163,8 +165,9 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
     log,
   });
   const reader = new SeriesReader({ pods: () => runningPods(keeper), fetchText, clock: world.clock });
+  const groups = new GroupUsage(machine.commands);
   const meter = new UsageMeter({
-    source: new GroupUsage(machine.commands),
+    source: groups,
     containers: () => containers.existing(),
     series: () => reader.read(),
     probes: new ProbeTiming({
@@ -190,6 +193,7 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
     images,
     keeper,
     watch,
+    usage: { groups, meter },
     gauges: {
       pods: () => keeper.size,
       containers: () => containers.existing().length,
@@ -214,9 +218,11 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
       await cleaner[Symbol.asyncDispose]();
       await network[Symbol.asyncDispose]();
       await containers[Symbol.asyncDispose]();
+      await logs?.[Symbol.asyncDispose]();
     },
   };
   late.work = work;
+  logs?.update(containers.existing());
   await watch.look();
   return work;
 }
@@ -303,7 +309,10 @@ function openPods(
   const statuses = new StatusReports({
     reports,
     world,
-    onStarted: (seconds) => metrics.podStartSeconds.observe(seconds),
+    onStarted(seconds) {
+      metrics.podStartSeconds.observe(seconds);
+      metrics.kubeletPodStartSeconds.observe(seconds);
+    },
   });
   const prober = new NodeProber({
     world,
@@ -311,7 +320,10 @@ function openPods(
     events,
     hostIps,
     onReport: (uid, containerId, report) => keeper.probed(uid, containerId, report),
-    onOutcome: (kind, ok) => metrics.probes.inc({ kind, outcome: ok ? 'success' : 'failure' }),
+    onOutcome(probed) {
+      metrics.probes.inc({ kind: probed.kind, outcome: probed.ok ? 'success' : 'failure' });
+      metrics.probesOfPods.record(probed);
+    },
   });
   const keeper: PodKeeper = new PodKeeper({
     ports: machinePodPorts(parts, { ...opened, events, checker, podOf: (uid) => keeper.find(uid)?.pod }),
@@ -320,6 +332,7 @@ function openPods(
     onStatus: (pod, status) => statuses.status(pod, status),
     onGone: (uid, pod) => {
       prober.forget(uid);
+      metrics.probesOfPods.forget(uid);
       statuses.gone(uid, pod);
     },
     onPass: (situation) => prober.follow(situation),

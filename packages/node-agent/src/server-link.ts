@@ -2,6 +2,7 @@ import type { Server } from 'node:http';
 import type { World } from '@berth/world';
 import type { NodeIdentity } from './identity/node-identity.ts';
 import type { Log } from './logging/log.ts';
+import type { AskReview } from './metrics/kubelet-access.ts';
 import { nodeVersion } from './node/machine-facts.ts';
 import { describedNode, type NodeFacts } from './node/node-status.ts';
 import type { NodeWork } from './node-work.ts';
@@ -41,6 +42,8 @@ export interface ServerLink extends AsyncDisposable {
   notReady(): readonly string[];
   readonly issueToken: AskToken;
   readonly requestCertificate: AskCertificate;
+  readonly issueServingCertificate: (request: string) => Promise<string>;
+  readonly reviewKubeletRequest: AskReview;
 }
 
 /** Ties the node's work to the servers: what they say goes to the pods, what happens to the pods goes to them. */
@@ -123,6 +126,8 @@ export function openServerLink(options: ServerLinkOptions): ServerLink {
     notReady: () => (session.connected ? [] : ['no server can be reached']),
     issueToken: (request) => session.issueToken(request),
     requestCertificate: (proof) => session.requestCertificate(proof),
+    issueServingCertificate: (request) => session.issueServingCertificate(request),
+    reviewKubeletRequest: (request) => session.reviewKubeletRequest(request),
     async [Symbol.asyncDispose]() {
       patience[Symbol.dispose]();
       await session[Symbol.asyncDispose]();

@@ -68,8 +68,16 @@ test('flags become options', () => {
     podsMax: 20,
     imageCleaning: { highPercent: 85, lowPercent: 80, minimumAgeMs: 120_000 },
     metricsListen: '127.0.0.1:0',
+    kubeletPort: 10_250,
+    containerLogDir: '/data/log',
     logLevel: 'warn',
   });
+});
+
+test('container logs go to /var/log by default, and they and the kubelet port can be switched off', () => {
+  expect(parseAgentOptions(least).containerLogDir).toBe('/var/log');
+  const off = parseAgentOptions([...least, '--kubelet-port', '0', '--container-log-dir', 'off']);
+  expect([off.kubeletPort, off.containerLogDir]).toEqual([undefined, undefined]);
 });
 
 test.each([
@@ -93,6 +101,7 @@ test.each([
   },
   { args: [...least, '--max-pods', '0'], message: '--max-pods must be a whole number from 1, got "0"' },
   { args: [...least, '--pod-max-pids', '9999999'], message: 'must be a whole number from 0 (no limit) to 4194304' },
+  { args: [...least, '--kubelet-port', '65536'], message: '--kubelet-port must be a port from 1 to 65535' },
   { args: [...least, '--colour'], message: "Unknown option '--colour'" },
 ])('$args is refused: $message', ({ args, message }) => {
   expect(() => parseAgentOptions(args)).toThrow(message);

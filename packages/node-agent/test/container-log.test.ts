@@ -1,4 +1,4 @@
-import { appendFileSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import Docker from 'dockerode';
@@ -10,6 +10,7 @@ import { LogFiles } from '../src/engine/log-files.ts';
 import type { LogFormat } from '../src/engine/log-format.ts';
 import { LogLines } from '../src/engine/log-lines.ts';
 import { recordLog } from '../src/engine/record-log.ts';
+import { recordEntry, rotateEngineLog } from './support/engine-log.ts';
 import { FakeWorld } from './support/fake-world.ts';
 
 const filesKept = 5;
@@ -41,34 +42,8 @@ function jsonEntry(log: string, stream: string, timeMs: number): string {
   return `${JSON.stringify({ log, stream, time: new Date(timeMs).toISOString().replace('500Z', '5Z') })}\n`;
 }
 
-/** As Docker's driver `local` does: a piece of a line has a message of its own that says whether it is the last one. */
-let pieces = 0;
-function recordEntry(log: string | Buffer, stream: string, timeMs: number): Buffer {
-  const bytes = Buffer.from(log);
-  const isLineEnd = bytes.at(-1) === 0x0a;
-  const line = isLineEnd ? bytes.subarray(0, -1) : bytes;
-  const piece = isLineEnd && pieces === 0 ? undefined : [...(isLineEnd ? [8, 1] : []), 0x12, 1, 0x61, 0x18, ++pieces];
-  if (isLineEnd && stream === 'stdout') pieces = 0;
-  const entry = Buffer.concat([
-    Buffer.from([0x0a, stream.length, ...Buffer.from(stream), 0x10, ...varint(BigInt(timeMs) * 1_000_000n)]),
-    line.length === 0 ? line : Buffer.concat([Buffer.from([0x1a, ...varint(BigInt(line.length))]), line]),
-    Buffer.from(piece === undefined ? [] : [0x20, 1, 0x2a, piece.length, ...piece]),
-  ]);
-  const length = Buffer.alloc(4);
-  length.writeUInt32BE(entry.length);
-  return Buffer.concat([length, entry, length]);
-}
-
-function varint(value: bigint): readonly number[] {
-  return value < 128n ? [Number(value)] : [Number(value & 127n) | 128, ...varint(value >> 7n)];
-}
-
 function rotate(): void {
-  for (let number = filesKept - 1; number > 0; number -= 1) {
-    const from = number === 1 ? path : `${path}.${number - 1}`;
-    if (existsSync(from)) renameSync(from, `${path}.${number}`);
-  }
-  writeFileSync(path, '');
+  rotateEngineLog(path);
 }
 
 async function readOn(files: LogFiles, lines: LogLines): Promise<string> {

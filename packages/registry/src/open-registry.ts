@@ -12,6 +12,7 @@ import { limitRanges } from './admission/limit-ranges.ts';
 import { namespaceLifecycle } from './admission/namespace-lifecycle.ts';
 import { type NetworkRanges, nodeAddressBlocks, serviceAddresses } from './admission/network-allocation.ts';
 import { newNodeTaint } from './admission/new-nodes.ts';
+import { pinnedImages } from './admission/pinned-images.ts';
 import { podPriority, podServiceAccount, priorityClasses } from './admission/pod-defaults.ts';
 import { podDependencyGate } from './admission/pod-dependency-gate.ts';
 import { podSecurity, podSecurityLabels } from './admission/pod-security.ts';
@@ -140,6 +141,7 @@ function builtInSteps(options: RegistryOptions): readonly AdmissionStep[] {
     priorityClasses,
     podServiceAccount,
     podDependencyGate,
+    pinnedImages,
     appArmorAnnotations,
     runtimeClasses,
     defaultStorageClass,

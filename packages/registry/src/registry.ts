@@ -57,6 +57,8 @@ export interface WriteContext {
   warn?(message: string): void;
   /** Called with notes that webhooks and policies leave in the log of requests. */
   annotate?(key: string, value: string): void;
+  /** Called after each wait for an admission webhook, with times of the monotonic clock. */
+  onWebhookWait?(fromMs: number, toMs: number): void;
 }
 
 /** Names an object of a kind. */

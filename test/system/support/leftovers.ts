@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { attempt } from './command.ts';
 
 /** Folders of local clusters that do not belong to the folder of one cluster. */
-const folders = ['/run/berth', '/run/berth-dev', '/var/lib/berth-dev'];
+const folders = ['/run/berth', '/run/berth-dev', '/var/lib/berth-dev', '/var/log/pods', '/var/log/containers'];
 const linkName = /^(?:berth0|berth-mgmt0|br-[0-9a-f]{8}|bv[0-9a-f]{8})$/;
 /** What is mounted below these belongs to Berth. */
 const ownMounts = ['berth-system-test', '/run/berth', '/var/lib/berth-dev'];

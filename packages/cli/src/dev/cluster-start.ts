@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import type { BringUp } from './bring-up.ts';
 import type { HostPlan } from './cluster-plan.ts';
 import { type ClusterState, emptyState, livingProcess, writeState } from './cluster-state.ts';
@@ -29,6 +30,8 @@ export class ClusterStart {
       dataDir: folder.dataOf(host.name),
       engineSocket: fleet.engineSocket(host),
       kubeletDir: fleet.kubeletDir(host),
+      // Each node has its own, so that a log shipper reads every line once, and nothing is left in the machine's /var/log.
+      containerLogDir: join(folder.dataOf(host.name), 'log'),
     };
     const launched = await fleet.launch(host, processArguments(plan, host, files, joining));
     this.#keep({ ...this.state, processes: { ...this.state.processes, [host.name]: launched } });

@@ -26,6 +26,8 @@ export interface HostFiles {
   readonly engineSocket: string;
   /** Of a node that has this place of storage drivers to itself. */
   readonly kubeletDir?: string | undefined;
+  /** Of a node that shares `/var/log` with others. */
+  readonly containerLogDir?: string | undefined;
 }
 
 /** The command line of a host's Berth process, behind `berth`. */
@@ -70,7 +72,7 @@ function serverArguments(
 function agentArguments(
   plan: ClusterPlan,
   host: HostPlan,
-  { dataDir, engineSocket, kubeletDir }: HostFiles,
+  { containerLogDir, dataDir, engineSocket, kubeletDir }: HostFiles,
   joining: Joining | undefined,
 ): readonly string[] {
   return [
@@ -84,6 +86,7 @@ function agentArguments(
       'engine-socket': engineSocket,
       // Storage drivers serve a whole machine; where several nodes share one, nothing may be left of them on it.
       'kubelet-dir': kubeletDir ?? join(dataDir, 'kubelet'),
+      ...(containerLogDir === undefined ? {} : { 'container-log-dir': containerLogDir }),
       // Images of a local cluster are made on this machine: there may be no other place to get them from.
       'image-gc-high-threshold': '100',
     }),

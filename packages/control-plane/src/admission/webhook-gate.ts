@@ -110,12 +110,16 @@ export class WebhookGate {
     const key = `${role}/${configuration}/${webhook.name}/${JSON.stringify(question, timeless)}`;
     const known = this.#answers.get(key) ?? this.#call(webhook, question, scene.attributes.operation, role);
     this.#answers.set(key, known);
+    const { clock } = this.#parts.world;
+    const fromMs = clock.monotonicMs();
     try {
       return await known;
     } catch (error) {
       const why = `failed calling webhook ${JSON.stringify(webhook.name)}: ${(error as Error).message}`;
       if (webhook.failurePolicy !== 'Ignore') throw internalError(why, error);
       return undefined;
+    } finally {
+      scene.subject.context.onWebhookWait?.(fromMs, clock.monotonicMs());
     }
   }
 

@@ -50,8 +50,8 @@ export function servingCertificates(
  * A node reports its own address, and clients trust the same CA for the API. So a node gets a server's address only when it connects from that
  * address, as an agent on a server's machine does.
  */
-function mayBeCertified(
-  { isServerAddress, serviceCidr }: ServingCertificateOptions,
+export function mayBeCertified(
+  { isServerAddress, serviceCidr }: Pick<ServingCertificateOptions, 'isServerAddress' | 'serviceCidr'>,
   ip: string,
   peer: string,
 ): boolean {

@@ -19,7 +19,7 @@ import { largeBytes } from './large-bodies.ts';
 import type { OpenStreams } from './open-streams.ts';
 import { RequestHolds } from './request-holds.ts';
 import type { RequestKind, RequestMetrics } from './request-metrics.ts';
-import { setState, stateOf } from './request-state.ts';
+import { setState, stateOf, type Wait, waitedMs } from './request-state.ts';
 import { type RequestTarget, requestTarget } from './request-target.ts';
 import type { ResourcePath } from './resource-path.ts';
 import type { ClusterInfo, ServerLimits } from './server-options.ts';
@@ -67,6 +67,7 @@ export function requestHooks(options: RequestHooksOptions): RequestHooks {
         requester: undefined,
         holds: new RequestHolds(),
         notes: new Map(),
+        waits: [],
       };
       setState(request, state);
       describeServer(options, request, reply);
@@ -90,7 +91,14 @@ export function requestHooks(options: RequestHooksOptions): RequestHooks {
       const holder = { name: holderOf(requester), isExempt: classification.schema.level.isExempt };
       state.holder = holder;
       pacing.identified(connectionOf(request), holder);
-      const seat = flowControl.take(classification) ?? (await flowControl.wait(classification, holds.signal));
+      const queued = () => {
+        const wait: Wait = { fromMs: world.clock.monotonicMs() };
+        state.waits.push(wait);
+        return flowControl.wait(classification, holds.signal).finally(() => {
+          wait.toMs = world.clock.monotonicMs();
+        });
+      };
+      const seat = flowControl.take(classification) ?? (await queued());
       // A long-running request needs its seat only to be admitted.
       using _admission = target.kind === 'longRunning' ? seat : undefined;
       if (target.kind !== 'longRunning') holds.add(counted(inflight, target.kind, seat));
@@ -185,11 +193,13 @@ function describeServer(
 }
 
 function finish(request: FastifyRequest, reply: FastifyReply, metrics: RequestMetrics, world: World): void {
-  const { startedMs, target, holds } = stateOf(request);
+  const { startedMs, target, holds, waits } = stateOf(request);
   holds.close();
   const elapsedMs = world.clock.monotonicMs() - startedMs;
   if (target.kind === 'longRunning') metrics.longRunning(target.labels, -1);
   metrics.finished(target.labels, reply.raw.statusCode, elapsedMs / 1000);
+  const ownMs = elapsedMs - waitedMs(waits, startedMs + elapsedMs);
+  if (target.kind !== 'longRunning') metrics.served(target.labels, ownMs / 1000);
   logAccess(request, reply.raw.statusCode, elapsedMs);
 }
 

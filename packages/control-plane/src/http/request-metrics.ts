@@ -15,6 +15,8 @@ export type RequestKind = 'mutating' | 'readOnly';
 /** Metrics of the edge under the names that dashboards for Kubernetes' API server know. */
 export interface RequestMetrics {
   finished(labels: RequestLabels, code: number, seconds: number): void;
+  /** For requests that end by themselves: the time without waits that the server is not responsible for. */
+  served(labels: RequestLabels, seconds: number): void;
   /** Sampled when metrics are read; the same below. */
   observeInflight(sample: () => Readonly<Record<RequestKind, number>>): void;
   /** Objects per resource, as this server knows them. */
@@ -32,6 +34,8 @@ export interface RequestMetrics {
 
 const requestLabels = ['verb', 'group', 'version', 'resource', 'subresource', 'scope'] as const;
 const secondsBuckets = [0.005, 0.01, 0.025, 0.05, 0.1, 0.2, 0.4, 0.8, 1.25, 2, 4, 8, 15, 30, 60];
+/** The kubernetes-mixin's rules select the bounds 1, 5 and 30. */
+const sliBuckets = [0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1, 1.25, 1.5, 2, 3, 4, 5, 6, 8, 10, 15, 20, 30, 45, 60];
 
 export function createRequestMetrics(registry: MetricsRegistry): RequestMetrics {
   const registers = [registry];
@@ -46,6 +50,13 @@ export function createRequestMetrics(registry: MetricsRegistry): RequestMetrics 
     help: 'Time to answer; without watches and followed logs.',
     labelNames: requestLabels,
     buckets: secondsBuckets,
+    registers,
+  });
+  const sliDuration = new Histogram({
+    name: 'apiserver_request_sli_duration_seconds',
+    help: 'Time to answer, without waits in queues and for webhooks; not for watches and other streams.',
+    labelNames: [...requestLabels, 'component'],
+    buckets: sliBuckets,
     registers,
   });
   const longRunning = new Gauge({
@@ -71,6 +82,7 @@ export function createRequestMetrics(registry: MetricsRegistry): RequestMetrics 
       total.inc({ ...labels, code: String(code) });
       if (labels.verb !== 'WATCH') duration.observe({ ...labels }, seconds);
     },
+    served: (labels, seconds) => sliDuration.observe({ ...labels, component: 'apiserver' }, seconds),
     observeInflight(sample) {
       new Gauge({
         name: 'apiserver_current_inflight_requests',

@@ -29,6 +29,7 @@ export function writeContext(call: ApiCall, bodyDryRun: readonly string[] = []):
     beforeStoring: (bytes) => countWrite(call, bytes),
     warn: (message) => call.warn(message),
     annotate: (key, value) => void stateOf(call.request).notes.set(key, value),
+    onWebhookWait: (fromMs, toMs) => void stateOf(call.request).waits.push({ fromMs, toMs }),
   };
 }
 

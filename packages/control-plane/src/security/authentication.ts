@@ -119,11 +119,18 @@ function stillBehind(): ApiError {
   );
 }
 
+const clientAuthOid = '1.3.6.1.5.5.7.3.2';
+
+/** TLS checks this too, but not every certificate comes through TLS. A node's serving certificate has its name, and must not stand for it. */
+function isForClients({ keyUsage }: X509Certificate): boolean {
+  return (keyUsage as readonly string[] | undefined)?.includes(clientAuthOid) ?? true;
+}
+
 function peerOf(raw: Buffer | undefined): Peer | null {
   if (raw === undefined) return null;
   const certificate = new X509Certificate(raw);
   const requester = requesterOf(certificate.toLegacyObject());
-  if (requester === undefined) return null;
+  if (requester === undefined || !isForClients(certificate)) return null;
   const notAfterMs = certificate.validToDate.getTime();
   return {
     requester,
@@ -143,7 +150,7 @@ export function presentedCertificate(socket: TLSSocket, authorities: string): Pr
   const raw = socket.getPeerCertificate().raw as Buffer | undefined;
   if (raw === undefined) return undefined;
   const certificate = new X509Certificate(raw);
-  if (!isSignedBy(raw, authorities) || certificate.ca) return undefined;
+  if (!isSignedBy(raw, authorities) || certificate.ca || !isForClients(certificate)) return undefined;
   const requester = requesterOf(socket.getPeerCertificate());
   const identity = requester === undefined ? undefined : identityOf(requester);
   if (identity === undefined) return undefined;

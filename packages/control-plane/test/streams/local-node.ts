@@ -17,10 +17,14 @@ export class LocalNode {
   open = 0;
   /** Called instead of running anything, when it is there. */
   refuse: ((signal: AbortSignal) => Promise<never>) | undefined;
+  /** Streams are opened only once this resolves, as by an agent that takes its time to connect. */
+  connecting: Promise<void> | undefined;
 
   readonly openStream: OpenStream = async (_nodeName, request, signal) => {
     this.asked.push(request);
     if (this.refuse !== undefined) return await this.refuse(signal);
+    if (request.kind === 'connect') await this.connecting;
+    signal.throwIfAborted();
     const [near, far] = duplexPair();
     const agent = new ChannelSocket(far);
     signal.addEventListener('abort', () => near.destroy(), { once: true });

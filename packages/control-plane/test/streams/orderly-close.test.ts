@@ -39,12 +39,15 @@ test('a command that starts reading only after its client has closed gets all in
   expect((await received()).equals(input)).toBe(true);
 });
 
-test('a forwarded port gets all bytes that the client sent before it closed', async () => {
+test('a forwarded port gets all bytes that the client sent and closed before the node had connected', async () => {
   const server = createServer({ pauseOnConnect: true }).listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());
   await once(server, 'listening');
   const accepted = once(server, 'connection') as Promise<[Socket]>;
-  await sendAndClose(`portforward?ports=${(server.address() as AddressInfo).port}`);
+  host.node.connecting = sendAndClose(`portforward?ports=${(server.address() as AddressInfo).port}`).then(async () => {
+    // A second connection takes long enough for the server to see the close of the first.
+    await sendAndClose('attach?stdin=true');
+  });
   const [connection] = await accepted;
   expect(Buffer.concat(await connection.toArray()).equals(input)).toBe(true);
 });

@@ -66,3 +66,16 @@ test('a targetRef leads into a pod only if that is in the namespace of the servi
   expect(referredWay('b', '10.244.0.7')).toEqual({ kind: 'address', address: '10.244.0.7' });
   expect(() => referredWay('a', '10.244.0.8')).toThrow('no endpoints available');
 });
+
+test.each([
+  ['n1', 'http', 0],
+  ['https:n1:10250', 'http', 0],
+  ['https:n1:9100', 'https', 9100],
+])('of a node with a kubelet port, %s means %s on port %i, where 0 is its agent', (name, scheme, port) => {
+  const node = { status: { daemonEndpoints: { kubeletEndpoint: { Port: 10_250 } } } };
+  const server = { cache: { of: () => ({ get: () => node }) } } as unknown as ProxyQuestion['server'];
+  expect(proxyTarget({ path: { plural: 'nodes', name } as ProxyQuestion['path'], server })).toMatchObject({
+    scheme,
+    port,
+  });
+});

@@ -148,6 +148,11 @@ test.each([
         (await metric('current_executing_requests', labels)) + (await metric('current_inqueue_requests', labels)),
     )
     .toBe(0);
+  // The SLI duration leaves out the time in a queue.
+  const lines = String((await cluster.admin.get('/metrics')).body).split('\n');
+  const sum = (name: string) =>
+    Number(lines.find((line) => line.startsWith(`${name}_sum{`) && line.includes('selfsubjectaccess'))?.split(' ')[1]);
+  expect(sum('apiserver_request_sli_duration_seconds')).toBeLessThan(sum('apiserver_request_duration_seconds'));
 });
 
 describe('dashboard links', () => {

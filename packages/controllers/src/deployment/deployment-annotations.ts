@@ -1,4 +1,4 @@
-import type { ObjectMeta, ReplicaSet, Stored } from '@berth/api';
+import { imageDigestsAnnotation, type ObjectMeta, type ReplicaSet, type Stored } from '@berth/api';
 import { provenAnnotation, undoneAnnotation } from '../release/release-marks.ts';
 
 /** What `kubectl rollout history` and `undo` read. */
@@ -18,6 +18,7 @@ const notCopied: ReadonlySet<string> = new Set([
   // They speak of one release alone, and `kubectl rollout undo` copies them from its ReplicaSet.
   provenAnnotation,
   undoneAnnotation,
+  imageDigestsAnnotation,
 ]);
 
 const historyLengthMax = 2_000;

@@ -10,6 +10,8 @@ export interface ContainerRecord {
   readonly image: string;
   /** Content id, e.g. `sha256:…`. */
   readonly imageId: string;
+  /** `REPOSITORY@sha256:…`; absent for an image that came from no registry. */
+  readonly imageDigest?: string;
   readonly createdAtMs: number;
   /** Signal that asks the program to end; the image or the pod may name another than SIGTERM. */
   readonly stopSignal: string;

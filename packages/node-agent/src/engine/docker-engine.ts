@@ -9,7 +9,7 @@ import { engineErrorOf } from './docker-error.ts';
 import { runDockerExec } from './docker-exec.ts';
 import { DockerImageFiles, directoryArchive } from './docker-image-files.ts';
 import { importDockerImage, listDockerImages, loadDockerImages, pullDockerImage } from './docker-images.ts';
-import { dockerLogs } from './docker-logs.ts';
+import { type DockerLogPlace, dockerLogFile, dockerLogs } from './docker-logs.ts';
 import { attachDocker, openDockerExec } from './docker-process.ts';
 import { containerRecord } from './docker-record.ts';
 import { watchDocker } from './docker-watch.ts';
@@ -30,6 +30,8 @@ import type {
   RegistryCredentials,
 } from './engine.ts';
 import { EngineError, isNotFound } from './engine-error.ts';
+import { ImageDigests } from './image-digest.ts';
+import type { EngineLogFile } from './log-format.ts';
 import { registryHost } from './registry-host.ts';
 
 export interface DockerEngineOptions {
@@ -48,6 +50,7 @@ export class DockerEngine implements Engine {
   readonly #world: World;
   readonly #filePrefix: string;
   readonly #imageFiles: DockerImageFiles;
+  readonly #digests = new ImageDigests(this);
   /** As it last told. */
   #rootDirectory: string | undefined;
 
@@ -103,9 +106,8 @@ export class DockerEngine implements Engine {
   }
 
   async inspect(containerId: string): Promise<ContainerRecord> {
-    return containerRecord(
-      await this.#call('inspecting a container', () => this.#docker.questions.getContainer(containerId).inspect()),
-    );
+    const inspect = () => this.#docker.questions.getContainer(containerId).inspect();
+    return await this.#digests.addTo(containerRecord(await this.#call('inspecting a container', inspect)));
   }
 
   async create(spec: ContainerSpec): Promise<string> {
@@ -184,13 +186,20 @@ export class DockerEngine implements Engine {
   }
 
   logs(containerId: string, request: LogRequest, signal: AbortSignal): AsyncIterable<LogChunk> {
-    const place = {
-      docker: this.#docker.streams,
+    return dockerLogs(this.#logPlace(this.#docker.streams), containerId, request, signal);
+  }
+
+  logFile(containerId: string): Promise<EngineLogFile> {
+    return this.#call('finding a log', () => dockerLogFile(this.#logPlace(this.#docker.questions), containerId));
+  }
+
+  #logPlace(docker: DockerLogPlace['docker']): DockerLogPlace {
+    return {
+      docker,
       filePrefix: this.#filePrefix,
       rootDirectory: async () => this.#rootDirectory ?? (await this.info()).rootDirectory,
       world: this.#world,
     };
-    return dockerLogs(place, containerId, request, signal);
   }
 
   async inspectImage(reference: string): Promise<ImageRecord | undefined> {

@@ -5,7 +5,7 @@ import type { LogChunk, LogRequest } from './engine.ts';
 import { isNotFound } from './engine-error.ts';
 import { jsonLog } from './json-log.ts';
 import { LogFiles } from './log-files.ts';
-import type { LogFormat } from './log-format.ts';
+import type { EngineLogFile } from './log-format.ts';
 import { LogLines } from './log-lines.ts';
 import { placeOfTail } from './log-tail.ts';
 import { recordLog } from './record-log.ts';
@@ -34,14 +34,14 @@ export async function* dockerLogs(
   { follow, timestamps, tailLines, sinceMs }: LogRequest,
   signal: AbortSignal,
 ): AsyncGenerator<LogChunk> {
-  const { docker, filePrefix, world } = place;
+  const { docker, world } = place;
   const stop = new AbortController();
   const either = AbortSignal.any([signal, stop.signal]);
   try {
     const container = docker.getContainer(containerId);
-    const { path, format } = await logOf(await container.inspect(), place);
-    await using files = await LogFiles.open(filePrefix + path, { follow, world });
-    if (tailLines !== undefined) files.goTo(await placeOfTail(files, format, tailLines));
+    const { path, format } = await dockerLogFile(place, containerId);
+    await using files = await LogFiles.open(path, { follow, world });
+    if (tailLines !== undefined) await files.goTo(await placeOfTail(files, format, tailLines));
     const lines = new LogLines({ format, timestamps, sinceMs });
     let ended = !follow;
     if (follow) {
@@ -67,12 +67,13 @@ export async function* dockerLogs(
 }
 
 /** Docker tells where the log is only of the driver that earlier versions of the agent chose. */
-async function logOf(
-  { HostConfig, Id, LogPath }: Docker.ContainerInspectInfo,
-  { rootDirectory }: DockerLogPlace,
-): Promise<{ readonly path: string; readonly format: LogFormat }> {
-  if (HostConfig.LogConfig?.Type !== 'local') return { path: LogPath, format: jsonLog };
-  return { path: `${await rootDirectory()}/containers/${Id}/local-logs/container.log`, format: recordLog };
+export async function dockerLogFile(
+  { docker, filePrefix, rootDirectory }: DockerLogPlace,
+  containerId: string,
+): Promise<EngineLogFile> {
+  const { HostConfig, Id, LogPath } = await docker.getContainer(containerId).inspect();
+  if (HostConfig.LogConfig?.Type !== 'local') return { path: filePrefix + LogPath, format: jsonLog };
+  return { path: `${filePrefix}${await rootDirectory()}/containers/${Id}/local-logs/container.log`, format: recordLog };
 }
 
 /** Resolves when the container no longer runs; by then Docker has written all of its output. */

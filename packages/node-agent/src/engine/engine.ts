@@ -2,6 +2,7 @@ import type { Readable } from 'node:stream';
 import type { ImageHealthcheck } from '@berth/api';
 import type { ContainerRecord } from './container-record.ts';
 import type { ContainerLimits, ContainerSpec } from './container-spec.ts';
+import type { EngineLogFile } from './log-format.ts';
 
 /**
  * The container engine as the agent needs it. Every method rejects with an `EngineError`. Docker stands behind it in production, a
@@ -32,6 +33,8 @@ export interface Engine {
   attach(containerId: string, request: AttachRequest): Promise<LiveProcess>;
   /** Output of a container, in the order the engine recorded it. Ends with the container when `follow` is set. */
   logs(containerId: string, request: LogRequest, signal: AbortSignal): AsyncIterable<LogChunk>;
+  /** Undefined when the engine keeps the container's output in no file. */
+  logFile(containerId: string): Promise<EngineLogFile | undefined>;
 
   /** Answers undefined when the image is not on this machine. */
   inspectImage(reference: string): Promise<ImageRecord | undefined>;

@@ -269,6 +269,8 @@ export class FakeEngine implements Engine {
     if (output !== undefined) yield { stream: 'stdout', bytes: new TextEncoder().encode(output) };
   }
 
+  async logFile(): Promise<undefined> {}
+
   async inspectImage(reference: string): Promise<ImageRecord | undefined> {
     await this.#begin('inspectImage');
     return this.#images.has(reference) ? imageRecord(reference) : undefined;

@@ -42,11 +42,11 @@ export class LogFiles implements AsyncDisposable {
     this.#follow = follow;
   }
 
-  /** With `follow` what is written from now on is read as well. Rejects when there is no such log. */
-  static async open(path: string, { follow, world }: { follow: boolean; world: World }): Promise<LogFiles> {
+  /** With `follow` what is written from now on is read as well. Without a `world`, the caller has to `look` for new files itself. */
+  static async open(path: string, { follow, world }: { follow: boolean; world?: World }): Promise<LogFiles> {
     const log = new LogFiles(path, follow);
     await log.#hold();
-    if (follow) log.#timer = world.timers.every(lookEveryMs, () => void log.look());
+    if (follow) log.#timer = world?.timers.every(lookEveryMs, () => void log.look());
     return log;
   }
 
@@ -63,8 +63,27 @@ export class LogFiles implements AsyncDisposable {
     }
   }
 
-  goTo(place: LogPlace): void {
+  /** Where the next read begins. */
+  get place(): LogPlace {
+    return this.#place;
+  }
+
+  /** True when the last look did not find the newest known file again: files may be missing between it and the present ones. */
+  get hasGap(): boolean {
+    return this.#looksInVain > 0;
+  }
+
+  /** The files before that place are closed, so that the disk can free them. */
+  async goTo(place: LogPlace): Promise<void> {
+    const skipped = this.#files.slice(this.#place.file, place.file);
     this.#place = place;
+    for (const { handle } of skipped) await handle.close();
+  }
+
+  /** The first bytes of a file that is not read to its end yet; undefined when there is no such file. */
+  async head(file: number, bytesMax: number): Promise<Buffer | undefined> {
+    const read = await this.#files[file]?.handle.read(Buffer.allocUnsafe(bytesMax), 0, bytesMax, 0);
+    return read?.buffer.subarray(0, read.bytesRead);
   }
 
   /** Looks for files that are new. Rejects when some were gone before they were seen, or the reader is too far behind. */

@@ -20,3 +20,10 @@ export interface LogFormat {
   /** Undefined for a part of an entry. */
   parse(bytes: Buffer, start: number, end: number): LogEntry | undefined;
 }
+
+/** Where the engine keeps the log of a container. Rotated files have `.1`, `.2` and so on appended. */
+export interface EngineLogFile {
+  /** As this process sees it. */
+  readonly path: string;
+  readonly format: LogFormat;
+}

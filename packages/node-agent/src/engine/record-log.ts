@@ -76,14 +76,25 @@ function entryOf(bytes: Buffer, start: number, end: number): LogEntry {
 
 const emptyLine: Buffer = Buffer.alloc(0);
 
-/** Nanoseconds since the Unix epoch, which are too many for a number. */
+/** Formatting a date costs more than all else of an entry, and neighbouring entries mostly share their second. */
+let lastSecond = { number: 0, text: '1970-01-01T00:00:00' };
+
+/** Reads a varint of nanoseconds since the Unix epoch. That is too large for a number, so seconds and nanoseconds are summed apart. */
 function timeOf(bytes: Buffer, at: number): string {
-  let nanoseconds = 0n;
-  for (let place = at, shift = 0n; ; place += 1, shift += 7n) {
-    const byte = bytes[place] ?? 0;
-    nanoseconds |= BigInt(byte & 127) << shift;
+  let [seconds, nanoseconds] = [0, 0];
+  for (const [index, weight] of digitWeights.entries()) {
+    const byte = bytes[at + index] ?? 0;
+    seconds += (byte & 127) * weight.seconds;
+    nanoseconds += (byte & 127) * weight.nanoseconds;
     if (byte < 128) break;
   }
-  const seconds = new Date(Number(nanoseconds / 1_000_000_000n) * 1000).toISOString().slice(0, 19);
-  return `${seconds}.${String(nanoseconds % 1_000_000_000n).padStart(9, '0')}Z`;
+  seconds += Math.floor(nanoseconds / 1e9);
+  if (seconds !== lastSecond.number)
+    lastSecond = { number: seconds, text: new Date(seconds * 1000).toISOString().slice(0, 19) };
+  return `${lastSecond.text}.${String(nanoseconds % 1e9).padStart(9, '0')}Z`;
 }
+
+const digitWeights = Array.from({ length: 9 }, (_, index) => {
+  const weight = 128n ** BigInt(index);
+  return { seconds: Number(weight / 1_000_000_000n), nanoseconds: Number(weight % 1_000_000_000n) };
+});

@@ -1,4 +1,5 @@
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
+import { ProbeMetrics } from './probe-metrics.ts';
 
 /** What is read at the moment of a scrape. */
 export interface AgentGauges {
@@ -12,10 +13,14 @@ export interface AgentGauges {
 export interface AgentMetrics {
   readonly registry: Registry;
   readonly podStartSeconds: Histogram;
+  /** The same times under the kubelet's name. */
+  readonly kubeletPodStartSeconds: Histogram;
   readonly containerRestarts: Counter;
   readonly probes: Counter<'kind' | 'outcome'>;
   readonly networkVersion: Gauge;
   readonly imagesRemoved: Counter;
+  readonly logGaps: Counter;
+  readonly probesOfPods: ProbeMetrics;
 }
 
 /** The agent's metrics; names and meanings are listed in `docs/metrics.md`. */
@@ -45,6 +50,18 @@ export function agentMetrics(gauges: AgentGauges): AgentMetrics {
       buckets: [0.05, 0.1, 0.15, 0.2, 0.3, 0.5, 1, 2, 5, 10, 30, 120],
       registers,
     }),
+    kubeletPodStartSeconds: new Histogram({
+      name: 'kubelet_pod_start_duration_seconds',
+      help: 'Time from the assignment of a pod to this node until it runs.',
+      buckets: [0.5, 1, 2, 3, 4, 5, 6, 8, 10, 20, 30, 45, 60, 120, 180, 240, 300, 600, 1200, 1800, 3600],
+      registers,
+    }),
+    logGaps: new Counter({
+      name: 'berth_agent_log_gaps_total',
+      help: 'Times that the engine rotated output away before it was copied to a container log file.',
+      registers,
+    }),
+    probesOfPods: new ProbeMetrics(),
     containerRestarts: new Counter({
       name: 'berth_agent_container_restarts_total',
       help: 'Containers started again.',

@@ -2,6 +2,7 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Registry } from 'prom-client';
 import { type ImagePagesOptions, serveImages } from '../image/image-pages.ts';
+import { type KubeletPages, pageOf, servePage } from './kubelet-pages.ts';
 
 export interface AgentPagesOptions {
   readonly registry: Registry;
@@ -9,6 +10,8 @@ export interface AgentPagesOptions {
   readonly notReady: () => readonly string[];
   /** Absent where others than the cluster may ask. */
   readonly images?: ImagePagesOptions;
+  /** Absent there too: they describe the pods of the node. */
+  readonly kubelet?: KubeletPages;
 }
 
 export interface MetricsServerOptions extends AgentPagesOptions {
@@ -17,12 +20,14 @@ export interface MetricsServerOptions extends AgentPagesOptions {
 }
 
 /** What an agent tells of itself, not listening anywhere yet. */
-export function agentPages({ images, notReady, registry }: AgentPagesOptions): Server {
+export function agentPages({ images, kubelet, notReady, registry }: AgentPagesOptions): Server {
   return createServer((request, response) => {
     if (images !== undefined && /^\/images(?:[/?]|$)/.test(request.url ?? '')) {
       void serveImages(images, request, response);
       return;
     }
+    const page = kubelet && pageOf(kubelet, request);
+    if (page !== undefined) return void servePage(page, request, response);
     const answer = (code: number, body: string, type = 'text/plain; charset=utf-8') => {
       response.writeHead(code, { 'content-type': type }).end(body);
     };

@@ -48,6 +48,8 @@ export interface NodeHealth {
   readonly engineAnswers: boolean;
   readonly problems: NodeProblems;
   readonly images: readonly ImageRecord[];
+  /** Absent while the agent does not listen there. */
+  readonly kubeletPort?: number;
 }
 
 /** As many as the kubelet reports. */
@@ -72,6 +74,7 @@ export function nodeStatus(facts: NodeFacts, health: NodeHealth): NodeStatus {
       ...facts.addresses.map((address) => ({ type: 'InternalIP', address })),
       { type: 'Hostname', address: facts.labels[hostnameLabel] ?? facts.name },
     ],
+    daemonEndpoints: { kubeletEndpoint: { Port: health.kubeletPort ?? 0 } },
     nodeInfo: facts.system,
     runtimeHandlers: facts.runtimes.map((name) => ({ name })),
     images: health.images

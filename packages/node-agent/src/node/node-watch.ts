@@ -59,6 +59,10 @@ export class NodeWatch implements Disposable {
     if (engineAnswers) void this.look();
   }
 
+  listensAt(kubeletPort: number): void {
+    this.#change({ kubeletPort });
+  }
+
   async look(): Promise<void> {
     await Promise.all([this.#check(), this.#listImages()]);
   }

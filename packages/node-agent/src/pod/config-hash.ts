@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { Container } from '@berth/api';
+import type { ObservedMember } from './observed-container.ts';
 
 /**
  * Hash of what may change in a container of an existing pod. The image only: everything else of a pod's specification is
@@ -10,4 +11,13 @@ export function configHash({ name, image }: Pick<Container, 'name' | 'image'>): 
     .update(JSON.stringify([name, image ?? '']))
     .digest('hex')
     .slice(0, 16);
+}
+
+/** Whether a container can stay. Adding the digest that it runs already to its image reference changes nothing. */
+export function matchesSpec(
+  { identity, image, imageDigest }: ObservedMember,
+  spec: Pick<Container, 'name' | 'image'>,
+): boolean {
+  const [, digest] = imageDigest?.split('@') ?? [];
+  return identity.hash === configHash(spec) || (digest !== undefined && spec.image === `${image}@${digest}`);
 }

@@ -75,6 +75,11 @@ export function identityLabels(scope: NodeScope, identity: ContainerIdentity): R
     [label.uid]: identity.uid,
     [label.role]: identity.role,
     [label.attempt]: String(identity.attempt),
+    // The kubelet's labels, by which tools that ask the engine recognize pods. The agent does not read them.
+    'io.kubernetes.pod.namespace': identity.namespace,
+    'io.kubernetes.pod.name': identity.pod,
+    'io.kubernetes.pod.uid': identity.uid,
+    'io.kubernetes.container.name': identity.role === 'sandbox' ? 'POD' : identity.container,
   };
   if (identity.role === 'sandbox')
     return {
@@ -88,6 +93,8 @@ export function identityLabels(scope: NodeScope, identity: ContainerIdentity): R
     ...shared,
     [label.container]: identity.container,
     [label.sandbox]: identity.sandboxId,
+    'io.kubernetes.sandbox.id': identity.sandboxId,
+    'annotation.io.kubernetes.container.restartCount': String(identity.attempt),
     [label.hash]: identity.hash,
     [label.backoffSeconds]: String(identity.backoffSeconds),
   };

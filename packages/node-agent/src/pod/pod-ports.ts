@@ -27,6 +27,8 @@ export interface PodPorts {
   readonly hooks: HookRunner;
   readonly composer: ContainerComposer;
   readonly events: EventSink;
+  /** Resolves when the container can be removed without a loss to its log file. Absent without log files. */
+  readonly holdLog?: ((containerId: string) => Promise<void>) | undefined;
   /** A container was started again. */
   readonly countRestart: () => void;
   readonly starts: StartLimiter;

@@ -1,6 +1,7 @@
 import { type Pod, secondsToMs } from '@berth/api';
 import { groupLimits } from '../container/resource-settings.ts';
-import { configHash } from './config-hash.ts';
+import { matchesSpec } from './config-hash.ts';
+import type { ObservedMember } from './observed-container.ts';
 import { isRunningMember, type ObservedSandbox } from './observed-container.ts';
 import type { PlanDraft } from './pod-action.ts';
 import { freshContainer } from './pod-memory.ts';
@@ -179,11 +180,10 @@ function planStart(
   draft: PlanDraft,
   usable: UsableSandbox | undefined,
   container: TrackedContainer,
-  member: { readonly id: string; readonly identity: { readonly sandboxId: string; readonly hash: string } },
+  member: ObservedMember,
 ): void {
   if (usable === undefined) return;
-  const isCurrent =
-    member.identity.sandboxId === usable.sandbox.id && member.identity.hash === configHash(container.spec);
+  const isCurrent = member.identity.sandboxId === usable.sandbox.id && matchesSpec(member, container.spec);
   if (!isCurrent) draft.add({ kind: 'remove', containerId: member.id });
   else if (usable.isOpen) draft.add({ kind: 'start-container', containerId: member.id, container });
 }
@@ -204,7 +204,7 @@ function planUpkeep(
     planStopOf(draft, situation, pod, member, { graceMs, reason });
     return;
   }
-  if (member.identity.hash !== configHash(spec)) {
+  if (!matchesSpec(member, spec)) {
     const reason = `Container ${spec.name} definition changed, will be restarted`;
     planStopOf(draft, situation, pod, member, { graceMs, reason });
     return;

@@ -19,7 +19,7 @@ export interface ContainerProberOptions {
   readonly checker: HealthChecker;
   readonly onReport: (report: ProbeReport) => void;
   readonly onFailure: (kind: ProbeKind, message: string) => void;
-  readonly onOutcome: (kind: ProbeKind, ok: boolean) => void;
+  readonly onOutcome: (kind: ProbeKind, ok: boolean, seconds: number) => void;
 }
 
 /** Until a container is ready for the first time it is asked again soon, and then after twice as long each time, up to the period. */
@@ -102,7 +102,7 @@ export class ContainerProber implements Disposable {
     const { checker, target } = this.#options;
     const verdict = await checker.check(probe.probe, target, probe.timeoutMs);
     if (this.#closed) return;
-    this.#options.onOutcome(probe.kind, verdict.ok);
+    this.#options.onOutcome(probe.kind, verdict.ok, (clock.monotonicMs() - beganMs) / 1000);
     if (verdict.ok && probe.kind === this.#timed) {
       this.#answers.push({ askedMs: beganMs, tookMs: clock.monotonicMs() - beganMs });
       if (this.#answers.length > answersKept) this.#answers.shift();

@@ -1,5 +1,6 @@
 import type { Pod } from '@berth/api';
 import type { World } from '@berth/world';
+import type { ProbeOutcome } from '../metrics/probe-metrics.ts';
 import type { EventSink } from '../pod/pod-ports.ts';
 import {
   currentMember,
@@ -10,7 +11,7 @@ import {
 } from '../pod/pod-situation.ts';
 import { ContainerProber, type ProbeAnswer, type ProbeReport } from './container-prober.ts';
 import type { HealthChecker } from './health-check.ts';
-import { type ProbeKind, probesOf } from './probe-settings.ts';
+import { probesOf } from './probe-settings.ts';
 
 export interface NodeProberOptions {
   readonly world: World;
@@ -18,7 +19,7 @@ export interface NodeProberOptions {
   readonly events: EventSink;
   readonly hostIps: () => readonly string[];
   readonly onReport: (uid: string, containerId: string, report: ProbeReport) => void;
-  readonly onOutcome: (kind: ProbeKind, ok: boolean) => void;
+  readonly onOutcome: (outcome: ProbeOutcome) => void;
 }
 
 /** The probes of all pods of the node. */
@@ -98,7 +99,7 @@ export class NodeProber implements Disposable {
         const shown = `${kind[0]?.toUpperCase()}${kind.slice(1)} probe failed: ${message}`;
         events.tell(pod, { type: 'Warning', container: name, role, reason: 'Unhealthy', message: shown });
       },
-      onOutcome,
+      onOutcome: (kind, ok, seconds) => onOutcome({ pod, container: name, kind, ok, seconds }),
     });
   }
 

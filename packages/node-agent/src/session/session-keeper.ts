@@ -127,6 +127,18 @@ export class SessionKeeper implements AsyncDisposable {
     return answer.name;
   }
 
+  /** Signs a certificate request for the kubelet port; both are PEM. */
+  async issueServingCertificate(request: string): Promise<string> {
+    const answer = await this.#ask<agentV1.ServingCertificate>((client, options, done) =>
+      client.issueServingCertificate({ request }, new Metadata(), options, done),
+    );
+    return answer.certificate;
+  }
+
+  reviewKubeletRequest(request: agentV1.KubeletRequest): Promise<agentV1.KubeletRequestReview> {
+    return this.#ask((client, options, done) => client.reviewKubeletRequest(request, new Metadata(), options, done));
+  }
+
   #ask<Answer>(
     call: (
       client: agentV1.AgentGatewayClient,

@@ -39,7 +39,7 @@ export function containerStatus(
     // A container that is made but has not started yet does not count.
     restartCount: Math.max(0, previous?.restartCount ?? 0, newest?.state.kind === 'created' ? 0 : known.attempt),
     image: spec.image ?? '',
-    imageID: newest?.imageId ?? previous?.imageID ?? '',
+    imageID: newest?.imageDigest ?? newest?.imageId ?? previous?.imageID ?? '',
     ...(newest === undefined || newest.state.kind === 'created'
       ? keptId(previous)
       : { containerID: engineId(newest.id) }),

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 
 /** What the kernel counts, or limits, of a group of processes. */
-export type Counted = 'cpu' | 'cpuacct' | 'memory';
+export type Counted = 'cpu' | 'cpuacct' | 'memory' | 'blkio' | 'pids';
 
-const counted: readonly string[] = ['cpu', 'cpuacct', 'memory'] satisfies readonly Counted[];
+const counted: readonly string[] = ['cpu', 'cpuacct', 'memory', 'blkio', 'pids'] satisfies readonly Counted[];
 
 /** A hierarchy of control groups, as `/proc/PID/mountinfo` tells of it. */
 export interface GroupMount {

@@ -55,6 +55,11 @@ export class UsageMeter implements Disposable {
     this.#timer[Symbol.dispose]();
   }
 
+  /** The averages that were measured last; undefined before the first measurement. */
+  get measured(): Omit<agentV1.NodeUsage, 'series'> | undefined {
+    return this.#measured;
+  }
+
   async look(): Promise<void> {
     // A machine that takes longer than the interval is not asked twice at a time.
     if (this.#isLooking) return;

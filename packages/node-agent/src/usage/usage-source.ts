@@ -22,13 +22,19 @@ export interface UsageSource {
 
 type GroupReader = Pick<HostCommands, 'filePrefix' | 'mountTable' | 'readGroups'>;
 
-interface ContainerGroups {
+/** The control groups of a container. Under version 2 they are all one. */
+export interface ContainerGroups {
+  /** The path of the group within its hierarchy. */
+  readonly id: string;
   readonly cpu: GroupFolder;
   readonly memory: GroupFolder;
+  readonly throttling: GroupFolder | undefined;
+  readonly io: GroupFolder | undefined;
+  readonly pids: GroupFolder | undefined;
 }
 
 /** Ticks of `/proc/stat`, the same on every machine that Node runs on (USER_HZ). */
-const nanosPerTick = 10_000_000;
+export const nanosPerTick = 10_000_000;
 
 /** The control groups that the container engine has made, of either version, as the kubelet reads them. */
 export class GroupUsage implements UsageSource {
@@ -42,9 +48,8 @@ export class GroupUsage implements UsageSource {
 
   async container(containerId: string, pid: number): Promise<UsageReading | undefined> {
     try {
-      const groups = this.#folders.get(containerId) ?? (await this.#groupsOf(pid));
+      const groups = await this.groups(containerId, pid);
       if (groups === undefined) return undefined;
-      this.#folders.set(containerId, groups);
       const [cpuNanos, memoryBytes] = await Promise.all([
         this.#cpuNanos(groups.cpu),
         groupMemoryBytes(this.#commands.filePrefix, groups.memory),
@@ -55,6 +60,13 @@ export class GroupUsage implements UsageSource {
       this.#folders.delete(containerId);
       return undefined;
     }
+  }
+
+  /** Rejects when the process has ended. */
+  async groups(containerId: string, pid: number): Promise<ContainerGroups | undefined> {
+    const groups = this.#folders.get(containerId) ?? (await this.#groupsOf(pid));
+    if (groups !== undefined) this.#folders.set(containerId, groups);
+    return groups;
   }
 
   async machine(): Promise<UsageReading | undefined> {
@@ -79,7 +91,10 @@ export class GroupUsage implements UsageSource {
     const groups = await this.#commands.readGroups(`/proc/${pid}/cgroup`);
     const cpu = groupFolder(mounts, groups, 'cpuacct');
     const memory = groupFolder(mounts, groups, 'memory');
-    return cpu === undefined || memory === undefined ? undefined : { cpu, memory };
+    if (cpu === undefined || memory === undefined) return undefined;
+    const [throttling, io, pids] = (['cpu', 'blkio', 'pids'] as const).map((name) => groupFolder(mounts, groups, name));
+    const id = (memory.version === 1 ? /^\d+:(?:[^:\n]*,)?memory[^:\n]*:(.*)$/m : /^0::(.*)$/m).exec(groups)?.[1] ?? '';
+    return { id, cpu, memory, throttling, io, pids };
   }
 
   async #cpuNanos({ version, path }: GroupFolder): Promise<number> {
@@ -114,6 +129,6 @@ export function machineReading(stat: string, memory: string): UsageReading | und
 }
 
 /** Of a file with a name and a number on each line. */
-function lineValue(text: string, name: string): number {
+export function lineValue(text: string, name: string): number {
   return Number(new RegExp(`^${name} (\\d+)$`, 'm').exec(text)?.[1]);
 }

@@ -81,7 +81,11 @@ export class MachinePodFiles implements PodFiles {
       else if (volume.emptyDir !== undefined) {
         await makeEmptyDir({ folders, mounts, path: volumePath(folders, pod, volume), group }, volume.emptyDir);
       } else if (isMounted(volume)) await mounter.mount(pod, volume);
-      else if (volume.hostPath !== undefined) await prepareHostPath(this.#options, volume.name, volume.hostPath);
+      else if (volume.hostPath !== undefined)
+        await prepareHostPath(this.#options, volume.name, {
+          ...volume.hostPath,
+          path: volumePath(folders, pod, volume),
+        });
       else return mountError(volume.name, 'this kind of volume is not served by this node');
       return undefined;
     } catch (error) {
@@ -150,7 +154,7 @@ export class MachinePodFiles implements PodFiles {
  */
 export function volumePath(folders: PodFolders, pod: Pod, volume: Volume): string {
   const uid = pod.metadata.uid ?? '';
-  if (volume.hostPath !== undefined) return volume.hostPath.path;
+  if (volume.hostPath !== undefined) return folders.hostPath(volume.hostPath.path);
   const inMemory =
     volume.secret !== undefined ||
     volume.projected !== undefined ||

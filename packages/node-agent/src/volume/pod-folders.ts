@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { defaultLogDir } from '../container-logs/log-directory.ts';
 
 /**
  * Where the files of pods lie on the machine. Paths are as the engine sees them; the agent itself, when it runs in a container, reaches them
@@ -9,12 +10,19 @@ export class PodFolders {
   readonly root: string;
   readonly #dataDir: string;
   readonly #runtimeDir: string;
+  readonly #logDir: string;
 
   /** Both directories are absolute; `runtimeDir` must be on memory (tmpfs), since secrets are written below it. */
-  constructor(options: { readonly root: string; readonly dataDir: string; readonly runtimeDir: string }) {
+  constructor(options: {
+    readonly root: string;
+    readonly dataDir: string;
+    readonly runtimeDir: string;
+    readonly containerLogDir?: string | undefined;
+  }) {
     this.root = options.root;
     this.#dataDir = options.dataDir;
     this.#runtimeDir = options.runtimeDir;
+    this.#logDir = options.containerLogDir ?? defaultLogDir;
   }
 
   get onDisk(): string {
@@ -43,6 +51,12 @@ export class PodFolders {
   /** The agent's own path of a path on the machine. */
   own(path: string): string {
     return this.root + path;
+  }
+
+  /** Where a `hostPath` volume lies. Log shippers mount `/var/log`, and get this node's container logs even when they are kept elsewhere. */
+  hostPath(path: string): string {
+    const found = /^\/var\/log(\/(?:pods|containers)(?:\/.*)?|\/?)$/.exec(path);
+    return found === null || this.#logDir === defaultLogDir ? path : join(this.#logDir, found[1] ?? '');
   }
 
   podOnDisk(uid: string): string {

@@ -12,7 +12,7 @@ const main = fileURLToPath(new URL('../../src/main.ts', import.meta.url));
 function startProcess(node: EngineNode): ChildProcess {
   const { name, dataDir, runtimeDir, nodeIp } = node.options();
   const args = ['--name', name, '--data-dir', dataDir, '--runtime-dir', runtimeDir, '--node-ip', nodeIp ?? ''];
-  args.push('--kubelet-dir', `${dataDir}/kubelet`);
+  args.push('--kubelet-dir', `${dataDir}/kubelet`, '--container-log-dir', `${dataDir}/log`, '--kubelet-port', '0');
   return spawn(process.execPath, [main, ...args, '--log-level', 'error'], { stdio: ['ignore', 'ignore', 'inherit'] });
 }
 

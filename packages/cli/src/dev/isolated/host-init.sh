@@ -21,6 +21,10 @@ mount -n --bind "$data/hosts" /etc/hosts
 [ ! -e /etc/resolv.conf ] || mount -n --bind "$data/resolv.conf" /etc/resolv.conf
 [ ! -d /etc/docker ] || mount -n --bind "$data/etc-docker" /etc/docker
 
+# Container logs of an agent that is started with the default directory stay on this host.
+mkdir -p "$data/var-log"
+[ ! -d /var/log ] || mount -n --bind "$data/var-log" /var/log
+
 # A /var/lib on the host's disk: storage drivers keep their sockets and data there, by paths that their manifests fix. What the machine
 # has there shows through, since this disk, the cluster's folder or Berth itself may lie in it.
 lib=$run/lib

@@ -114,9 +114,15 @@ function servicePortName({ spec }: Service, { name, port }: ProxyAddress): strin
 }
 
 function nodeTarget({ server }: Pick<ProxyQuestion, 'server'>, { name, port, scheme }: ProxyAddress): ProxyTarget {
-  if (server.cache.of(resources.nodes).get(name) === undefined) throw notFound({ group: '', resource: 'nodes' }, name);
+  const node = server.cache.of(resources.nodes).get(name);
+  if (node === undefined) throw notFound({ group: '', resource: 'nodes' }, name);
+  const way = { kind: 'node', nodeName: name, podUid: '' } as const;
   const number = port === '' ? 0 : portNumber(port);
-  return { scheme, way: { kind: 'node', nodeName: name, podUid: '' }, port: number, host: `localhost:${number}` };
+  // The kubelet port would ask for credentials, which the proxy does not pass on. The agent serves the same pages through its session.
+  const isAgent = number === 0 || number === node.status?.daemonEndpoints?.kubeletEndpoint?.Port;
+  return isAgent
+    ? { scheme: 'http', way, port: 0, host: 'localhost:0' }
+    : { scheme, way, port: number, host: `localhost:${number}` };
 }
 
 function portNumber(text: string): number {

@@ -62,6 +62,7 @@ async function handOver(context: StepContext, containerId: string): Promise<void
 export async function removeContainer(context: StepContext, { containerId }: Step<'remove'>): Promise<void> {
   const { ports } = context;
   await handOver(context, containerId);
+  await ports.holdLog?.(containerId);
   await ports.engine.remove(containerId);
   ports.containers.forget(containerId);
 }

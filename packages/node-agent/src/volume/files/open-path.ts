@@ -19,10 +19,10 @@ import {
 
 /** O_PATH of Linux (fcntl.h), which Node does not export. It opens any kind of file without reading it. */
 const pathOnly = 0o10000000;
-const { O_CREAT, O_DIRECTORY, O_EXCL, O_NOFOLLOW, O_WRONLY } = constants;
+const { O_APPEND, O_CREAT, O_DIRECTORY, O_EXCL, O_NOFOLLOW, O_RDWR, O_WRONLY } = constants;
 const namesPerBatch = 64;
 
-export type { Stats };
+export type { FileHandle, Stats };
 
 /** One component of a path. Names that are read from a directory are bytes, because they need not be UTF-8. */
 export type EntryName = string | Buffer;
@@ -139,6 +139,14 @@ export class OpenPath implements AsyncDisposable {
       throw error;
     }
     return new OpenPath(handle, this.#onProgress);
+  }
+
+  /** Opens a regular file for reading and appending, and creates it if it is missing. Rejects when the entry is anything else. */
+  async appendTo(name: EntryName, mode: number): Promise<FileHandle> {
+    await using existing = await this.entry(name);
+    if (existing === undefined) return await open(this.#child(name), O_RDWR | O_APPEND | O_CREAT | O_EXCL, mode);
+    if (!(await existing.stat()).isFile()) throw new Error(`${JSON.stringify(String(name))} is not a regular file`);
+    return await open(existing.#self(), O_RDWR | O_APPEND);
   }
 
   createSymbolicLink(name: EntryName, target: string): Promise<void> {

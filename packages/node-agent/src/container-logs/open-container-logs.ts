@@ -1,0 +1,25 @@
+import { messageOf } from '../engine/engine-error.ts';
+import type { Machine } from '../machine.ts';
+import { ContainerLogs, type ContainerLogsOptions } from './container-logs.ts';
+import { LogDirectory } from './log-directory.ts';
+import { LogRecords } from './log-records.ts';
+
+export interface NodeLogsOptions extends Pick<ContainerLogsOptions, 'log' | 'onGap' | 'world'> {
+  readonly machine: Pick<Machine, 'engine' | 'folders'>;
+  readonly dataDir: string;
+  readonly containerLogDir?: string | undefined;
+}
+
+/** Undefined when log files are switched off; those of an earlier agent are then removed. Never rejects. */
+export async function openContainerLogs(options: NodeLogsOptions): Promise<ContainerLogs | undefined> {
+  const { containerLogDir, dataDir, log, machine, onGap, world } = options;
+  const records = new LogRecords(machine.folders, dataDir);
+  if (containerLogDir === undefined) {
+    await records
+      .removeAll()
+      .catch((error: unknown) => log.warn({ error: messageOf(error) }, 'cannot remove earlier container log files'));
+    return undefined;
+  }
+  const directory = new LogDirectory(containerLogDir, machine.folders.root);
+  return await ContainerLogs.open({ engine: machine.engine, directory, records, onGap, world, log });
+}

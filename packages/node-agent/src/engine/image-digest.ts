@@ -1,0 +1,44 @@
+import type { ContainerRecord } from './container-record.ts';
+import type { Engine } from './engine.ts';
+
+/** More than a node has containers. */
+const containersKeptMax = 4_096;
+
+/**
+ * `REPOSITORY@DIGEST` of the image that a container was created from, by the names that the engine has for that image. Undefined for an image that
+ * came from no registry. A digest of the repository that was asked for is preferred: one image may be known in several.
+ */
+export function registryDigest(reference: string, names: readonly string[]): string | undefined {
+  const [named = '', digest] = reference.split('@');
+  const repository = named.replace(/:[^:/]*$/, '');
+  const digests = names.filter((name) => name.includes('@') && !name.includes('<none>'));
+  const candidates = digests.filter((name) => digest === undefined || name.endsWith(`@${digest}`));
+  // The engine leaves out the default registry and `library/`.
+  return candidates.find((name) => `/${repository}`.endsWith(`/${name.split('@')[0]}`)) ?? candidates[0];
+}
+
+/** Looks up the digest once for each container, so that its status does not change with later pulls. */
+export class ImageDigests {
+  readonly #engine: Pick<Engine, 'inspectImage'>;
+  /** By container, oldest first. */
+  readonly #known = new Map<string, string | undefined>();
+
+  constructor(engine: Pick<Engine, 'inspectImage'>) {
+    this.#engine = engine;
+  }
+
+  /** After a failure the record has no digest, and the next call tries again. */
+  async addTo(record: ContainerRecord): Promise<ContainerRecord> {
+    const { id, image, imageId } = record;
+    if (!this.#known.has(id)) {
+      await this.#engine.inspectImage(imageId).then(
+        (found) => this.#known.set(id, registryDigest(image, found?.names ?? [])),
+        () => undefined,
+      );
+      const [oldest = ''] = this.#known.keys();
+      if (this.#known.size > containersKeptMax) this.#known.delete(oldest);
+    }
+    const imageDigest = this.#known.get(id);
+    return imageDigest === undefined ? record : { ...record, imageDigest };
+  }
+}

@@ -1,0 +1,53 @@
+import { hash } from 'node:crypto';
+import type { agentV1 } from '@berth/wire';
+import type { Clock } from '@berth/world';
+import { SharedSlots } from '../usage/shared-slots.ts';
+
+/** A permission that is taken away, or a credential that is revoked, still works for this long. */
+const allowedLifeMs = 30_000;
+const refusedLifeMs = 5_000;
+const reviewsKeptMax = 1_024;
+/** Reviews under way, in total and for each client address: anybody who reaches the port can cause one. */
+const reviewSlots = { shared: 16, guaranteed: 4 };
+
+export type AskReview = (request: agentV1.KubeletRequest) => Promise<agentV1.KubeletRequestReview>;
+
+/** Asks a server who a client of the kubelet port is and what it may read, and remembers the answers briefly. */
+export class KubeletAccess {
+  readonly #ask: AskReview;
+  readonly #clock: Clock;
+  readonly #slots = new SharedSlots(reviewSlots);
+  /** Oldest first. */
+  readonly #reviews = new Map<string, { readonly review: agentV1.KubeletRequestReview; readonly untilMs: number }>();
+
+  constructor(ask: AskReview, clock: Clock) {
+    this.#ask = ask;
+    this.#clock = clock;
+  }
+
+  /** Undefined when too many reviews are under way. Rejects when no server answers. */
+  async review(
+    request: agentV1.KubeletRequest,
+    clientAddress: string,
+  ): Promise<agentV1.KubeletRequestReview | undefined> {
+    const { authorization, certificate, subresources } = request;
+    if (authorization === '' && certificate.length === 0) return { user: '', allowed: false };
+    const key = hash(
+      'sha256',
+      JSON.stringify([authorization, Buffer.from(certificate).toString('base64'), subresources]),
+    );
+    const known = this.#reviews.get(key);
+    if (known !== undefined && this.#clock.monotonicMs() < known.untilMs) return known.review;
+    using slot = this.#slots.take(clientAddress);
+    if (slot === undefined) return undefined;
+    const review = await this.#ask(request);
+    this.#reviews.delete(key);
+    this.#reviews.set(key, {
+      review,
+      untilMs: this.#clock.monotonicMs() + (review.allowed ? allowedLifeMs : refusedLifeMs),
+    });
+    const [oldest = ''] = this.#reviews.keys();
+    if (this.#reviews.size > reviewsKeptMax) this.#reviews.delete(oldest);
+    return review;
+  }
+}
