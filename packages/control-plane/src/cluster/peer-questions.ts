@@ -1,9 +1,12 @@
 import type { MemberAddress } from '@berth/store';
 import type { World } from '@berth/world';
 import { Metadata } from '@grpc/grpc-js';
+import type { RivalSource } from '../gateway/duplicate-agents.ts';
 import type { ServerClients } from './server-clients.ts';
 import type { ClockPeer } from './server-clocks.ts';
 
+/** An agent that has just started waits for this answer before its welcome. */
+const rivalsMs = 700;
 const clockMs = 2_000;
 
 /** What this server asks one other server. Neither question rejects: a server that is down, or of an earlier version, has nothing to say. */
@@ -11,7 +14,7 @@ export function peerQuestions(
   clients: Pick<ServerClients, 'to'>,
   { clock }: Pick<World, 'clock'>,
   { gatewayAddress, name }: Pick<MemberAddress, 'gatewayAddress' | 'name'>,
-): ClockPeer {
+): ClockPeer & { readonly findRivals: RivalSource } {
   const within = (limitMs: number) => ({ deadline: clock.wallMs() + limitMs });
   return {
     name,
@@ -20,6 +23,14 @@ export function peerQuestions(
         clients
           .to(gatewayAddress)
           .readClock({}, new Metadata(), within(clockMs), (_error, answer) => resolve(answer?.wallMs)),
+      ),
+    findRivals: (processes) =>
+      new Promise((resolve) =>
+        clients
+          .to(gatewayAddress)
+          .findRivals({ processes: [...processes] }, new Metadata(), within(rivalsMs), (_error, answer) =>
+            resolve(answer?.processes ?? []),
+          ),
       ),
   };
 }

@@ -21,7 +21,7 @@ export interface RpcListenerOptions {
   readonly reviewKubeletRequest: handleUnaryCall<agentV1.KubeletRequest, agentV1.KubeletRequestReview>;
   readonly servers: Pick<
     ServerService,
-    'reportSessions' | 'locateNode' | 'readClock' | 'askNode' | 'shareUsage' | 'relayTunnel'
+    'reportSessions' | 'locateNode' | 'findRivals' | 'readClock' | 'askNode' | 'shareUsage' | 'relayTunnel'
   >;
   readonly checkHealth: handleUnaryCall<serverV1.CheckHealthRequest, serverV1.CheckHealthResponse>;
   readonly world: World;
@@ -57,6 +57,7 @@ export async function openRpcListener(options: RpcListenerOptions): Promise<RpcL
   });
   server.addService(serverV1.ServerServiceService, {
     reportSessions: door.stream(servers.reportSessions),
+    findRivals: door.unary(servers.findRivals),
     readClock: door.unary(servers.readClock),
     locateNode: door.unary(servers.locateNode),
     askNode: door.unary(servers.askNode),

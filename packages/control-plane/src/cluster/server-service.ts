@@ -16,7 +16,7 @@ import { serveRelay } from './tunnel-relay.ts';
 
 export interface ServerServiceOptions {
   readonly store: Pick<Store, 'onLeadership' | 'status'>;
-  readonly gateway: Pick<AgentGateway, 'hasSession' | 'openTunnel' | 'askAgent'>;
+  readonly gateway: Pick<AgentGateway, 'hasSession' | 'openTunnel' | 'askAgent' | 'duplicates'>;
   readonly directory: SessionDirectory;
   readonly usage: Pick<UsageDirectory, 'put'>;
   readonly world: World;
@@ -122,6 +122,12 @@ export class ServerService implements Disposable {
     for (const { nodeName, usage } of call.request.nodes)
       this.#options.usage.put(nodeName, agentV1.NodeUsage.decode(usage));
     answer(null, {});
+  };
+
+  /** The gRPC handler `FindRivals`. */
+  readonly findRivals: handleUnaryCall<serverV1.AgentProcesses, serverV1.AgentProcesses> = (call, answer) => {
+    if (serverNameOf(call) === undefined) answer({ code: status.PERMISSION_DENIED, details: 'for servers only' });
+    else answer(null, { processes: [...this.#options.gateway.duplicates.rivalsOf(call.request.processes)] });
   };
 
   /** The gRPC handler `ReadClock`. */

@@ -80,6 +80,7 @@ export async function openNodes(
     servers: () => serverList(store, self),
     authorities: () => trust.trusted,
     removal: readiness.removal,
+    otherServers: () => peers().map(({ findRivals }) => findRivals),
     impairment: () => contact.impairment,
     onUsage(nodeName, used) {
       usage.put(nodeName, used);

@@ -11,6 +11,7 @@ import type { RecordEvent } from '../loops/event-recorder.ts';
 import { AgentReports, type AgentReportsOptions } from './agent-reports.ts';
 import { AgentSession, type SessionCall } from './agent-session.ts';
 import { configKinds } from './config-kinds.ts';
+import { DuplicateAgents, type RivalSource } from './duplicate-agents.ts';
 import { defaultGatewayLimits, type GatewayLimits, silenceTickMs } from './gateway-limits.ts';
 import { type GatewayMetrics, gatewayMetrics } from './gateway-metrics.ts';
 import { NetworkFeed } from './network-feed.ts';
@@ -39,6 +40,8 @@ export interface AgentGatewayOptions {
   removal?(): string | undefined;
   /** Why agents should prefer another server for now; undefined while this one is healthy. */
   impairment?(): string | undefined;
+  /** How to ask each other server for its sessions. */
+  otherServers?(): readonly RivalSource[];
   /** Told of what a node uses, every few seconds. */
   onUsage?(nodeName: string, usage: agentV1.NodeUsage): void;
   readonly limits?: Partial<GatewayLimits>;
@@ -58,6 +61,7 @@ const kindOfResource: ReadonlyMap<string, ConfigKind> = new Map(
 /** The door for agents: one session per node, fed from the object cache, its reports written through the registry. */
 export class AgentGateway implements AsyncDisposable {
   readonly metrics: GatewayMetrics;
+  readonly duplicates: DuplicateAgents;
   readonly #options: AgentGatewayOptions;
   readonly #limits: GatewayLimits;
   readonly #sessions = new Map<string, AgentSession>();
@@ -90,6 +94,8 @@ export class AgentGateway implements AsyncDisposable {
       onUsage,
       recordEvent: options.recordEvent,
     });
+    const otherServers = (): readonly RivalSource[] => options.otherServers?.() ?? [];
+    this.duplicates = new DuplicateAgents({ world, log, sessions: this.#sessions, otherServers });
     this.#broker = new TunnelBroker(world);
     this.metrics = gatewayMetrics(metrics, {
       sessions: () => this.#sessions.size,
@@ -155,6 +161,7 @@ export class AgentGateway implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#silence[Symbol.dispose]();
+    this.duplicates[Symbol.dispose]();
     await this.#sendAway('the server is shutting down');
     this.#following[Symbol.dispose]();
     this.#network[Symbol.dispose]();
@@ -179,6 +186,9 @@ export class AgentGateway implements AsyncDisposable {
     const { cache, clusterDomain, log, serverName, store, world } = this.#options;
     const admission = await admitAgent(call, { cache, world, helloMs: this.#limits.helloMs });
     if (admission.kind === 'refused') return this.#refuse(call, admission);
+    const duplicate = await this.duplicates.refusalOf(admission.process, admission.hello);
+    if (duplicate !== undefined) return this.#refuse(call, duplicate);
+    if (call.cancelled || call.destroyed) return;
     if (this.#farewell !== undefined)
       return this.#refuse(call, { kind: 'refused', code: status.UNAVAILABLE, message: this.#farewell });
     const { nodeName, hello, node } = admission;
@@ -187,10 +197,11 @@ export class AgentGateway implements AsyncDisposable {
     if (impairment !== undefined && hello.hasSession === true)
       return endWithStatus(call, status.UNAVAILABLE, impairment);
     let confirmed = 0;
-    const session = new AgentSession({
+    const session: AgentSession = new AgentSession({
       call,
-      nodeName,
-      processId: hello.processId,
+      process: admission.process,
+      understandsRejection: hello.isDuplicate !== undefined,
+      onConditionsChange: () => this.#reports.nodeChanged(session),
       opensStreams: hello.opensStreams === true,
       streamsLogs: hello.streamsLogs === true,
       understandsImpairment: hello.hasSession !== undefined,

@@ -62,6 +62,7 @@ export class AgentReports {
       nodeName,
       context,
       node: check.node(node),
+      observed: () => session.conditions.current,
       signal,
     });
     this.#registrations.set(session, registration);
@@ -88,6 +89,8 @@ export class AgentReports {
   ): void {
     switch (message.$case) {
       case 'heartbeat':
+        if (message.value.wallMs !== undefined)
+          session.conditions.noteClock(message.value.wallMs - this.#options.world.clock.wallMs());
         session.send({ $case: 'heartbeatAck', value: { sequence: message.value.sequence } });
         return;
       case 'nodeStatus': {

@@ -1,17 +1,19 @@
 import { type ConfigReference, configKey } from '@berth/api';
-import type { agentV1 } from '@berth/wire';
+import type { agentV1, serverV1 } from '@berth/wire';
 import type { ServerDuplexStream, status } from '@grpc/grpc-js';
 import { type AssignmentSource, NodeAssignment } from './node-assignment.ts';
 import { endWithStatus } from './rpc-caller.ts';
+import { SessionConditions } from './session-conditions.ts';
 import { type Message, SessionOutbox } from './session-outbox.ts';
 
 export type SessionCall = ServerDuplexStream<agentV1.AgentMessage, agentV1.ServerMessage>;
 
 export interface AgentSessionOptions {
   readonly call: SessionCall;
-  readonly nodeName: string;
-  /** Random per agent process. */
-  readonly processId: string;
+  readonly process: serverV1.AgentProcess;
+  /** See `Hello.is_duplicate`. */
+  readonly understandsRejection: boolean;
+  onConditionsChange(): void;
   /** See `Hello.opens_streams`. */
   readonly opensStreams: boolean;
   /** See `Hello.streams_logs`. */
@@ -41,6 +43,8 @@ export class AgentSession {
   readonly processId: string;
   readonly opensStreams: boolean;
   readonly streamsLogs: boolean;
+  readonly understandsRejection: boolean;
+  readonly conditions: SessionConditions;
   /** Version of the network table that the node's kernel has taken over; 0 before the first. */
   appliedNetworkVersion = 0;
   readonly #call: SessionCall;
@@ -50,20 +54,23 @@ export class AgentSession {
   readonly #ended = new AbortController();
   #sentNetworkVersion = -1;
   #reportedImpairment: string | undefined;
+  #messagesHeard = 0;
   #ageTicks = 0;
   #silentTicks = 0;
   #blockedTicks = 0;
 
   constructor(options: AgentSessionOptions) {
-    this.nodeName = options.nodeName;
-    this.processId = options.processId;
+    this.nodeName = options.process.nodeName;
+    this.processId = options.process.processId;
+    this.understandsRejection = options.understandsRejection;
+    this.conditions = new SessionConditions(options.onConditionsChange);
     this.opensStreams = options.opensStreams;
     this.streamsLogs = options.streamsLogs;
     this.#call = options.call;
     this.#options = options;
-    this.#assignment = new NodeAssignment(options.nodeName, options.cache);
+    this.#assignment = new NodeAssignment(this.nodeName, options.cache);
     this.#outbox = new SessionOutbox(options.call, (mark) => this.#render(mark));
-    const ended = (): void => this.#ended.abort(new Error(`the session of node ${options.nodeName} has ended`));
+    const ended = (): void => this.#ended.abort(new Error(`the session of node ${this.nodeName} has ended`));
     options.call.once('close', ended);
     options.call.once('cancelled', ended);
   }
@@ -71,6 +78,10 @@ export class AgentSession {
   /** Aborted when the session has ended, for whatever reason. */
   get ended(): AbortSignal {
     return this.#ended.signal;
+  }
+
+  get process(): serverV1.AgentProcess {
+    return { ...this.#options.process, messagesHeard: this.#messagesHeard };
   }
 
   /** Marks and messages that wait for the agent. */
@@ -141,6 +152,7 @@ export class AgentSession {
 
   /** A word from the agent: it lives. */
   heard(): void {
+    this.#messagesHeard += 1;
     this.#silentTicks = 0;
   }
 
@@ -149,6 +161,7 @@ export class AgentSession {
    * messages, and must not take its own silence for the agent's. Says why the session has to end, if it has to.
    */
   tick(limits: SilenceLimits): string | undefined {
+    this.conditions.tick();
     this.#ageTicks += 1;
     this.#silentTicks += 1;
     this.#blockedTicks = this.#outbox.isBlocked ? this.#blockedTicks + 1 : 0;

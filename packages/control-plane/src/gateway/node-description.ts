@@ -7,6 +7,8 @@ export interface NodeReport {
   readonly node: Node;
   /** Later status messages, laid over `node.status` field by field. */
   readonly status: NodeStatus;
+  /** Conditions that the server observes. One that is `False` is written only over an earlier one: a healthy node costs no write for them. */
+  readonly observed?: readonly NodeCondition[];
 }
 
 /** The Node object for a node that joins. Only what an agent may decide about is taken over. */
@@ -37,7 +39,12 @@ export function mergedNode<T extends Node>(current: T, report: NodeReport): T | 
 export function mergedNodeStatus<T extends Node>(current: T, report: NodeReport, wallTime: string): T | undefined {
   const { conditions: reported = [], ...fields } = { ...report.node.status, ...report.status };
   const wanted = reported.some((condition) => condition.type === 'Ready') ? reported : [...reported, agentReady];
-  const conditions = mergeConditions(current.status?.conditions ?? [], wanted, wallTime);
+  const stored = current.status?.conditions ?? [];
+  const observed = (report.observed ?? []).filter(
+    ({ status, type }) => status === 'True' || stored.some((condition) => condition.type === type),
+  );
+  const others = wanted.filter(({ type }) => !observed.some((condition) => condition.type === type));
+  const conditions = mergeConditions(stored, [...others, ...observed], wallTime);
   const status: NodeStatus = {
     ...current.status,
     ...fields,

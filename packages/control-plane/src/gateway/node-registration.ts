@@ -1,4 +1,12 @@
-import { ApiError, formatTime, type Node, type NodeStatus, resources, type Stored } from '@berth/api';
+import {
+  ApiError,
+  formatTime,
+  type Node,
+  type NodeCondition,
+  type NodeStatus,
+  resources,
+  type Stored,
+} from '@berth/api';
 import type { ObjectCache, Registry, WriteContext } from '@berth/registry';
 import type { World } from '@berth/world';
 import type { Logger } from 'pino';
@@ -16,6 +24,8 @@ export interface NodeRegistrationOptions {
   readonly context: WriteContext;
   /** The node as its agent describes itself in the hello. */
   readonly node: Node;
+  /** The conditions that this server observes. */
+  observed?(): readonly NodeCondition[];
   /** Aborted when the session ends: from then on another server may speak for this node. */
   readonly signal: AbortSignal;
 }
@@ -95,6 +105,6 @@ export class NodeRegistration {
   }
 
   #report(): NodeReport {
-    return { node: this.#options.node, status: this.#status };
+    return { node: this.#options.node, status: this.#status, observed: this.#options.observed?.() ?? [] };
   }
 }

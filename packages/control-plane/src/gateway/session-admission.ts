@@ -1,5 +1,5 @@
 import type { Node } from '@berth/api';
-import type { agentV1 } from '@berth/wire';
+import type { agentV1, serverV1 } from '@berth/wire';
 import type { World } from '@berth/world';
 import { status } from '@grpc/grpc-js';
 import { parseNode } from './agent-message.ts';
@@ -17,6 +17,7 @@ export interface Admitted {
   readonly nodeName: string;
   readonly hello: agentV1.Hello;
   readonly node: Node;
+  readonly process: serverV1.AgentProcess;
 }
 
 export interface AdmissionOptions {
@@ -26,6 +27,8 @@ export interface AdmissionOptions {
 }
 
 const protocolVersion = 1;
+/** It is passed on to other servers, together with those of all other nodes. */
+const processIdLengthMax = 64;
 
 /** Who calls, by its certificate alone, which the door has found good, and whether it may. The stream is paused afterwards: nothing is lost until somebody listens. */
 export async function admitAgent(call: SessionCall, options: AdmissionOptions): Promise<Admitted | Refused> {
@@ -46,10 +49,21 @@ export async function admitAgent(call: SessionCall, options: AdmissionOptions): 
       status.FAILED_PRECONDITION,
       `this server speaks version ${protocolVersion} of the agent protocol, the agent ${hello.protocolVersion}`,
     );
+  if (hello.processId.length > processIdLengthMax)
+    return refused(status.INVALID_ARGUMENT, `hello.process_id must have at most ${processIdLengthMax} characters`);
   const node = parseNode(hello.node);
   if (node === undefined) return refused(status.INVALID_ARGUMENT, 'hello.node must be a core/v1 Node as JSON');
   if (!options.cache.synced) return refused(status.UNAVAILABLE, 'this server is still reading its state');
-  return { kind: 'admitted', nodeName, hello, node };
+  const process = {
+    nodeName,
+    processId: hello.processId,
+    // By the clock of a server, because that of a cloned machine may be wrong.
+    startedAtMs: Math.max(0, options.world.clock.wallMs() - (hello.processAgeMs ?? 0)),
+    address: call.getPeer().replace(/:\d+$/, ''),
+    messagesHeard: 0,
+    rejected: false,
+  };
+  return { kind: 'admitted', nodeName, hello, node, process };
 }
 
 function firstMessage(

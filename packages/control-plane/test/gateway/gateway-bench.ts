@@ -4,6 +4,7 @@ import type { agentV1 } from '@berth/wire';
 import { realWorld } from '@berth/world';
 import { type Logger, pino } from 'pino';
 import { Registry as MetricsRegistry } from 'prom-client';
+import { peerQuestions } from '../../src/cluster/peer-questions.ts';
 import { RpcDoor } from '../../src/cluster/rpc-door.ts';
 import { openRpcListener, type RpcListener } from '../../src/cluster/rpc-listener.ts';
 import { ServerClients } from '../../src/cluster/server-clients.ts';
@@ -56,6 +57,8 @@ export interface GatewayBenchOptions {
   readonly servers?: () => readonly agentV1.ServerAddress[];
   /** Why this server belongs to no cluster any more. */
   readonly removal?: () => string | undefined;
+  /** Gateway addresses of the other servers. */
+  readonly others?: () => readonly string[];
   readonly impairment?: () => string | undefined;
 }
 
@@ -91,6 +94,10 @@ export async function openGatewayBench(options: GatewayBenchOptions = {}): Promi
     servers: options.servers ?? (() => [serverAddress('s1', '10.0.0.1')]),
     // Scripted agents send no heartbeats unless they are told to.
     limits: { silenceMs: 3_600_000, ...options.limits },
+    otherServers: () =>
+      (options.others?.() ?? []).map(
+        (gatewayAddress) => peerQuestions(clients, world, { name: '', gatewayAddress }).findRivals,
+      ),
     impairment: () => options.impairment?.(),
     ...(options.removal === undefined ? {} : { removal: options.removal }),
   });
@@ -111,7 +118,7 @@ export async function openGatewayBench(options: GatewayBenchOptions = {}): Promi
     servers: service,
     world,
   });
-  const clients = new ServerClients(grpcChannelCredentials(tls, ledger));
+  const clients: ServerClients = new ServerClients(grpcChannelCredentials(tls, ledger));
   const address = `127.0.0.1:${listener.port}`;
   const agents: ScriptedAgent[] = [];
   const identity = (nodeName: string): Promise<AgentIdentity> => nodeIdentity(authority, nodeName);

@@ -16,6 +16,8 @@ export type AgentWord = NonNullable<agentV1.AgentMessage['message']>;
 export type SessionEnd =
   | { readonly kind: 'lost'; readonly reason: string }
   | { readonly kind: 'refused'; readonly reason: string }
+  /** An older agent has the identity of this node. */
+  | { readonly kind: 'duplicate'; readonly reason: string }
   /** This node was removed from the cluster: no server will ever take this identity again. */
   | { readonly kind: 'removed'; readonly reason: string };
 
@@ -139,7 +141,10 @@ export class ServerSession {
         return;
       }
       this.#sequence += 1;
-      this.send({ $case: 'heartbeat', value: { sequence: this.#sequence } });
+      this.send({
+        $case: 'heartbeat',
+        value: { sequence: this.#sequence, wallMs: Math.max(0, Math.round(clock.wallMs())) },
+      });
     };
     this.#timers.push(timers.every(intervalMs, beat));
   }
@@ -191,5 +196,6 @@ const refusals: ReadonlySet<status> = new Set([
 
 function endOf({ code, details }: ServiceError): SessionEnd {
   if (code === status.UNAUTHENTICATED) return { kind: 'removed', reason: details };
+  if (code === status.ALREADY_EXISTS) return { kind: 'duplicate', reason: details };
   return { kind: refusals.has(code) ? 'refused' : 'lost', reason: `${status[code]}: ${details}` };
 }

@@ -99,7 +99,7 @@ export interface AgentMessage {
 
 export interface Hello {
   nodeName: string;
-  /** Random per agent process: a second session with the same name and another id ends the first. */
+  /** Random per agent process: a second session with the same name and another id ends the first, unless that is of an older process that still runs. */
   processId: string;
   protocolVersion: number;
   agentVersion: string;
@@ -117,12 +117,29 @@ export interface Hello {
    * True when the agent has a session with an impaired server and looks for a better one: a server that is impaired too answers UNAVAILABLE.
    * An agent that sets this field, to either value, understands `Impairment`. Other agents are sent `Goodbye` instead.
    */
-  hasSession?: boolean | undefined;
+  hasSession?:
+    | boolean
+    | undefined;
+  /** How long the agent process has run. Of two live processes with one identity, the younger is refused. */
+  processAgeMs?:
+    | number
+    | undefined;
+  /** This process has had a session before, so the server need not ask the others about duplicates before its welcome. */
+  wasWelcomed?:
+    | boolean
+    | undefined;
+  /**
+   * This process was refused as a duplicate. It is refused again, and asks only so that the node's condition `DuplicateAgent` stays true.
+   * An agent that sets this field, to either value, is refused with ALREADY_EXISTS, any other with FAILED_PRECONDITION.
+   */
+  isDuplicate?: boolean | undefined;
 }
 
 /** Sent every `heartbeat_interval_ms` of the welcome. Never goes through the log. */
 export interface Heartbeat {
   sequence: number;
+  /** The node's clock in milliseconds since the Unix epoch, for the condition `ClockSkew`. */
+  wallMs?: number | undefined;
 }
 
 export interface NodeStatus {
@@ -1205,6 +1222,9 @@ function createBaseHello(): Hello {
     opensStreams: undefined,
     streamsLogs: undefined,
     hasSession: undefined,
+    processAgeMs: undefined,
+    wasWelcomed: undefined,
+    isDuplicate: undefined,
   };
 }
 
@@ -1233,6 +1253,15 @@ export const Hello: MessageFns<Hello> = {
     }
     if (message.hasSession !== undefined) {
       writer.uint32(64).bool(message.hasSession);
+    }
+    if (message.processAgeMs !== undefined) {
+      writer.uint32(72).uint64(message.processAgeMs);
+    }
+    if (message.wasWelcomed !== undefined) {
+      writer.uint32(80).bool(message.wasWelcomed);
+    }
+    if (message.isDuplicate !== undefined) {
+      writer.uint32(88).bool(message.isDuplicate);
     }
     return writer;
   },
@@ -1314,6 +1343,30 @@ export const Hello: MessageFns<Hello> = {
             message.hasSession = reader.bool();
             continue;
           }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.processAgeMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.wasWelcomed = reader.bool();
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.isDuplicate = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1328,13 +1381,16 @@ export const Hello: MessageFns<Hello> = {
 };
 
 function createBaseHeartbeat(): Heartbeat {
-  return { sequence: 0 };
+  return { sequence: 0, wallMs: undefined };
 }
 
 export const Heartbeat: MessageFns<Heartbeat> = {
   encode(message: Heartbeat, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.sequence !== 0) {
       writer.uint32(8).uint64(message.sequence);
+    }
+    if (message.wallMs !== undefined) {
+      writer.uint32(16).uint64(message.wallMs);
     }
     return writer;
   },
@@ -1358,6 +1414,14 @@ export const Heartbeat: MessageFns<Heartbeat> = {
             }
 
             message.sequence = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.wallMs = longToNumber(reader.uint64());
             continue;
           }
         }

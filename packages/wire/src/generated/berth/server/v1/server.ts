@@ -50,6 +50,23 @@ export interface SessionReportAck {
   revision?: number | undefined;
 }
 
+export interface AgentProcesses {
+  processes: AgentProcess[];
+}
+
+export interface AgentProcess {
+  nodeName: string;
+  processId: string;
+  /** Milliseconds since the Unix epoch, by the clock of the server that it asked for a session. */
+  startedAtMs: number;
+  /** From where it connects. */
+  address: string;
+  /** In its session so far: a number that grows shows that the process is alive. */
+  messagesHeard: number;
+  /** It was refused as a duplicate: the server that has the node's session sets the condition `DuplicateAgent`. */
+  rejected: boolean;
+}
+
 export interface ReadClockRequest {
 }
 
@@ -297,6 +314,153 @@ export const SessionReportAck: MessageFns<SessionReportAck> = {
             }
 
             message.revision = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseAgentProcesses(): AgentProcesses {
+  return { processes: [] };
+}
+
+export const AgentProcesses: MessageFns<AgentProcesses> = {
+  encode(message: AgentProcesses, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.processes) {
+      AgentProcess.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AgentProcesses {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAgentProcesses();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.processes.push(AgentProcess.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseAgentProcess(): AgentProcess {
+  return { nodeName: "", processId: "", startedAtMs: 0, address: "", messagesHeard: 0, rejected: false };
+}
+
+export const AgentProcess: MessageFns<AgentProcess> = {
+  encode(message: AgentProcess, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.nodeName !== "") {
+      writer.uint32(10).string(message.nodeName);
+    }
+    if (message.processId !== "") {
+      writer.uint32(18).string(message.processId);
+    }
+    if (message.startedAtMs !== 0) {
+      writer.uint32(24).uint64(message.startedAtMs);
+    }
+    if (message.address !== "") {
+      writer.uint32(34).string(message.address);
+    }
+    if (message.messagesHeard !== 0) {
+      writer.uint32(40).uint64(message.messagesHeard);
+    }
+    if (message.rejected !== false) {
+      writer.uint32(48).bool(message.rejected);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AgentProcess {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAgentProcess();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.nodeName = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.processId = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.startedAtMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.messagesHeard = longToNumber(reader.uint64());
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.rejected = reader.bool();
             continue;
           }
         }
@@ -970,6 +1134,19 @@ export const ServerServiceService = {
     responseSerialize: (value: RelayFrame): Buffer => Buffer.from(RelayFrame.encode(value).finish()),
     responseDeserialize: (value: Buffer): RelayFrame => RelayFrame.decode(value),
   },
+  /**
+   * Any server to all others, before it welcomes a new agent process and every 5 s for all its sessions. The answer lists the other processes that
+   * have a session here for the same nodes. A server of an earlier version answers UNIMPLEMENTED.
+   */
+  findRivals: {
+    path: "/berth.server.v1.ServerService/FindRivals" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AgentProcesses): Buffer => Buffer.from(AgentProcesses.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AgentProcesses => AgentProcesses.decode(value),
+    responseSerialize: (value: AgentProcesses): Buffer => Buffer.from(AgentProcesses.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AgentProcesses => AgentProcesses.decode(value),
+  },
   /** Any server to all others, every 2 s. A server of an earlier version answers UNIMPLEMENTED. */
   readClock: {
     path: "/berth.server.v1.ServerService/ReadClock" as const,
@@ -1039,6 +1216,11 @@ export interface ServerServiceServer extends UntypedServiceImplementation {
   reportSessions: handleBidiStreamingCall<SessionReport, SessionReportAck>;
   /** Any server to the one that holds an agent's session: run this request on the node and stream the result. */
   relayTunnel: handleBidiStreamingCall<RelayFrame, RelayFrame>;
+  /**
+   * Any server to all others, before it welcomes a new agent process and every 5 s for all its sessions. The answer lists the other processes that
+   * have a session here for the same nodes. A server of an earlier version answers UNIMPLEMENTED.
+   */
+  findRivals: handleUnaryCall<AgentProcesses, AgentProcesses>;
   /** Any server to all others, every 2 s. A server of an earlier version answers UNIMPLEMENTED. */
   readClock: handleUnaryCall<ReadClockRequest, ClockReading>;
   /** Where a node's session is, as far as this server knows. */
@@ -1075,6 +1257,25 @@ export interface ServerServiceClient extends Client {
   relayTunnel(): ClientDuplexStream<RelayFrame, RelayFrame>;
   relayTunnel(options: Partial<CallOptions>): ClientDuplexStream<RelayFrame, RelayFrame>;
   relayTunnel(metadata: Metadata, options?: Partial<CallOptions>): ClientDuplexStream<RelayFrame, RelayFrame>;
+  /**
+   * Any server to all others, before it welcomes a new agent process and every 5 s for all its sessions. The answer lists the other processes that
+   * have a session here for the same nodes. A server of an earlier version answers UNIMPLEMENTED.
+   */
+  findRivals(
+    request: AgentProcesses,
+    callback: (error: ServiceError | null, response: AgentProcesses) => void,
+  ): ClientUnaryCall;
+  findRivals(
+    request: AgentProcesses,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AgentProcesses) => void,
+  ): ClientUnaryCall;
+  findRivals(
+    request: AgentProcesses,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AgentProcesses) => void,
+  ): ClientUnaryCall;
   /** Any server to all others, every 2 s. A server of an earlier version answers UNIMPLEMENTED. */
   readClock(
     request: ReadClockRequest,

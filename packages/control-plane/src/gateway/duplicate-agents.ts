@@ -1,0 +1,124 @@
+import type { serverV1 } from '@berth/wire';
+import type { World } from '@berth/world';
+import { status } from '@grpc/grpc-js';
+import type { Logger } from 'pino';
+import type { AgentSession } from './agent-session.ts';
+import type { Refused } from './session-admission.ts';
+
+export type AgentProcess = serverV1.AgentProcess;
+
+/** Asks one server for the other processes that it has sessions with for the same nodes. A server that does not answer has none. */
+export type RivalSource = (processes: readonly AgentProcess[]) => Promise<readonly AgentProcess[]>;
+
+export interface DuplicateAgentsOptions {
+  readonly world: World;
+  readonly log: Logger;
+  /** Of this server, by node name. */
+  readonly sessions: ReadonlyMap<string, AgentSession>;
+  otherServers(): readonly RivalSource[];
+}
+
+/** What the hello of an agent says about its past; see `Hello`. Absent from agents of earlier versions. */
+interface AgentPast {
+  readonly wasWelcomed?: boolean | undefined;
+  readonly isDuplicate?: boolean | undefined;
+}
+
+const sweepEveryMs = 5_000;
+/** Longer than the interval between heartbeats. */
+const observeMs = 500;
+
+/**
+ * Finds two live agent processes with the identity of one node, as on a cloned machine, and rejects the younger. The session of a dead process may linger,
+ * so a rival counts only after it has sent messages in two intervals in a row.
+ */
+export class DuplicateAgents implements Disposable {
+  readonly #options: DuplicateAgentsOptions;
+  readonly #closing = new AbortController();
+  readonly #sweeping: Disposable;
+
+  constructor(options: DuplicateAgentsOptions) {
+    this.#options = options;
+    this.#sweeping = options.world.timers.every(sweepEveryMs, () => void this.#sweep());
+  }
+
+  /** Answers a `RivalSource`. A rejected process sets the condition of its node. */
+  rivalsOf(processes: readonly AgentProcess[]): readonly AgentProcess[] {
+    return processes.flatMap(({ address, nodeName, processId, rejected }) => {
+      const session = this.#options.sessions.get(nodeName);
+      if (session === undefined || session.processId === processId) return [];
+      if (rejected) session.conditions.noteDuplicate(address);
+      return [session.process];
+    });
+  }
+
+  /**
+   * Resolves to the refusal of a process that asks for a session, if there is one. A process that only changes servers does not wait for the other servers:
+   * the sweep finds its rivals there.
+   */
+  async refusalOf(process: AgentProcess, past: AgentPast): Promise<Refused | undefined> {
+    if (past.isDuplicate === true) return this.#reject(process, undefined, true);
+    const sources = [this.#here, ...(past.wasWelcomed === true ? [] : this.#options.otherServers())];
+    const [rival] = (await Promise.all(sources.map((source) => this.#liveElders(source, [process])))).flat();
+    return rival === undefined ? undefined : this.#reject(process, rival, past.isDuplicate !== undefined);
+  }
+
+  [Symbol.dispose](): void {
+    this.#sweeping[Symbol.dispose]();
+    this.#closing.abort();
+  }
+
+  readonly #here: RivalSource = async (processes) => this.rivalsOf(processes);
+
+  /** Each server ends only its own sessions. */
+  async #sweep(): Promise<void> {
+    const sessions = new Map(this.#options.sessions);
+    if (sessions.size === 0) return;
+    const processes = [...sessions.values()].map(({ process }) => process);
+    const found = await Promise.all(this.#options.otherServers().map((source) => this.#liveElders(source, processes)));
+    for (const rival of found.flat()) {
+      const session = sessions.get(rival.nodeName);
+      if (session === undefined || session.ended.aborted) continue;
+      const { code, message } = this.#reject(session.process, rival, session.understandsRejection);
+      this.#options.log.warn({ node: rival.nodeName }, `agent refused: ${message}`);
+      session.end(code, message);
+    }
+  }
+
+  /** The rivals at one server that are older than the given process of their node, and alive. */
+  async #liveElders(source: RivalSource, processes: readonly AgentProcess[]): Promise<readonly AgentProcess[]> {
+    const { signal } = this.#closing;
+    const own = new Map(processes.map((process) => [process.nodeName, process]));
+    let rivals = (await source(processes)).filter((rival) => isOlder(rival, own.get(rival.nodeName)));
+    for (let interval = 0; interval < 2 && rivals.length > 0; interval++) {
+      await this.#options.world.timers.sleep(observeMs, signal).catch(() => undefined);
+      if (signal.aborted) return [];
+      const before = new Map(rivals.map((rival) => [rival.nodeName, rival]));
+      const now = await source(processes.filter(({ nodeName }) => before.has(nodeName)));
+      rivals = now.filter(({ messagesHeard, nodeName, processId }) => {
+        const earlier = before.get(nodeName);
+        return processId === earlier?.processId && messagesHeard > earlier.messagesHeard;
+      });
+    }
+    return rivals;
+  }
+
+  /** Tells every server, because the one with the surviving session writes the condition. */
+  #reject(process: AgentProcess, rival: AgentProcess | undefined, understandsRejection: boolean): Refused {
+    for (const source of [this.#here, ...this.#options.otherServers()]) void source([{ ...process, rejected: true }]);
+    const where = rival === undefined ? '' : ` at ${rival.address}`;
+    return {
+      kind: 'refused',
+      code: understandsRejection ? status.ALREADY_EXISTS : status.FAILED_PRECONDITION,
+      message:
+        `an older agent${where} has the identity of node ${process.nodeName}. If this machine is a copy, stop its agent, empty its data directory ` +
+        'and join with another name. If the other machine is the copy, stop the agent there and restart this one',
+    };
+  }
+}
+
+/** Both servers compare the same two records, so they never both give way. */
+function isOlder(a: AgentProcess, b: AgentProcess | undefined): boolean {
+  if (b === undefined) return false;
+  return a.startedAtMs === b.startedAtMs ? a.processId < b.processId : a.startedAtMs < b.startedAtMs;
+}
