@@ -2,7 +2,8 @@ import { realWorld, type World } from '@berth/world';
 import type { AgentOptions } from './agent-options.ts';
 import { messageOf } from './engine/engine-error.ts';
 import { keepCertificateFresh, renew } from './identity/certificate-renewal.ts';
-import { findIdentity, removalWith } from './identity/find-identity.ts';
+import { lockDataDirectory } from './identity/directory-lock.ts';
+import { findIdentity, loadOwnIdentity, removalWith } from './identity/find-identity.ts';
 import { IdentityFiles, type KnownServer, type NodeIdentity } from './identity/node-identity.ts';
 import type { Log } from './logging/log.ts';
 import { processLog } from './logging/process-log.ts';
@@ -45,6 +46,9 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   starting.defer(() => stop.abort());
 
   const files = new IdentityFiles(options.dataDir);
+  // A directory of another node is the more exact complaint, also while that node's agent runs.
+  await loadOwnIdentity(options, files);
+  starting.use(await lockDataDirectory(options.dataDir));
   const member: Member = { current: await findIdentity(options, { files, world, log, signal: stop.signal }) };
   const servers = starting.use(await ServerBook.open(files, member.current.servers, log));
   const machine = await openMachine(options, world, log, stop.signal);
@@ -195,7 +199,7 @@ function keepIdentity(options: AgentOptions, { member, files, servers, world, lo
     const { current, former } = servers.list;
     return [...[...current, ...former].map(({ apiAddress }) => `https://${apiAddress}`), ...options.servers];
   };
-  const keeping = keepCertificateFresh({ ...means, servers: known });
+  const keeping = keepCertificateFresh({ ...means, servers: known, token: options.token });
   const ask = (urls: readonly string[]) => renew(means, urls);
   const search = new ServerSearch({ urls: options.servers, book: servers, ask, world, log });
   return {

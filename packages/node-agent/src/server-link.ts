@@ -95,6 +95,7 @@ export function openServerLink(options: ServerLinkOptions): ServerLink {
       assignment.end();
       onRemoved();
     },
+    onDuplicate: () => void assignment.giveWay(),
     hello: () => ({
       nodeName: facts.name,
       processId,
@@ -123,7 +124,7 @@ export function openServerLink(options: ServerLinkOptions): ServerLink {
     get connected() {
       return session.connected;
     },
-    notReady: () => (session.connected ? [] : ['no server can be reached']),
+    notReady: () => (session.connected ? [] : [session.rejection ?? 'no server can be reached']),
     issueToken: (request) => session.issueToken(request),
     requestCertificate: (proof) => session.requestCertificate(proof),
     issueServingCertificate: (request) => session.issueServingCertificate(request),

@@ -13,6 +13,7 @@ import {
   renewalTimeMs,
 } from '../src/identity/certificate-renewal.ts';
 import { certificateRequest, newPrivateKey } from '../src/identity/certificate-request.ts';
+import { lockDataDirectory } from '../src/identity/directory-lock.ts';
 import { findIdentity, removalWith } from '../src/identity/find-identity.ts';
 import { joinCluster } from '../src/identity/join-cluster.ts';
 import { IdentityFiles } from '../src/identity/node-identity.ts';
@@ -249,4 +250,14 @@ test('a damaged identity is named; a damaged joining key or removal record does 
     writeFileSync(join(folder, 'identity', name), name === 'identity.json' ? '{}' : '');
   await expect(files.load()).rejects.toThrow(`${folder}/identity/identity.json is damaged`);
   expect([await files.loadJoiningKey(), await files.loadRemoval()]).toEqual([undefined, {}]);
+});
+
+test('only one agent at a time has a data directory', async () => {
+  {
+    using _first = await lockDataDirectory(folder);
+    await expect(lockDataDirectory(folder)).rejects.toThrow(
+      `another agent is running with the data directory ${folder}`,
+    );
+  }
+  using _second = await lockDataDirectory(folder);
 });

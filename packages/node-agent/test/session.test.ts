@@ -36,6 +36,7 @@ async function keeperFor(authority: TestAuthority, joinedAt: readonly ScriptedSe
     },
     onAuthorities: () => undefined,
     onRemoved: (reason) => removals.push(reason),
+    onDuplicate: () => removals.push('duplicate'),
   });
   return { keeper, heard, welcomes, removals, reports, servers, unreachable: () => unreachable };
 }
@@ -232,6 +233,25 @@ test('a node that is removed hears so once, whether it is in a session then or c
   const { refused } = server;
   await server.until('the agent has come back twice', () => server.refused >= refused + 2);
   expect(removals).toEqual([sentence]);
+});
+
+test('an agent that was refused as a duplicate gives way once, and uses no later session', async () => {
+  const authority = new TestAuthority();
+  await using server = await ScriptedServer.open(authority);
+  const impatient: World = {
+    ...realWorld,
+    timers: { ...realWorld.timers, sleep: (_ms, signal) => realWorld.timers.sleep(1, signal) },
+  };
+  const { keeper, removals, welcomes } = await keeperFor(authority, [server], patient(impatient));
+  await using _keeper = keeper;
+  await server.until('it has a session', () => server.heartbeats > 0);
+  server.refuseAll({ code: rpcStatus.ALREADY_EXISTS, details: 'an older agent has the identity of node n1' });
+  await server.until('the agent has come back', () => server.refused >= 3);
+  server.refuseAll(undefined);
+  await server.until('it was welcomed twice more', () => server.hellos.length >= 3);
+  expect(server.hellos.at(-1)).toMatchObject({ isDuplicate: true, wasWelcomed: true });
+  expect([removals, welcomes]).toEqual([['duplicate'], ['s1']]);
+  expect(keeper.rejection).toBe('an older agent has the identity of node n1');
 });
 
 test('a server that joins while a session runs is the next one when the first dies', async () => {

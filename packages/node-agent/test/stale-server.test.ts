@@ -111,3 +111,19 @@ test('beside a server without a quorum, a restarted agent runs the pods of its c
   await hear(synced);
   expect(node.gone).toEqual(['u1']);
 });
+
+test('a duplicate agent stops the pods that it has started', async () => {
+  assignment.begin();
+  await hear(pod, synced);
+  await assignment.giveWay();
+  await hear();
+  expect(node.gone).toEqual(['u1']);
+});
+
+test('a duplicate agent that has started nothing leaves the containers of its engine alone', async () => {
+  node.keeper.assign(aPod());
+  await hear();
+  await assignment.giveWay();
+  await hear();
+  expect(node.gone).toEqual([]);
+});

@@ -12,10 +12,7 @@ export async function findIdentity(
   means: Pick<JoinOptions, 'files' | 'world' | 'log' | 'signal'>,
 ): Promise<NodeIdentity> {
   const { files } = means;
-  const known = await files.load();
-  if (known !== undefined && known.nodeName !== nodeName) {
-    throw new Error(`the data directory ${dataDir} belongs to node ${known.nodeName}, not to ${nodeName}`);
-  }
+  const known = await loadOwnIdentity({ name: nodeName, dataDir }, files);
   const removal = await files.loadRemoval();
   const joinsAnew = removal !== undefined && token !== undefined && removal.token !== parseJoinToken(token)?.id;
   if (known !== undefined && !joinsAnew) return known;
@@ -26,6 +23,17 @@ export async function findIdentity(
   }
   const former = known?.servers.map(({ apiAddress }) => `https://${apiAddress}`) ?? [];
   return await joinCluster({ nodeName, servers: servers.length > 0 ? servers : former, token, ...means });
+}
+
+/** Undefined when the node has not joined yet. Rejects when the data directory belongs to another node. */
+export async function loadOwnIdentity(
+  { name, dataDir }: Pick<AgentOptions, 'name' | 'dataDir'>,
+  files: JoinOptions['files'],
+): Promise<NodeIdentity | undefined> {
+  const known = await files.load();
+  if (known !== undefined && known.nodeName !== name)
+    throw new Error(`the data directory ${dataDir} belongs to node ${known.nodeName}, not to ${name}`);
+  return known;
 }
 
 /** What is written down when the node is removed while its agent runs with this token. */

@@ -55,6 +55,16 @@ export class NodeAssignment {
     this.take({ $case: 'synced', value: { revision: 0 } });
   }
 
+  /**
+   * Another agent has the identity of this node: the pods that this one has started must end. One that has started none touches nothing, because
+   * it may share the container engine with the other.
+   */
+  async giveWay(): Promise<void> {
+    const hasStartedPods = this.#wasSynced;
+    this.#wasSynced = true;
+    if (hasStartedPods || (await this.#options.checkpoint.load('pods')).length > 0) this.end();
+  }
+
   take(word: ServerWord): void {
     if (this.#held !== undefined && word.$case !== 'synced') {
       this.#held.push(word);

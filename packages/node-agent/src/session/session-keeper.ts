@@ -55,6 +55,8 @@ export interface SessionKeeperOptions {
   readonly onAuthorities: (authorities: string) => void;
   /** This node was removed from the cluster: nothing of it may go on. Once, until a server takes it again. */
   readonly onRemoved: (reason: string) => void;
+  /** An older agent has the identity of this node. Called once: this process never gets a session again. */
+  readonly onDuplicate?: () => void;
 }
 
 /**
@@ -75,10 +77,16 @@ export class SessionKeeper implements AsyncDisposable {
   #restMs = 0;
   #shortSessions = 0;
   #isRemoved = false;
+  #wasWelcomed = false;
+  #rejection: string | undefined;
+  /** Addresses of servers whose certificate was reported as outside its dates. */
+  readonly #outOfDate = new Set<string>();
+  readonly #startedMs: number;
 
   constructor(options: SessionKeeperOptions) {
     this.#options = options;
     const { servers, world } = options;
+    this.#startedMs = world.clock.monotonicMs();
     const start = world.random.integer(Math.max(1, servers.list.current.length));
     this.#rotation = new ServerRotation(() => servers.list, start);
     this.#running = this.#run();
@@ -94,6 +102,11 @@ export class SessionKeeper implements AsyncDisposable {
 
   get connected(): boolean {
     return this.#current !== undefined;
+  }
+
+  /** Why the servers have rejected this process as a duplicate; undefined when they have not. */
+  get rejection(): string | undefined {
+    return this.#rejection;
   }
 
   /** Address of the server that holds our session. */
@@ -193,6 +206,8 @@ export class SessionKeeper implements AsyncDisposable {
     log.debug({ server: address, reason: end.reason }, 'no session with this server');
     if (end.kind === 'refused') log.error({ server: address, reason: end.reason }, 'the server refuses this node');
     if (end.kind === 'removed') this.#removed(end.reason);
+    if (end.kind === 'duplicate') this.#rejected(end.reason);
+    if (address !== undefined) this.#reportDates(address, end.reason);
     if (end.kind !== 'lost') this.#restMs = refusedPauseMs;
     if (!this.#rotation.roundEnded) return false;
     if (impaired === undefined || this.#rotation.rounds > impairedRoundsMax) onUnreachable();
@@ -205,7 +220,13 @@ export class SessionKeeper implements AsyncDisposable {
     const session = new ServerSession({
       address,
       identity: identity(),
-      hello: { ...hello(), hasSession },
+      hello: {
+        ...hello(),
+        hasSession,
+        processAgeMs: Math.round(world.clock.monotonicMs() - this.#startedMs),
+        wasWelcomed: this.#wasWelcomed,
+        isDuplicate: this.#rejection !== undefined,
+      },
       connectMs: Math.min(connectMsMin * 2 ** (this.#rotation.rounds - 1), connectMsMax),
       world,
       onWelcome: (welcome, from) => this.#begin(welcome, from),
@@ -222,6 +243,23 @@ export class SessionKeeper implements AsyncDisposable {
     );
   }
 
+  /** With a clock that is far off, no session comes about in which a server could measure it. */
+  #reportDates(server: string, reason: string): void {
+    if (!/certificate (has expired|is not yet valid)/.test(reason) || this.#outOfDate.has(server)) return;
+    this.#outOfDate.add(server);
+    this.#options.log.error(
+      { server, reason },
+      'a certificate is not valid at this time: check the clocks of this node and of the server',
+    );
+  }
+
+  #rejected(reason: string): void {
+    if (this.#rejection !== undefined) return;
+    this.#rejection = reason;
+    this.#options.log.error({}, reason);
+    this.#options.onDuplicate?.();
+  }
+
   #removed(reason: string): void {
     if (this.#isRemoved) return;
     this.#isRemoved = true;
@@ -230,8 +268,16 @@ export class SessionKeeper implements AsyncDisposable {
   }
 
   #begin(welcome: agentV1.Welcome, session: ServerSession): void {
+    // A server of an earlier version does not know that this process was rejected.
+    if (this.#rejection !== undefined) {
+      this.#restMs = refusedPauseMs;
+      session.close();
+      return;
+    }
     const { log, onWelcome, reports, world } = this.#options;
     this.#isRemoved = false;
+    this.#wasWelcomed = true;
+    this.#outOfDate.clear();
     this.#opening = undefined;
     this.#current?.session.close();
     const current: CurrentSession = { session, sinceMs: world.clock.monotonicMs(), state: 'healthy' };
@@ -279,6 +325,7 @@ export class SessionKeeper implements AsyncDisposable {
     this.#shortSessions = world.clock.monotonicMs() - current.sinceMs < shortMs ? this.#shortSessions + 1 : 0;
     if (this.#shortSessions > 1) this.#restMs = Math.min(pauseMsMin * 2 ** (this.#shortSessions - 2), pauseMsMax);
     if (kind === 'removed') this.#removed(reason);
+    if (kind === 'duplicate') this.#rejected(reason);
     if (kind !== 'lost') this.#restMs = refusedPauseMs;
     this.#changed();
   }

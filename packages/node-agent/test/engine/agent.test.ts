@@ -77,6 +77,7 @@ test('a node that has not joined says how to', async () => {
   await expect(startAgent({ ...node.options(), name: 'other' })).rejects.toThrow(
     `belongs to node ${node.name}, not to other`,
   );
+  await expect(startAgent(node.options())).rejects.toThrow('another agent is running with the data directory');
 });
 
 test('an image is removed with all its names, and keeps them all while anybody has a container of it', async () => {
