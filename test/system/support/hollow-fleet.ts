@@ -63,7 +63,12 @@ export async function openHollowFleet(plan: FleetPlan): Promise<HollowFleet> {
     if (code >= 300) throw new Error(`${request.method ?? 'GET'} ${request.path}: ${code} ${JSON.stringify(body)}`);
     return body as T;
   };
-  await Promise.all(hollowNodes(plan).map((node) => ask({ method: 'POST', path: '/api/v1/nodes', body: node })));
+  const waiting = [...hollowNodes(plan)].reverse();
+  const register = async (): Promise<void> => {
+    for (let node = waiting.pop(); node !== undefined; node = waiting.pop())
+      await ask({ method: 'POST', path: '/api/v1/nodes', body: node });
+  };
+  await Promise.all(Array.from({ length: 32 }, register));
   const leaving = new AbortController();
   const hollow = playAgents(client, ask, leaving.signal);
   opening.defer(async () => {

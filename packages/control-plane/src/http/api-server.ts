@@ -40,6 +40,8 @@ export interface ApiServer extends AsyncDisposable {
 const closingGraceMs = 2_000;
 /** Connections that are open still after so long are cut. */
 const closingLimitMs = closingGraceMs + 500;
+/** Connections that wait to be accepted; the kernel caps it at `somaxconn`. Node's default of 511 resets clients that connect in a burst. */
+const listenBacklog = 65_535;
 
 /** The HTTPS edge: every route of the API on one listener. */
 export async function createApiServer(options: ApiServerOptions): Promise<ApiServer> {
@@ -106,7 +108,7 @@ export async function createApiServer(options: ApiServerOptions): Promise<ApiSer
   return {
     app,
     async listen(host, port) {
-      await app.listen({ host, port });
+      await app.listen({ host, port, backlog: listenBacklog });
       const { address, port: bound } = app.server.address() as AddressInfo;
       return { host: address, port: bound };
     },
