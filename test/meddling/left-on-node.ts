@@ -41,6 +41,16 @@ export async function leftOnNode(
 /** Addresses of pods that are gone, in the targets of services. */
 function strangers(rules: readonly string[], podPrefix: string, pods: readonly Pod[]): readonly string[] {
   const alive = new Set(pods.filter(isActive).map(({ status }) => status?.podIP));
-  const named = rules.filter((line) => line.includes('dnat')).flatMap((line) => line.match(address) ?? []);
+  // The targets of the kube-dns Service are the nodes' DNS servers, at the first address of each pod network.
+  const isNodeDns = (target: string, line: string): boolean => target.endsWith('.1') && line.endsWith(':53');
+  const named = rules
+    .filter((line) => line.includes('dnat'))
+    .flatMap(
+      (line) =>
+        line
+          .slice(line.indexOf('dnat'))
+          .match(address)
+          ?.filter((target) => !isNodeDns(target, line)) ?? [],
+    );
   return [...new Set(named)].filter((found) => found.startsWith(podPrefix) && !alive.has(found));
 }
