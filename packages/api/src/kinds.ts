@@ -4,8 +4,8 @@ import { compareVersions } from './kind/version-order.ts';
 import * as resources from './resources.ts';
 
 /**
- * Every built-in kind: the core group first, the others by name, as clients look a short name up; within a group by name, of several versions the
- * preferred one first.
+ * All built-in kinds, in the order in which clients resolve short names: the core group first, then the other groups by
+ * name. Within a group, kinds are sorted by name, with the preferred version first.
  */
 export const kinds: readonly Kind[] = Object.values<Kind>(resources).toSorted(
   (left, right) =>
@@ -18,7 +18,7 @@ function compareText(left: string, right: string): number {
   return left === right ? 0 : left < right ? -1 : 1;
 }
 
-/** The first that has a name keeps it. */
+/** If several kinds have the same name, the first one wins. */
 const byResource: ReadonlyMap<string, Kind> = new Map(kinds.toReversed().map((kind) => [kind.resource, kind]));
 const byTypeName: ReadonlyMap<string, Kind> = new Map(kinds.map((kind) => [`${kind.apiVersion} ${kind.kind}`, kind]));
 const byPath: ReadonlyMap<string, Kind> = new Map(kinds.map((kind) => [`${kind.apiVersion} ${kind.plural}`, kind]));
@@ -31,17 +31,17 @@ export function kindOfResource(resource: string): Kind | undefined {
   return byResource.get(resource);
 }
 
-/** By the words that an object says of itself: `apps/v1` and `Deployment`. */
+/** Looks up a kind by an object's `apiVersion` and `kind`: `apps/v1` and `Deployment`. */
 export function kindOfObject(apiVersion: string, kind: string): Kind | undefined {
   return byTypeName.get(`${apiVersion} ${kind}`);
 }
 
-/** By the words of a URL: `apps/v1` and `deployments`. */
+/** Looks up a kind by the parts of a URL: `apps/v1` and `deployments`. */
 export function kindOfPath(apiVersion: string, plural: string): Kind | undefined {
   return byPath.get(`${apiVersion} ${plural}`);
 }
 
-/** By whatever a person types: `deploy`, `deployment`, `deployments`, `deployments.apps`, `Deployment`. */
+/** Looks up a kind by any name that a user can type: `deploy`, `deployment`, `deployments.apps`, `Deployment`. */
 export function kindOfName(name: string): Kind | undefined {
   return byAnyName.get(name.toLowerCase());
 }

@@ -1,6 +1,6 @@
 /**
- * Every built-in kind under the plural name of its resource. Adding a kind is adding its file and a line here: API, discovery,
- * OpenAPI, object cache, garbage collector and `berth` follow.
+ * All built-in kinds, by plural resource name. To add a kind, add its file and a line here: the API, discovery,
+ * OpenAPI, the object cache, the garbage collector and `berth` pick it up.
  */
 
 export { mutatingAdmissionPolicy as mutatingAdmissionPolicies } from './admissionregistration/v1/mutating-admission-policy.ts';

@@ -10,16 +10,16 @@ export interface GroupVersionResource {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** One request for a change, as webhooks and policies see it. */
+/** A write request, as admission webhooks and policies see it. */
 export interface AdmissionAttributes {
   readonly operation: AdmissionOperation;
   readonly resource: GroupVersionResource;
   /** Empty for the object itself. */
   readonly subresource: string;
-  /** Of the objects: that of the resource, or of what the sub-resource takes. */
+  /** The kind of `object` and `oldObject`. A subresource can have a different kind than its resource. */
   readonly kind: GroupVersionKind;
   readonly name: string;
-  /** Absent for objects of the cluster. */
+  /** Absent for cluster-scoped objects. */
   readonly namespace?: string;
   readonly object: Fields | null;
   readonly oldObject: Fields | null;
@@ -38,7 +38,10 @@ const optionKinds: Partial<Record<AdmissionOperation, string>> = {
   UPDATE: 'UpdateOptions',
 };
 
-/** The `request` of an AdmissionReview, and of expressions. `asked` is what the client used, where another version is shown. */
+/**
+ * Builds the `request` of an AdmissionReview and of CEL expressions. `asked` is the client's original request if
+ * `attributes` were converted to another version.
+ */
 export function admissionRequest(attributes: AdmissionAttributes, asked: AdmissionAttributes = attributes): Fields {
   const { dryRun, kind, name, namespace, operation, resource, subresource, user } = attributes;
   const options = optionKinds[operation];

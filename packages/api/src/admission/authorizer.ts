@@ -3,12 +3,12 @@ import { method, type Overload, opaque, text } from '../cel/functions/declaratio
 import { OpaqueValue } from '../cel/value/cel-value.ts';
 import type { Access } from '../rbac/access.ts';
 
-/** Says whether the one who asks may do something. */
+/** Decides whether the requesting user, or the service account `account`, is authorized for an action. */
 export type Authority = (access: Access, account?: string) => { readonly allowed: boolean; readonly reason?: string };
 
 const family = 'kubernetes.authorization.';
 
-/** What expressions ask about rights with: `authorizer.group('apps').resource('deployments').check('create').allowed()`. */
+/** The CEL variable `authorizer`: `authorizer.group('apps').resource('deployments').check('create').allowed()`. */
 export class Authorizer extends OpaqueValue {
   readonly type: string = `${family}Authorizer`;
   readonly identity: string;
@@ -21,7 +21,7 @@ export class Authorizer extends OpaqueValue {
   }
 }
 
-/** What is asked about is told by one text. */
+/** An authorization check whose target is identified by a single string. */
 abstract class NamedCheck extends OpaqueValue {
   readonly identity: string;
   readonly authority: Authority;
@@ -49,7 +49,7 @@ class GroupCheck extends NamedCheck {
   readonly type = `${family}GroupCheck`;
 }
 
-/** Also what `authorizer.requestResource` is. */
+/** Also the type of `authorizer.requestResource`. */
 export class ResourceCheck extends OpaqueValue {
   readonly type: string = `${family}ResourceCheck`;
   readonly about: CheckedResource;
@@ -113,7 +113,7 @@ export const authorizerFunctions: readonly Overload[] = [
   method('subresource', [resource, text], resource.type, (check, subresource) => check.with({ subresource })),
   method('namespace', [resource, text], resource.type, (check, namespace) => check.with({ namespace })),
   method('name', [resource, text], resource.type, (check, name) => check.with({ name })),
-  // Rights do not depend on selectors here.
+  // Berth's authorization does not depend on selectors.
   method('fieldSelector', [resource, text], resource.type, (check) => check),
   method('labelSelector', [resource, text], resource.type, (check) => check),
   method(

@@ -5,10 +5,10 @@ import type { FaultList } from '../errors/fault-list.ts';
 import { checkQualifiedName } from '../text/name-format.ts';
 import { compileAdmissionExpression, conditionVariables, policyVariables } from './expression-types.ts';
 
-/** How many conditions one webhook or policy may have. */
+/** The maximum number of match conditions of a webhook or policy. */
 const matchConditionsMax = 64;
 
-/** Conditions for being asked. Those of policies may look at their settings and the namespace, too. */
+/** Validates match conditions. Those of policies can also use `params` and `namespaceObject`. */
 export function checkMatchConditions(
   conditions: readonly MatchCondition[],
   faults: FaultList,
@@ -29,7 +29,7 @@ export function checkMatchConditions(
     );
 }
 
-/** Refuses an expression that does not compile or gives something else; answers what it gives. */
+/** Validates that an expression compiles and has one of the expected types. Returns its type. */
 export function checkExpressionField(
   field: string,
   expression: string,

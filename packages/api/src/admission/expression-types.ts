@@ -64,7 +64,7 @@ const namespaceType = objectType('Namespace', {
   status: objectType('NamespaceStatus', { phase: stringType }),
 });
 
-/** What conditions of webhooks may name. */
+/** The CEL variables available to the match conditions of webhooks. */
 export const conditionVariables: Readonly<Record<string, CelType>> = {
   object: dynType,
   oldObject: dynType,
@@ -73,19 +73,19 @@ export const conditionVariables: Readonly<Record<string, CelType>> = {
   'authorizer.requestResource': resourceCheckType,
 };
 
-/** What policies may name besides `params` and `variables`. */
+/** The CEL variables available to policies, besides `params` and `variables`. */
 export const policyVariables: Readonly<Record<string, CelType>> = {
   ...conditionVariables,
   namespaceObject: namespaceType,
 };
 
-/** Keys with a slash or a tilde in them, as the paths of JSON patches write them. */
+/** Escapes slashes and tildes in a key for use in a JSON patch path. */
 const escapeKey = fn('jsonpatch.escapeKey', [text], stringType, (key) =>
   key.replaceAll('~', '~0').replaceAll('/', '~1'),
 );
 const functions = functionDirectory(standardFunctions, authorizerFunctions, [escapeKey]);
 
-/** Compiles an expression about a request. Throws an `ExpressionFault`. */
+/** Compiles a CEL expression for admission. Throws an `ExpressionFault`. */
 export function compileAdmissionExpression(
   expression: string,
   variables: Readonly<Record<string, CelType>>,

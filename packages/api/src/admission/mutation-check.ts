@@ -4,7 +4,7 @@ import { ExpressionFault } from '../cel/syntax/syntax-fault.ts';
 import type { FaultList } from '../errors/fault-list.ts';
 import { compileMutation } from './mutation-expression.ts';
 
-/** Refuses changes whose expressions do not compile, or that say nothing. */
+/** Validates that each mutation has an expression and that it compiles. */
 export function checkMutations(
   mutations: readonly Mutation[],
   variables: Readonly<Record<string, CelType>>,

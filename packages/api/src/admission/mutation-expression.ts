@@ -24,7 +24,7 @@ const jsonPatchStep: MadeObject = {
   },
 };
 
-/** `Object`, `Object.spec`: what stands in a field carries the names on the way to it. */
+/** The types `Object`, `Object.spec` and so on: the type of a nested object is named after its field path. */
 function partOfObject(name: string): MadeObject | undefined {
   if (name !== 'Object' && !name.startsWith('Object.')) return undefined;
   return {
@@ -51,7 +51,7 @@ export function compileMutation(
   return compileAdmissionExpression(expression, variables, { objects });
 }
 
-/** The object with what an expression gave. Throws a `PatchError` or `UnmergeableError` for what does not fit. */
+/** Applies the result of a mutation expression. Throws a `PatchError` or `UnmergeableError` if it cannot be applied. */
 export function mutatedObject(
   patchType: string,
   result: CelValue,
@@ -60,6 +60,6 @@ export function mutatedObject(
 ): Fields | Failure {
   const value = plainJson(result);
   if (patchType === 'JSONPatch') return applyJsonPatch(object, value) as Fields;
-  if (!(result instanceof MapValue)) return new Failure('the expression gives no object');
+  if (!(result instanceof MapValue)) return new Failure('the expression must evaluate to an object');
   return mergedValue(mergeType, object, value) as Fields;
 }

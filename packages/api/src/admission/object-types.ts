@@ -16,14 +16,14 @@ import { kinds } from '../kinds.ts';
 import type { Message } from '../schema/message.ts';
 import type { ValueType } from '../schema/value-type.ts';
 
-/** A kind of object as expressions are held against it. */
+/** A kind and its CEL type, for type-checking expressions. */
 export interface ExpressionObject {
   /** `apps/v1, Kind=Deployment` */
   readonly name: string;
   readonly type: CelType;
 }
 
-/** What is served as `resource` (the plural) of a group and version; undefined when that is not known here. */
+/** Looks up the kind for a group, version and plural resource name. Returns undefined if it is unknown. */
 export function expressionObject(
   { group, resource, version }: { readonly group: string; readonly version: string; readonly resource: string },
   definitions: readonly CustomResourceDefinition[],
@@ -38,7 +38,7 @@ export function expressionObject(
   return { name: `${group}/${version}, Kind=${kind}`, type: customType(schema, kind, true) };
 }
 
-/** What expressions see of a field that may hold itself is not known. */
+/** Recursive fields get the type `dyn`. */
 function messageType(message: Message<object>, around: readonly Message<object>[]): CelType {
   if (around.includes(message)) return dynType;
   const within = [...around, message];
@@ -48,7 +48,7 @@ function messageType(message: Message<object>, around: readonly Message<object>[
   );
 }
 
-/** Times and bytes are texts when an expression runs, and more than that in other places: nothing is said about them. */
+/** Timestamps and bytes get the type `dyn`: they are strings during admission but have richer types elsewhere. */
 function valueType(type: ValueType, around: readonly Message<object>[]): CelType {
   switch (type.kind) {
     case 'text':
@@ -102,7 +102,7 @@ function customType(schema: CustomSchema, name: string, isRoot = false): CelType
   }
 }
 
-/** Fields go by their own names, and by those that expressions use where these are words of the language. */
+/** Each field is available under its own name and, if that is a CEL keyword, under its escaped name. */
 function objectType(name: string, fields: readonly (readonly [string, CelType])[]): CelType {
   const named = fields.flatMap(([field, type]) => [
     [field, type] as const,

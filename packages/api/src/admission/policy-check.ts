@@ -7,7 +7,7 @@ import { checkQualifiedName } from '../text/name-format.ts';
 import { checkExpressionField, checkMatchConditions } from './condition-check.ts';
 import { policyVariables } from './expression-types.ts';
 
-/** How many notes for the log of requests one policy may make. */
+/** The maximum number of audit annotations of a policy. */
 const auditAnnotationsMax = 20;
 
 interface PolicyExpressions {
@@ -18,7 +18,7 @@ interface PolicyExpressions {
   readonly auditAnnotations?: readonly AuditAnnotation[];
 }
 
-/** Refuses expressions that do not compile; answers what all but the conditions may name. */
+/** Validates that the expressions compile. Returns the CEL variables available to all but the match conditions. */
 export function checkPolicyExpressions(
   policy: PolicyExpressions,
   faults: FaultList,
@@ -49,7 +49,7 @@ export function checkPolicyExpressions(
   return known;
 }
 
-/** Each variable sees those before it. */
+/** Each variable can refer to the variables before it. */
 function checkVariables(
   variables: readonly Variable[],
   hasParams: boolean,

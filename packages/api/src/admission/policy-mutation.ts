@@ -13,8 +13,8 @@ import type { PolicyUse } from './policy-use.ts';
 type Fields = Readonly<Record<string, unknown>>;
 
 /**
- * An object as a policy wants it, the same one when it leaves it alone, or why it cannot be changed. `values` are what expressions see, the object
- * aside.
+ * Applies a mutating policy. Returns the mutated object, the same object if the policy does not apply, or a failure.
+ * `values` are the CEL variables other than `object`.
  */
 export function mutatedByPolicy(
   { metadata, spec }: MutatingAdmissionPolicy,

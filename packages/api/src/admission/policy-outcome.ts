@@ -8,18 +8,18 @@ export interface PolicyRefusal {
   readonly reason: string;
 }
 
-/** What all policies together make of a request. */
+/** The combined result of all validating policies for a request. */
 export interface PolicyOutcome {
-  /** The first counts. */
+  /** The first denial is returned to the client. */
   readonly refusals: readonly PolicyRefusal[];
   readonly warnings: readonly string[];
-  /** For the log of requests. */
+  /** Annotations for the audit log. */
   readonly annotations: ReadonlyMap<string, string>;
 }
 
 type Use = PolicyUse<ValidatingAdmissionPolicyBinding>;
 
-/** Holds a request against the policies that are in force for it. */
+/** Evaluates the validating policies that are bound to a request. */
 export async function policyOutcome(
   policies: readonly ValidatingAdmissionPolicy[],
   bindings: readonly ValidatingAdmissionPolicyBinding[],

@@ -10,10 +10,10 @@ import { compileAdmissionExpression, conditionVariables, policyVariables } from 
 import { compileMutation } from './mutation-expression.ts';
 import { variablesType } from './policy-check.ts';
 
-/** An expression ready to run, or why there is none. */
+/** A compiled expression, or its compilation error. */
 export type Compiled = Program | Failure;
 
-/** What the specifications of both kinds of policies have. */
+/** The fields of validating and mutating policy specs. */
 export interface PolicySpec {
   readonly paramKind?: ParamKind;
   readonly failurePolicy?: string;
@@ -35,7 +35,7 @@ export interface PolicyProgram {
 const programs = new WeakMap<object, PolicyProgram>();
 const conditionPrograms = new WeakMap<object, readonly Compiled[]>();
 
-/** Compiled once for each specification, which is never changed in place. */
+/** Compiles a policy. The result is cached by the identity of the spec, which is immutable. */
 export function policyProgram(spec: PolicySpec): PolicyProgram {
   const known = programs.get(spec) ?? compile(spec);
   programs.set(spec, known);

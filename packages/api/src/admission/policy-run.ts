@@ -6,19 +6,21 @@ import type { Compiled, PolicyProgram } from './policy-program.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** What all expressions of one policy may cost for one request, and what its conditions may: the limits of Kubernetes. */
+/**
+ * CEL cost budgets per policy and request, for expressions and for match conditions. They equal those of Kubernetes.
+ */
 const policyCostMax = 10_000_000;
 const conditionsCostMax = 2_500_000;
 
-/** What expressions are told. */
+/** The inputs from which the CEL variables are built. */
 export interface Circumstances {
   readonly attributes: AdmissionAttributes;
-  /** The namespace around the object; null for objects of the cluster. */
+  /** The object's Namespace; null for cluster-scoped objects. */
   readonly namespace: Fields | null;
   readonly authority: Authority;
 }
 
-/** The values that expressions of one request see. */
+/** Builds the CEL variables for one request. */
 export function circumstanceValues({
   attributes,
   authority,
@@ -42,7 +44,7 @@ export function circumstanceValues({
   };
 }
 
-/** Whether all conditions hold; a fault counts only when none says no. */
+/** Evaluates match conditions. An evaluation error is returned only if no condition is false. */
 export function conditionsHold(
   conditions: readonly Compiled[],
   values: Readonly<Record<string, CelValue>>,
@@ -53,18 +55,18 @@ export function conditionsHold(
     const { cost, value } = condition instanceof Failure ? { cost: 0, value: condition } : condition.run(values, left);
     if (value === false) return false;
     if (value !== true)
-      failure ??= value instanceof Failure ? value : new Failure('a match condition gives no boolean');
+      failure ??= value instanceof Failure ? value : new Failure('a match condition did not evaluate to a boolean');
     left -= Math.min(left, cost);
   }
   return failure ?? true;
 }
 
-/** One policy at work on one request, with one object of settings. */
+/** The evaluation of one policy for one request and one parameter object. */
 export class PolicyRun {
   readonly #values: Readonly<Record<string, CelValue>>;
   #left = policyCostMax;
 
-  /** `params` is null where the binding names none, undefined where the policy wants none. */
+  /** `params` is null if the binding has no `paramRef`, and undefined if the policy has no `paramKind`. */
   constructor(program: PolicyProgram, values: Readonly<Record<string, CelValue>>, params: Fields | null | undefined) {
     const own = { ...values, ...(params === undefined ? {} : { params: jsonValue(params) }) };
     this.#values = { ...own, variables: new LazyVariables(program.variables, (compiled) => this.value(compiled)) };
@@ -83,7 +85,7 @@ export class PolicyRun {
   }
 }
 
-/** Variables of a policy, each worked out when it is first asked for. */
+/** The variables of a policy. Each is evaluated on first use. */
 class LazyVariables extends MapValue {
   override readonly type = 'kubernetes.variables';
   readonly #compiled: ReadonlyMap<string, Compiled>;

@@ -11,12 +11,12 @@ import { compileAdmissionExpression, policyVariables } from './expression-types.
 import { type ExpressionObject, expressionObject } from './object-types.ts';
 import { variablesType } from './policy-check.ts';
 
-/** A policy about more kinds is checked against the first of them. */
+/** The maximum number of kinds against which a policy is type-checked. */
 const kindsMax = 10;
 
 /**
- * Expressions that do not fit the objects that a policy is about, such as one with a misspelt field. They are no reason to refuse the policy: it may be about
- * several kinds. Kinds that a rule names by `*` are not looked at.
+ * Type-checks expressions against the kinds that the policy matches, for example to find a misspelt field. Errors are
+ * only warnings, because a policy can match several kinds. Kinds matched by `*` are skipped.
  */
 export function policyTypeWarnings(
   { spec = {} }: Pick<ValidatingAdmissionPolicy, 'spec'>,

@@ -10,12 +10,12 @@ import { matchedVersion, type RequestFilter } from './request-match.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** What both kinds of policies have. */
+/** The fields common to validating and mutating policies. */
 export interface AnyPolicy extends ApiObject {
   readonly spec?: PolicySpec & { readonly matchConstraints?: MatchResources };
 }
 
-/** What the bindings of both kinds have. */
+/** The fields common to the bindings of validating and mutating policies. */
 export interface AnyPolicyBinding extends ApiObject {
   readonly spec?: {
     readonly policyName: string;
@@ -24,16 +24,16 @@ export interface AnyPolicyBinding extends ApiObject {
   };
 }
 
-/** A request and the cluster around it, for policies. */
+/** The request and the cluster state that policies are evaluated against. */
 export interface PolicyScene {
   readonly attributes: AdmissionAttributes;
-  /** All versions of the resource, that of the request first. */
+  /** All versions of the resource, starting with the requested one. */
   readonly versions: readonly GroupVersionResource[];
-  /** Of the namespace around the object; absent for objects of the cluster. */
+  /** The labels of the object's namespace; absent for cluster-scoped objects. */
   readonly namespaceLabels?: Readonly<Record<string, string>> | undefined;
-  /** What expressions see when the objects are shown in a version of the resource. */
+  /** Returns the CEL variables, with the objects converted to the given version. */
   values(version: GroupVersionResource): Promise<Readonly<Record<string, CelValue>>>;
-  /** All objects of a kind that holds settings; undefined when there is no such kind. */
+  /** Returns all objects of a parameter kind, or undefined if the kind does not exist. */
   settings(kind: ParamKind): Settings | undefined;
 }
 
@@ -42,18 +42,18 @@ export interface Settings {
   readonly objects: readonly ApiObject[];
 }
 
-/** A policy in force for a request, with one object of settings; or why it cannot be. */
+/** A binding that matches a request, with one parameter object or a configuration error. */
 export interface PolicyUse<B extends AnyPolicyBinding> {
   readonly binding: B;
   readonly version: GroupVersionResource;
-  /** Null where the binding names none, undefined where the policy wants none. */
+  /** Null if the binding has no `paramRef`; undefined if the policy has no `paramKind`. */
   readonly params?: Fields | null | undefined;
   readonly fault?: string;
 }
 
 const everything = { apiGroups: ['*'], apiVersions: ['*'], operations: ['*'], resources: ['*/*'] };
 
-/** All uses of a policy for one request, in the order of its bindings. */
+/** Lists the combinations of binding and parameter object to evaluate for a request, in binding order. */
 export function policyUses<B extends AnyPolicyBinding>(
   { metadata, spec }: AnyPolicy,
   bindings: readonly B[],
@@ -84,7 +84,7 @@ function matched(filter: RequestFilter, scene: PolicyScene): GroupVersionResourc
   return matchedVersion(filter, scene.attributes, scene.versions, scene.namespaceLabels);
 }
 
-/** The objects that a binding names, or why there are none. */
+/** Returns the parameter objects that a binding selects, or an error message. */
 function settingsOf(kind: ParamKind, ref: ParamRef, scene: PolicyScene): readonly ApiObject[] | string {
   const source = scene.settings(kind);
   if (source === undefined)

@@ -3,25 +3,27 @@ import { type CelValue, Failure } from '../cel/value/cel-value.ts';
 import { policyProgram } from './policy-program.ts';
 import { conditionsHold, PolicyRun } from './policy-run.ts';
 
-/** A condition that an object does not meet. */
+/** A failed validation. */
 export interface Finding {
   readonly message: string;
-  /** Of the refusal. */
+  /** The status reason if the request is denied. */
   readonly reason: string;
   readonly expressionIndex: number;
 }
 
 export interface PolicyVerdict {
   readonly findings: readonly Finding[];
-  /** Notes for the log of requests, by the key that the policy gives them. */
+  /** Audit annotations, with the keys that the policy defines. */
   readonly annotations: readonly (readonly [key: string, value: string])[];
 }
 
 const nothing: PolicyVerdict = { findings: [], annotations: [] };
-/** Longer notes are cut. */
+/** Longer audit annotations are truncated. */
 const annotationLengthMax = 10 * 1024;
 
-/** What a policy says of a request. A fault in an expression is a finding, unless the policy says to pass over faults. */
+/**
+ * Evaluates a validating policy. An evaluation error counts as a failed validation unless `failurePolicy` is Ignore.
+ */
 export function policyVerdict(
   spec: ValidatingAdmissionPolicySpec,
   values: Readonly<Record<string, CelValue>>,

@@ -7,23 +7,24 @@ import type { AdmissionAttributes, GroupVersionResource } from './admission-attr
 
 type Labels = Readonly<Record<string, string>>;
 
-/** Kinds about which nobody is asked: else a webhook or policy could keep itself from being removed. */
+/** This group is exempt from dynamic admission. Otherwise a webhook or policy could block its own deletion. */
 const exemptGroup = 'admissionregistration.k8s.io';
 
-/** Whether webhooks and policies have a say at all. */
+/** Whether admission webhooks and policies apply to the resource. */
 export function isGated({ group }: Pick<GroupVersionResource, 'group'>): boolean {
   return group !== exemptGroup;
 }
 
-/** What a request is held against. */
+/** The match criteria of a webhook, policy or binding. */
 export interface RequestFilter extends Pick<MatchResources, 'matchPolicy' | 'namespaceSelector' | 'objectSelector'> {
   readonly rules: readonly NamedRuleWithOperations[];
   readonly excluded?: readonly NamedRuleWithOperations[];
 }
 
 /**
- * In which version of the resource the request is meant; undefined when it is not. `versions` are all versions of the resource, the one of the
- * request first; `namespaceLabels` those of the namespace around, absent for objects of the cluster.
+ * Returns the resource version in which the filter matches the request, or undefined if it does not match. `versions`
+ * are all versions of the resource, starting with the requested one. `namespaceLabels` is absent for cluster-scoped
+ * objects.
  */
 export function matchedVersion(
   filter: RequestFilter,
@@ -40,7 +41,7 @@ export function matchedVersion(
   return selectsObject(filter.objectSelector, attributes) ? found : undefined;
 }
 
-/** Whether such requests may be meant at all, whatever the object: a quick look before anything is made ready. */
+/** A cheap first check, which needs no object, of whether the rules can match a request. */
 export function mayMatch(
   rules: readonly NamedRuleWithOperations[],
   { operation, subresource }: Pick<AdmissionAttributes, 'operation' | 'subresource'>,
@@ -83,7 +84,7 @@ function selects(selector: LabelSelector | undefined, labels: Labels): boolean {
   return selector === undefined || matchesLabels(labelSelectorTerms(selector), labels);
 }
 
-/** The new object or the old one: nobody gets out of reach by taking a label off. */
+/** Matches the new or the old object, so that removing a label does not bypass admission. */
 function selectsObject(selector: LabelSelector | undefined, { object, oldObject }: AdmissionAttributes): boolean {
   if (Object.keys(selector ?? {}).length === 0) return true;
   return [object, oldObject].some((one) => {

@@ -24,7 +24,7 @@ export function annotationChanges(kind: string, next: Annotations = {}, before: 
     });
 }
 
-/** Adds a fault for each invalid value that the table refuses. `path` leads to the metadata. */
+/** Reports each invalid value that the annotation table rejects. `path` is the field path of the metadata. */
 export function checkAnnotationValues(changes: readonly AnnotationChange[], path: string, faults: FaultList): void {
   for (const { key, rule, value } of changes) {
     const fault = value === undefined || rule?.onInvalid !== 'refuse' ? undefined : rule.schema.fault(value);

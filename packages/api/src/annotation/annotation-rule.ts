@@ -1,19 +1,19 @@
 import type { PodCheck } from '../admission/pod-security/pod-check.ts';
 import { checkQualifiedName } from '../text/name-format.ts';
 
-/** What the value of an annotation has to look like. */
+/** The valid values of an annotation. */
 export interface AnnotationSchema {
   /** For the manual, in Markdown. */
   readonly description: string;
-  /** Returns what is wrong with a value, as "must be …"; undefined when it is valid. */
+  /** Returns an error of the form "must be …", or undefined if the value is valid. */
   fault(value: string): string | undefined;
 }
 
 /** An annotation that makes a server, a controller, the scheduler or an agent act. */
 export interface AnnotationRule {
-  /** A key that ends in `/` is a prefix, which the name of a container follows. */
+  /** A key that ends in `/` is a prefix, followed by a container name. */
   readonly key: string;
-  /** For a prefix that the name of a volume follows instead. */
+  /** The prefix is followed by a volume name instead. */
   readonly isPerVolume?: true;
   /** The kinds on which it has an effect. `Pod` includes the pod templates of workloads. */
   readonly kinds: readonly string[];
@@ -29,7 +29,7 @@ export interface AnnotationRule {
    * - `administrator`: a user with the permission `override` on `annotations.berth.dev`.
    */
   readonly setBy: 'writer' | 'controller' | 'binding' | 'administrator';
-  /** Only an administrator may add, change or remove it once the pod has the container that it is about. */
+  /** Once the pod has the named container, only an administrator may add, change or remove the annotation. */
   readonly isImmutable?: true;
   /** What the Pod Security levels `baseline` and `restricted` allow. */
   readonly podSecurity?: { readonly allowed: string; readonly checks: readonly PodCheck[] };
@@ -64,6 +64,6 @@ export const nodeLabel: AnnotationSchema = {
   description: 'the key of a node label',
   fault(value) {
     const fault = checkQualifiedName(value);
-    return fault === undefined ? undefined : `must be a label of nodes, e.g. "topology.kubernetes.io/zone": ${fault}`;
+    return fault === undefined ? undefined : `must be a node label key, e.g. "topology.kubernetes.io/zone": ${fault}`;
   },
 };

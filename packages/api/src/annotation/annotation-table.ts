@@ -19,12 +19,12 @@ const autoscaler = ['HorizontalPodAutoscaler'];
 
 type Schema = AnnotationRule['schema'];
 
-/** Set by whoever writes the object. An invalid value is ignored, with a warning. */
+/** Set by any user who can write the object. An invalid value is ignored with a warning. */
 function option(key: string, kinds: readonly string[], schema: Schema, effect: string): AnnotationRule {
   return { key, kinds, schema, effect, onInvalid: 'warn', setBy: 'writer' };
 }
 
-/** As `option`, but an invalid value is refused. */
+/** Like `option`, but an invalid value is rejected. */
 function checked(key: string, kinds: readonly string[], schema: Schema, effect: string): AnnotationRule {
   return { ...option(key, kinds, schema, effect), onInvalid: 'refuse' };
 }
@@ -79,12 +79,12 @@ const podRules: readonly AnnotationRule[] = [
     ),
     setBy: 'binding',
   },
-  option('restart.berth.dev/', pod, oneOf('OnFailure'), 'The container is done, and ready, once it has exited with 0.'),
+  option('restart.berth.dev/', pod, oneOf('OnFailure'), 'The container counts as complete and ready once it has exited with code 0.'),
   option(
     'berth.dev/depends-on',
     pod,
     { description: '`KIND/NAME`, separated by commas', fault: dependenciesFault },
-    'The pod is not scheduled before these workloads are available. A new pod with an invalid value is refused.',
+    'The pod is not scheduled before these workloads are available. A new pod with an invalid value is rejected.',
   ),
   option(
     'berth.dev/depends-on-conditions',
@@ -132,9 +132,9 @@ const podRules: readonly AnnotationRule[] = [
   option('prometheus.io/path', pod, anyText('a path'), "The path of the pod's metrics."),
   state('batch.kubernetes.io/job-completion-index', pod, 'The index of a pod of an indexed Job.'),
   state('batch.kubernetes.io/job-index-failure-count', pod, 'How often that index has failed.'),
-  state('berth.dev/config-hash', pod, 'Changes the template when followed configuration changes.'),
+  state('berth.dev/config-hash', pod, 'Changes the pod template when a watched ConfigMap or Secret changes.'),
   state('berth.dev/contents', pod, "Changes the template when a stack's configs or secrets change."),
-  state('berth.dev/image-id', pod, "Changes the template when the tag of a stack's image names another image."),
+  state('berth.dev/image-id', pod, "Changes the template when the tag of a stack's image points to a new image."),
   state('berth.dev/replaces', pod, 'The pod on a lost node that this pod replaces.'),
   state('kubernetes.io/limit-ranger', pod, 'The defaults that a LimitRange has set.'),
 ];
@@ -153,23 +153,23 @@ const workloadRules: readonly AnnotationRule[] = [
     'A rollout proceeds through one value of the label at a time.',
   ),
   option('berth.dev/follow-config', workloads, boolean, 'A change of a ConfigMap or Secret starts a rollout.'),
-  option('kubernetes.io/change-cause', workloads, anyText(), 'Is copied into the rollout history.'),
+  option('kubernetes.io/change-cause', workloads, anyText(), 'Recorded in the rollout history.'),
   state(
     'berth.dev/image-facts',
     [...workloads, 'Job'],
     'The `VOLUME`s and `HEALTHCHECK` that `berth stack deploy` found in the images.',
   ),
-  state('berth.dev/config-seen', workloads, 'A hash of the followed configuration.'),
-  state('berth.dev/config-sources', workloads, 'The followed ConfigMaps and Secrets.'),
+  state('berth.dev/config-seen', workloads, 'A hash of the watched ConfigMaps and Secrets.'),
+  state('berth.dev/config-sources', workloads, 'The watched ConfigMaps and Secrets.'),
   state('berth.dev/image-digests', revisions, 'The digests to which the images of the revision are pinned.'),
   state('berth.dev/proven', revisions, 'The revision has run successfully, and is a target for rollbacks.'),
   state('berth.dev/undone', revisions, 'The revision was rolled back, and why.'),
   state('deployment.kubernetes.io/revision', ['Deployment', 'ReplicaSet'], 'The number of the revision.'),
-  state('deployment.kubernetes.io/revision-history', ['ReplicaSet'], 'Its earlier numbers.'),
-  state('deployment.kubernetes.io/desired-replicas', ['ReplicaSet'], 'The size of the Deployment.'),
-  state('deployment.kubernetes.io/max-replicas', ['ReplicaSet'], 'The size of the Deployment, with its surge.'),
+  state('deployment.kubernetes.io/revision-history', ['ReplicaSet'], 'The earlier revision numbers of the ReplicaSet.'),
+  state('deployment.kubernetes.io/desired-replicas', ['ReplicaSet'], 'The desired replica count of the Deployment.'),
+  state('deployment.kubernetes.io/max-replicas', ['ReplicaSet'], 'The replica count of the Deployment plus its surge.'),
   state('batch.kubernetes.io/cronjob-scheduled-timestamp', ['Job'], 'The time for which a CronJob created it.'),
-  state('berth.dev/schedule-since', ['CronJob'], 'Since when the present schedule and time zone hold.'),
+  state('berth.dev/schedule-since', ['CronJob'], 'The time at which the current schedule and time zone took effect.'),
   state(
     'deprecated.daemonset.template.generation',
     ['DaemonSet', 'ControllerRevision'],
@@ -186,7 +186,7 @@ const workloadRules: readonly AnnotationRule[] = [
   state('autoscaling.alpha.kubernetes.io/conditions', autoscaler, '`status.conditions` in `autoscaling/v1`.'),
   state('autoscaling.alpha.kubernetes.io/current-metrics', autoscaler, '`status.currentMetrics` in `autoscaling/v1`.'),
   state('berth.dev/autoscaler-memory', autoscaler, 'Recent recommendations, for stabilization.'),
-  state('berth.dev/scaling-decisions', autoscaler, 'The last ten decisions.'),
+  state('The last ten scaling decisions.', autoscaler, 'The last ten decisions.'),
 ];
 
 const storageRules: readonly AnnotationRule[] = [
@@ -196,7 +196,7 @@ const storageRules: readonly AnnotationRule[] = [
     boolean,
     'Claims without a class get this one.',
   ),
-  option('storageclass.beta.kubernetes.io/is-default-class', ['StorageClass'], boolean, 'The older name of the same.'),
+  option('storageclass.beta.kubernetes.io/is-default-class', ['StorageClass'], boolean, 'Deprecated name of the preceding annotation.'),
   option(
     'volume.beta.kubernetes.io/storage-class',
     [...claim, ...volume],
@@ -215,9 +215,9 @@ const storageRules: readonly AnnotationRule[] = [
   state('pv.kubernetes.io/bound-by-controller', [...claim, ...volume], 'The controller chose the binding.'),
   state('pv.kubernetes.io/bind-completed', claim, 'The claim has been bound.'),
   state('volume.kubernetes.io/selected-node', claim, 'The node for which the volume is provisioned.'),
-  state('volume.kubernetes.io/storage-provisioner', claim, 'The provisioner that is to create the volume.'),
-  state('volume.beta.kubernetes.io/storage-provisioner', claim, 'The older name of the same.'),
-  state('volume.kubernetes.io/node-expansion-not-required', claim, 'Nodes have nothing to do when the claim grows.'),
+  state('volume.kubernetes.io/storage-provisioner', claim, 'The provisioner that should create the volume.'),
+  state('volume.beta.kubernetes.io/storage-provisioner', claim, 'Deprecated name of the preceding annotation.'),
+  state('Expanding the claim requires no action on the node.', claim, 'Nodes have nothing to do when the claim grows.'),
 ];
 
 const clusterRules: readonly AnnotationRule[] = [
@@ -231,7 +231,7 @@ const clusterRules: readonly AnnotationRule[] = [
     'kubernetes.io/ingress.class',
     ['Ingress'],
     anyText('a name'),
-    'The old way to name a class. The Ingress gets no default class.',
+    'The deprecated way to select a class. The Ingress gets no default class.',
   ),
   option(
     'kubernetes.io/enforce-mountable-secrets',
@@ -243,26 +243,26 @@ const clusterRules: readonly AnnotationRule[] = [
     'service.beta.kubernetes.io/load-balancer-source-ranges',
     ['Service'],
     anyText('networks, separated by commas'),
-    'Is validated for other load balancers. Berth enforces only `spec.loadBalancerSourceRanges`.',
+    'Validated for use by other load balancers. Berth enforces only `spec.loadBalancerSourceRanges`.',
   ),
   option(
     'service.kubernetes.io/topology-mode',
     ['Service'],
     anyText(),
-    'Has no effect. It must agree with its older name.',
+    'Has no effect. It must match its deprecated name.',
   ),
-  option('service.kubernetes.io/topology-aware-hints', ['Service'], anyText(), 'The older name of the same.'),
+  option('service.kubernetes.io/topology-aware-hints', ['Service'], anyText(), 'Deprecated name of the preceding annotation.'),
   podSecuritySetting('default-enforce', level, 'the level that is enforced in namespaces without a label.'),
-  podSecuritySetting('default-warn', level, 'the same for warnings.'),
-  podSecuritySetting('default-audit', level, 'the same for the audit log.'),
+  podSecuritySetting('default-warn', level, 'the default level for warnings.'),
+  podSecuritySetting('default-audit', level, 'the default level for the audit log.'),
   podSecuritySetting('exempt-namespaces', names, 'namespaces in which Pod Security does not apply.'),
-  podSecuritySetting('exempt-users', names, 'users to whose own requests it does not apply.'),
-  podSecuritySetting('exempt-runtime-classes', names, 'RuntimeClasses to whose pods it does not apply.'),
+  podSecuritySetting('exempt-users', names, 'users whose requests are exempt from Pod Security.'),
+  podSecuritySetting('exempt-runtime-classes', names, 'RuntimeClasses whose pods are exempt from Pod Security.'),
   option(
     'api-approved.kubernetes.io',
     ['CustomResourceDefinition'],
     anyText(),
-    'Required in the groups of Kubernetes.',
+    'Required for API groups under `k8s.io` and `kubernetes.io`.',
   ),
   checked(
     'berth.dev/dns-aliases',

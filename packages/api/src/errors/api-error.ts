@@ -1,14 +1,14 @@
 import type { Status, StatusDetails } from '../meta/v1/status.ts';
 import { type StatusReason, statusReasons } from './status-reason.ts';
 
-/** How somebody else words a refusal that is passed on: the client sees his code and reason. */
+/** Overrides for an error that is relayed from another component: the client sees that component's code and reason. */
 export interface ForeignWords extends ErrorOptions {
   readonly code?: number;
-  /** Empty for none. */
+  /** An empty string omits the reason. */
   readonly reason?: string;
 }
 
-/** A refusal as the client will see it. Thrown inside the server, answered as `status` by the HTTP edge. */
+/** An error as the client sees it. It is thrown inside the server, and the HTTP layer responds with `status`. */
 export class ApiError extends Error {
   readonly reason: StatusReason;
   readonly code: number;

@@ -1,8 +1,8 @@
 import type { Fault, FaultKind } from './fault.ts';
 
 /**
- * Collects the faults of one object while it is walked. It knows where the walk stands, so that a rule names fields
- * relative to the message it belongs to, and no path is built unless something is wrong.
+ * Collects the validation errors of one object. It tracks the current field path, so that a rule can name fields
+ * relative to its own message, and a path string is built only for an error.
  */
 export class FaultList {
   #faults: Fault[] = [];
@@ -13,7 +13,7 @@ export class FaultList {
     this.#place = [...place];
   }
 
-  /** How many required fields were not there at all: rules over several fields suppose that they are. */
+  /** The number of absent required fields. Cross-field rules assume that required fields are present. */
   get absentCount(): number {
     return this.#absentCount;
   }
@@ -22,17 +22,17 @@ export class FaultList {
     return this.#faults;
   }
 
-  /** Path of where the walk stands; empty for the object itself. */
+  /** The current field path; empty for the object itself. */
   get place(): string {
     return this.#place.length === 0 ? '' : joinPath(this.#place);
   }
 
-  /** Another list that stands at the same place, for what may turn out to matter or not. */
+  /** Returns an empty list at the same path, for errors that may be discarded later. */
   sibling(): FaultList {
     return new FaultList(this.#place);
   }
 
-  /** Adds what another list has found. */
+  /** Appends the errors of another list. */
   take(others: FaultList | undefined): void {
     this.#faults.push(...(others?.faults ?? []));
   }
@@ -46,14 +46,14 @@ export class FaultList {
     this.#place.pop();
   }
 
-  /** Runs rules one step further in. */
+  /** Runs rules within a field or list element. */
   within(step: string | number, rules: () => void): void {
     this.enter(step);
     rules();
     this.leave();
   }
 
-  /** A required field is not there. */
+  /** Reports an absent required field. */
   absent(field: string): void {
     this.#absentCount += 1;
     this.required(field);
@@ -67,17 +67,17 @@ export class FaultList {
     this.#add('invalid', field, `Invalid value: ${shown(value)}: ${detail}`);
   }
 
-  /** As `invalid`, for values that are too long to show. */
+  /** Like `invalid`, for values that are too long to include in the message. */
   unfit(field: string, detail: string): void {
     this.#add('invalid', field, `Invalid value: ${detail}`);
   }
 
-  /** A value is of a type or format that it may not have. */
+  /** Reports a value of the wrong type or format. */
   mistyped(field: string, value: unknown, detail: string): void {
     this.#add('mistyped', field, `Invalid value: ${shown(value)}: ${detail}`);
   }
 
-  /** Something that is wrong with no single field. */
+  /** Reports an error that belongs to no single field. */
   general(detail: string): void {
     this.#faults.push({ kind: 'invalid', path: '<nil>', body: `Invalid value: "": ${detail}` });
   }
@@ -107,19 +107,19 @@ export class FaultList {
     this.#add('not-found', field, `Not found: ${shown(value)}`);
   }
 
-  /** Takes back the faults at and below a field, for a field that must not be there at all. */
+  /** Removes the errors at and below a field. Used for a field that must not be set at all. */
   discard(field: string): void {
     const path = joinPath([...this.#place, field]);
     const isBelow = (other: string): boolean => other.startsWith(path) && /^(?:$|[.[])/.test(other.slice(path.length));
     this.#faults = this.#faults.filter((fault) => !isBelow(fault.path));
   }
 
-  /** Reports `problem`, the answer of a syntax check, if there is one. */
+  /** Reports `problem`, the result of a syntax check, if there is one. */
   invalidIf(field: string, value: unknown, problem: string | undefined): void {
     if (problem !== undefined) this.invalid(field, value, problem);
   }
 
-  /** Takes back that a name was not found, which a rule further in could not know. */
+  /** Removes a "not found" error, for a name that only an outer rule can resolve. */
   found(field: string): void {
     const path = joinPath([...this.#place, field]);
     this.#faults = this.#faults.filter((fault) => fault.kind !== 'not-found' || fault.path !== path);

@@ -13,7 +13,7 @@ export type FaultKind =
   | 'too-many'
   | 'not-found';
 
-/** One broken rule of one field. */
+/** A validation error of one field. */
 export interface Fault {
   readonly kind: FaultKind;
   /** e.g. `spec.containers[0].name`. */
@@ -38,10 +38,10 @@ export function faultText(fault: Fault): string {
   return `${fault.path}: ${fault.body}`;
 }
 
-/** How many faults of one object are reported; the rest is counted. */
+/** The maximum number of errors reported for one object. The rest are only counted. */
 const faultsShownMax = 100;
 
-/** 422 for an object that breaks rules, e.g. `Pod "x" is invalid: spec.containers: Required value`. */
+/** 422 for an object that fails validation, e.g. `Pod "x" is invalid: spec.containers: Required value`. */
 export function invalid(
   subject: { readonly group: string; readonly kind: string },
   name: string,
@@ -60,7 +60,7 @@ export function invalid(
   });
 }
 
-/** kubectl prints only the causes, so each of them names the exact place. */
+/** kubectl prints only the causes, so each of them includes the exact path. */
 function toCause({ kind, path, body }: Fault, field: string): StatusCause {
   return { reason: causeReasons[kind], message: field === path ? body : `${body} (at ${path})`, field };
 }

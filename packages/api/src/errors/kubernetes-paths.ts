@@ -3,11 +3,11 @@ interface Spelling {
   readonly to: string;
   /** Only in objects of these kinds. */
   readonly kinds?: RegExp;
-  /** Not for faults with such a message. */
+  /** Not for errors whose message matches. */
   readonly unless?: RegExp;
 }
 
-/** Places where Kubernetes leaves out an index or a step, or misspells a field. The first entry that matches counts. */
+/** Paths in which Kubernetes omits an index or a segment, or misspells a field. The first matching entry applies. */
 const spellings: readonly Spelling[] = [
   { path: /(\btemplate)\.metadata\.labels$/, to: '$1.labels', unless: /does not match template/ },
   { path: /(\btemplate)\.metadata\.annotations/, to: '$1.annotations' },
@@ -51,7 +51,9 @@ const spellings: readonly Spelling[] = [
 /** Groups of the built-in kinds that these spellings are known for. */
 const builtInGroup = /^(?:|apps|batch|(?:discovery|events|networking|node|storage)\.k8s\.io)$/;
 
-/** The path that Kubernetes gives a fault in `details.causes`, where programs read it. Messages keep the exact path. */
+/**
+ * The path that Kubernetes reports for an error in `details.causes`, which programs read. Messages keep the exact path.
+ */
 export function kubernetesPath(
   subject: { readonly group: string; readonly kind: string },
   { path, body }: { readonly path: string; readonly body: string },

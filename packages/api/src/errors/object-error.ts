@@ -22,7 +22,7 @@ export function alreadyExists(resource: GroupResource, name: string): ApiError {
   );
 }
 
-/** All tries to find a free name for `generateName` met existing objects. */
+/** Every attempt to generate a name from `generateName` collided with an existing object. */
 export function generateNameConflict(resource: GroupResource, name: string): ApiError {
   return new ApiError(
     'AlreadyExists',
@@ -63,7 +63,7 @@ export function preconditionFailed(
   );
 }
 
-/** Refused by a rule other than the requester's rights, e.g. `pods "x" is forbidden: …`. */
+/** Denied for a reason other than the requester's permissions, e.g. `pods "x" is forbidden: …`. */
 export function forbidden(resource: GroupResource, name: string, why: string): ApiError {
   const subject = name === '' ? qualifiedResource(resource) : `${qualifiedResource(resource)} "${name}"`;
   return new ApiError('Forbidden', `${subject} is forbidden: ${why}`, details(resource, name));
@@ -78,7 +78,7 @@ export interface AccessAttempt {
   readonly name?: string;
 }
 
-/** The requester lacks the right, in the sentence that `kubectl` users know. */
+/** The requester lacks the permission. Uses Kubernetes' wording. */
 export function accessDenied({ user, verb, resource, subresource, namespace, name }: AccessAttempt): ApiError {
   const full = subresource === undefined ? resource.resource : `${resource.resource}/${subresource}`;
   const where = namespace === undefined ? 'at the cluster scope' : `in the namespace "${namespace}"`;
@@ -89,12 +89,12 @@ export function accessDenied({ user, verb, resource, subresource, namespace, nam
   );
 }
 
-/** Denied access to a path that is no resource. */
+/** Denied access to a non-resource path. */
 export function pathDenied(user: string, verb: string, path: string): ApiError {
   return new ApiError('Forbidden', `forbidden: User "${user}" cannot ${verb} path "${path}"`, {});
 }
 
-/** The verb exists in HTTP, not on this resource. */
+/** The resource does not support the verb. */
 export function methodNotAllowed(resource: GroupResource, verb: string): ApiError {
   return new ApiError(
     'MethodNotAllowed',

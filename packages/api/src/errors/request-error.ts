@@ -8,7 +8,7 @@ export function unauthorized(): ApiError {
   return new ApiError('Unauthorized', 'Unauthorized');
 }
 
-/** No such path; `why` tells what to ask for in its place. */
+/** The path does not exist. `why` suggests what to request instead. */
 export function routeNotFound(why?: string): ApiError {
   const message = 'the server could not find the requested resource';
   return new ApiError('NotFound', why === undefined ? message : `${message}: ${why}`, {});
@@ -38,7 +38,7 @@ export function resourceVersionTooOld(asked: string, oldestKept: string): ApiErr
   return new ApiError('Expired', `too old resource version: ${asked} (${oldestKept})`);
 }
 
-/** The state at the asked revision does not exist yet, and did not come in time. */
+/** The requested revision does not exist yet and was not reached before the timeout. */
 export function resourceVersionTooLarge(asked: string, current: string): ApiError {
   const message = `Too large resource version: ${asked}, current: ${current}`;
   return new ApiError('Timeout', message, {
@@ -48,8 +48,8 @@ export function resourceVersionTooLarge(asked: string, current: string): ApiErro
 }
 
 /**
- * A page of a list can no longer be exact. With `inconsistentContinue` the client may go on from there and
- * see what is there now.
+ * A paginated list can no longer be continued consistently. With the token `inconsistentContinue`, the client can
+ * continue against the current state.
  */
 export function continueExpired(inconsistentContinue: string): ApiError {
   const error = new ApiError(
@@ -80,7 +80,7 @@ export function serviceUnavailable(message: string, retryAfterSeconds?: number):
   );
 }
 
-/** The outcome of a write is unknown, or a read did not end in time. */
+/** The outcome of a write is unknown, or a read timed out. */
 export function timedOut(message: string, outcome: 'not-applied' | 'unknown'): ApiError {
   return new ApiError('Timeout', `Timeout: ${message}`, {
     causes: [
@@ -96,7 +96,7 @@ export function notImplemented(what: string): ApiError {
   return new ApiError('NotImplemented', `${what} is not served by Berth yet`);
 }
 
-/** A fault of ours. `cause` goes to the log, never to the client. */
+/** An error in the server itself. `cause` is logged and never sent to the client. */
 export function internalError(message: string, cause?: unknown): ApiError {
   return new ApiError(
     'InternalError',

@@ -1,6 +1,6 @@
 /**
- * Why a request failed, as `metav1.Status.reason`. Closed: every refusal of Berth carries one of these.
- * `NotImplemented` is Berth's own; all others are those of Kubernetes.
+ * Why a request failed, as `metav1.Status.reason`. Every API error of Berth has one of these reasons. `NotImplemented`
+ * is specific to Berth; all others come from Kubernetes.
  */
 export type StatusReason =
   | 'BadRequest'
@@ -32,30 +32,30 @@ export interface StatusReasonFacts {
 
 export const statusReasons: Readonly<Record<StatusReason, StatusReasonFacts>> = {
   BadRequest: { httpCode: 400, meaning: 'the request or its body cannot be understood', retry: false },
-  Unauthorized: { httpCode: 401, meaning: 'no credential, or one that is not accepted', retry: false },
-  Forbidden: { httpCode: 403, meaning: 'the requester is known and may not do this', retry: false },
+  Unauthorized: { httpCode: 401, meaning: 'the credentials are missing or invalid', retry: false },
+  Forbidden: { httpCode: 403, meaning: 'the requester is authenticated but the request is not allowed', retry: false },
   NotFound: { httpCode: 404, meaning: 'the object or the route does not exist', retry: false },
-  MethodNotAllowed: { httpCode: 405, meaning: 'the resource does not offer this verb', retry: false },
-  NotAcceptable: { httpCode: 406, meaning: 'none of the accepted forms of an answer is served', retry: false },
+  MethodNotAllowed: { httpCode: 405, meaning: 'the resource does not support this verb', retry: false },
+  NotAcceptable: { httpCode: 406, meaning: 'the server supports none of the accepted media types', retry: false },
   AlreadyExists: { httpCode: 409, meaning: 'an object of this name exists', retry: false },
-  Conflict: { httpCode: 409, meaning: 'the object is not what the request supposed', retry: false },
-  Gone: { httpCode: 410, meaning: 'what was asked for existed and does so no longer', retry: false },
+  Conflict: { httpCode: 409, meaning: 'the current state of the object conflicts with the request', retry: false },
+  Gone: { httpCode: 410, meaning: 'the requested resource is no longer available', retry: false },
   Expired: {
     httpCode: 410,
-    meaning: 'the resource version or continue token is older than the kept history',
+    meaning: 'the resource version or continue token is older than the retained history',
     retry: false,
   },
-  RequestEntityTooLarge: { httpCode: 413, meaning: 'the body is above the limit', retry: false },
-  UnsupportedMediaType: { httpCode: 415, meaning: 'the body has a content type that is not read here', retry: false },
-  Invalid: { httpCode: 422, meaning: 'fields of the object break rules; the causes name each', retry: false },
-  TooManyRequests: { httpCode: 429, meaning: 'refused to protect the server or a disruption budget', retry: true },
-  InternalError: { httpCode: 500, meaning: 'a fault of the server; its log tells more', retry: true },
-  ServerTimeout: { httpCode: 500, meaning: 'the server could not do it in time; nothing was done', retry: true },
-  NotImplemented: { httpCode: 501, meaning: 'Kubernetes defines it, Berth does not serve it', retry: false },
+  RequestEntityTooLarge: { httpCode: 413, meaning: 'the request body exceeds the size limit', retry: false },
+  UnsupportedMediaType: { httpCode: 415, meaning: 'the content type of the request body is not supported', retry: false },
+  Invalid: { httpCode: 422, meaning: 'the object failed validation; the causes list each invalid field', retry: false },
+  TooManyRequests: { httpCode: 429, meaning: 'rejected to protect the server or a disruption budget', retry: true },
+  InternalError: { httpCode: 500, meaning: 'an error occurred in the server; see its log for details', retry: true },
+  ServerTimeout: { httpCode: 500, meaning: 'the server timed out; nothing was changed', retry: true },
+  NotImplemented: { httpCode: 501, meaning: 'Kubernetes has this feature, but Berth does not support it', retry: false },
   ServiceUnavailable: {
     httpCode: 503,
-    meaning: 'the server cannot serve now, e.g. no quorum; nothing was done',
+    meaning: 'the server is temporarily unavailable, e.g. without quorum; nothing was changed',
     retry: true,
   },
-  Timeout: { httpCode: 504, meaning: 'no outcome in time; a write may have been done', retry: true },
+  Timeout: { httpCode: 504, meaning: 'the request timed out; a write may have been applied', retry: true },
 };

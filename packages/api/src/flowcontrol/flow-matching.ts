@@ -8,7 +8,7 @@ interface Sender {
   readonly groups: readonly string[];
 }
 
-/** Whether one of the schema's rules names both the sender and the request. */
+/** Whether one of the schema's rules matches both the user and the request. */
 export function matchesFlowSchema({ rules = [] }: FlowSchemaSpec, sender: Sender, access: Access): boolean {
   return rules.some(
     (rule) => rule.subjects.some((subject) => isSubject(subject, sender)) && coversRequest(rule, access),

@@ -49,7 +49,7 @@ export interface ClusterHealth {
   readonly pods: Readonly<Record<string, number>>;
 }
 
-/** The answer to `GET /berth/v1/health`. */
+/** The response to `GET /berth/v1/health`. */
 export interface HealthAnswer extends ClusterHealth {
   readonly clusterId: string;
   readonly servedBy: string;

@@ -4,22 +4,22 @@ import { deepEqual } from '../schema/deep-equal.ts';
 export interface FieldDifference {
   /** `spec.template.spec.containers[web].image`, `metadata.labels["example.com/tier"]`. */
   readonly field: string;
-  /** What it said, shortened for one line; absent: it was not there. */
+  /** The old value, shortened to one line. Absent if the field was not set. */
   readonly before?: string;
   readonly after?: string;
 }
 
 export interface ObjectDifference {
-  /** What was asked for first, what came of it last. */
+  /** Ordered from desired state to status. */
   readonly fields: readonly FieldDifference[];
-  /** Fields that differ beyond those. */
+  /** The number of additional fields that differ. */
   readonly more: number;
 }
 
-/** A value in a line of text. */
+/** The maximum length of a displayed value. */
 const shownLength = 60;
 
-/** What changes with every write, or says again what stands elsewhere. */
+/** Fields that change on every write or duplicate other information. */
 const bookkeeping = new Set([
   'kind',
   'apiVersion',
@@ -31,17 +31,17 @@ const bookkeeping = new Set([
   'metadata.annotations["kubectl.kubernetes.io/last-applied-configuration"]',
 ]);
 
-/** Set when somebody wants the object gone: it stays until all that holds it has let go. */
+/** Set when deletion is requested. The object remains until its finalizers and grace period are done. */
 export const removalField = 'metadata.deletionTimestamp';
 
-/** Fields by which the items of a list are told apart, in this order. */
+/** The fields that identify list items, in order of preference. */
 const identities = ['name', 'type', 'key', 'uid', 'ip', 'containerPort', 'port', 'mountPath'] as const;
 
 type Fields = Readonly<Record<string, unknown>>;
 
 /**
- * Which fields differ between two versions of one object, for people: `fieldsMax` of them. Of a Secret's data only the sizes are told. Either
- * version may be absent.
+ * Lists up to `fieldsMax` fields that differ between two versions of an object, for display. For the data of a Secret,
+ * only sizes are reported. Either version may be absent.
  */
 export function objectDifference(
   before: object | undefined,
@@ -71,7 +71,7 @@ function difference(field: string, before: unknown, after: unknown, show: Show):
   };
 }
 
-/** Of texts with several lines, the first that is not the same. */
+/** For multi-line strings, returns the first line that differs. */
 function differingLine(before: unknown, after: unknown): readonly [unknown, unknown] {
   if (typeof before !== 'string' || typeof after !== 'string') return [before, after];
   if (!before.includes('\n') && !after.includes('\n')) return [before, after];
@@ -80,7 +80,7 @@ function differingLine(before: unknown, after: unknown): readonly [unknown, unkn
   return at < 0 ? ['', now[old.length]] : [old[at], now[at] ?? ''];
 }
 
-/** Calls `differs` for each smallest field that is not the same on both sides. */
+/** Calls `differs` for each leaf field that differs. */
 function compare(
   field: string,
   before: unknown,
@@ -92,7 +92,7 @@ function compare(
     const items = itemsByIdentity((before ?? []) as readonly unknown[], (after ?? []) as readonly unknown[]);
     if (items === undefined) differs(field, before, after);
     for (const [name, [old, now]] of items ?? []) {
-      // An item that is new or gone is told as one; of those that stayed, what is in them.
+      // An added or removed item is reported as a whole. Other items are compared field by field.
       if (old === undefined || now === undefined) differs(`${field}[${name}]`, old, now);
       else compare(`${field}[${name}]`, old, now, differs);
     }
@@ -112,7 +112,7 @@ function fieldBelow(field: string, name: string): string {
   return field === '' ? name : `${field}.${name}`;
 }
 
-/** Undefined where nothing tells the items apart: then the lists are compared as a whole. */
+/** Returns undefined if no field identifies the items. The lists are then compared as a whole. */
 function itemsByIdentity(
   before: readonly unknown[],
   after: readonly unknown[],
@@ -140,7 +140,7 @@ function isFields(value: unknown): value is Fields {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** What somebody wants comes before what is noted of it, and that before what came of it. */
+/** Sort order: deletion, desired state, metadata, status. */
 function rank(field: string): number {
   if (field === removalField) return -1;
   if (field.startsWith('status')) return 2;
@@ -152,7 +152,7 @@ function shortText(value: unknown): string {
   return text.length <= shownLength ? text : `${text.slice(0, shownLength - 1)}…`;
 }
 
-/** `False (Unschedulable)`: what a condition says besides its type, which stands in the name of the field. */
+/** Formats a condition as `False (Unschedulable)`. Its type is already part of the field path. */
 function conditionText(value: unknown): string | undefined {
   if (!isFields(value) || typeof value['type'] !== 'string' || typeof value['status'] !== 'string') return undefined;
   return typeof value['reason'] === 'string' ? `${value['status']} (${value['reason']})` : value['status'];

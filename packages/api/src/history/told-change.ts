@@ -1,6 +1,6 @@
 import { type FieldDifference, removalField } from './object-difference.ts';
 
-/** One change as `berth history`, `berth why` and the dashboard are told of it. */
+/** One change, as reported to `berth history`, `berth why` and the dashboard. */
 export interface ToldChange {
   readonly revision: number;
   readonly time: string;
@@ -9,26 +9,26 @@ export interface ToldChange {
     readonly apiVersion: string;
     readonly kind: string;
     readonly namespace?: string;
-    /** Absent: the asker may not read it. */
+    /** Absent if the requester may not read it. */
     readonly name?: string;
   };
   readonly by: {
-    /** `user`, `controller`, `node`, `scheduler`, `server`…; empty: it was not noted. */
+    /** `user`, `controller`, `node`, `scheduler`, `server`…; empty if it was not recorded. */
     readonly kind: string;
     readonly name?: string;
-    /** The program that a user wrote with, as it calls itself. */
+    /** The self-reported name of the user's client program. */
     readonly client?: string;
   };
-  /** The revision of the change that made a control loop look. */
+  /** The revision of the change that triggered the control loop. */
   readonly follows?: number;
   readonly fields: readonly FieldDifference[];
-  /** Fields that changed beyond those. */
+  /** The number of additional fields that changed. */
   readonly moreFields: number;
   /** The change is older than the kept history: only its writer, object and time are known. */
   readonly valuesDropped?: true;
 }
 
-/** Whether this is the wish to delete the object; that it is gone is a change of its own. */
+/** Whether this change requests the deletion of the object. The final removal is a separate change. */
 export function beginsRemoval({ fields: [first], type }: Pick<ToldChange, 'fields' | 'type'>): boolean {
   return type === 'changed' && first?.field === removalField && first.before === undefined;
 }

@@ -1,6 +1,6 @@
 import type { PolicyRule } from './v1/policy-rule.ts';
 
-/** What a request wants to do, in the words of Kubernetes' authorisation. */
+/** The authorization attributes of a request. */
 export interface Access {
   /** get, list, watch, create, update, patch, delete, deletecollection; for paths outside the API the method in lower case. */
   readonly verb: string;
@@ -22,7 +22,7 @@ export interface AccessedResource {
 
 const everything = '*';
 
-/** Whether one rule allows it; where the rule holds is not its affair. */
+/** Whether one rule allows the request. The caller checks the namespace in which the rule applies. */
 export function ruleAllows(rule: PolicyRule, { path, resource, verb }: Access): boolean {
   if (!holds(rule.verbs, verb)) return false;
   if (resource === undefined) return (rule.nonResourceURLs ?? []).some((allowed) => coversPath(allowed, path));
@@ -38,14 +38,17 @@ export function holds(words: readonly string[] | undefined, word: string): boole
   return words !== undefined && (words.includes(word) || words.includes(everything));
 }
 
-/** `pods` is the pods alone, `pods/log` their logs, `*` everything; a `*` before `/scale` the scale of whatever has one. */
+/**
+ * `pods` matches only pods, `pods/log` their logs and `*` everything. A `*` before `/scale` matches that subresource of
+ * any resource.
+ */
 export function coversResource(allowed: string, plural: string, subresource: string | undefined): boolean {
   if (allowed === everything) return true;
   if (subresource === undefined) return allowed === plural;
   return allowed === `${plural}/${subresource}` || allowed === `*/${subresource}`;
 }
 
-/** A path, or the beginning of paths with a `*` at its end. */
+/** Matches an exact path, or a prefix if `allowed` ends in `*`. */
 export function coversPath(allowed: string, path: string): boolean {
   return allowed === path || (allowed.endsWith(everything) && path.startsWith(allowed.replace(/\*+$/, '')));
 }

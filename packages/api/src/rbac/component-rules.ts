@@ -28,7 +28,7 @@ const nodeClients = ['nodeclient', 'selfnodeclient'].map((kind) => [
   [on('certificates.k8s.io', [`certificatesigningrequests/${kind}`], ['create'])],
 ]);
 
-/** Of ClusterRoles, by name. */
+/** The rules of ClusterRoles, by role name. */
 export const componentRules: Readonly<Record<string, readonly PolicyRule[]>> = {
   ...Object.fromEntries([...approvers, ...nodeClients]),
   'system:heapster': [on('', ['events', 'namespaces', 'nodes', 'pods'], read), on('extensions', ['deployments'], read)],
@@ -73,7 +73,7 @@ export const componentRules: Readonly<Record<string, readonly PolicyRule[]>> = {
   ],
 };
 
-/** Of the Role in `kube-system` with which a component elects its leader. */
+/** The rules of the Role in `kube-system` that a component uses for leader election. */
 export function leaderElectionRules(component: string): readonly PolicyRule[] {
   return [
     on('', ['configmaps'], ['watch']),

@@ -8,10 +8,10 @@ import type { Role } from './v1/role.ts';
 import type { RoleBinding } from './v1/role-binding.ts';
 import type { Subject } from './v1/subject.ts';
 
-/** The roles and bindings that a cluster has from the start. */
+// The default roles and bindings of a cluster.
 
 const apiVersion = 'rbac.authorization.k8s.io/v1';
-/** `false`: the cluster leaves the object as it is. */
+/** If `false`, the cluster does not restore the defaults of the object. */
 export const autoupdateAnnotation = 'rbac.authorization.kubernetes.io/autoupdate';
 const annotations = { [autoupdateAnnotation]: 'true' };
 const ownLabels = { 'kubernetes.io/bootstrapping': 'rbac-defaults' };
@@ -31,7 +31,7 @@ function role(name: string, rules: readonly PolicyRule[], labels: Readonly<Recor
   };
 }
 
-/** Made of the roles that are labelled for it: whoever adds kinds to the cluster adds to these as well. */
+/** Aggregates the roles that are labelled for it, so that extensions can add permissions for their own kinds. */
 function madeOfOthers(level: Level, labels?: Readonly<Record<string, string>>): ClusterRole {
   return { ...role(level, [], labels), aggregationRule: { clusterRoleSelectors: [{ matchLabels: partOf(level) }] } };
 }
@@ -87,7 +87,7 @@ export const defaultClusterRoleBindings: readonly ClusterRoleBinding[] = [
   binding('system:node', []),
   binding('system:node-proxier', [user('system:kube-proxy')]),
   binding('system:volume-scheduler', [user('system:kube-scheduler')]),
-  // Autoscalers ask adapters of metrics in this name, and those ask back whether it may.
+  // Autoscalers query metrics adapters as this account, and the adapters check its permissions.
   binding('system:controller:horizontal-pod-autoscaler', [account('horizontal-pod-autoscaler')]),
 ];
 

@@ -1,6 +1,6 @@
 import type { PolicyRule } from './v1/policy-rule.ts';
 
-/** The rules of the roles that every cluster has, by what they are about. Names and extent are those of Kubernetes: charts count on them. */
+// The rules of the default roles. Names and permissions match those of Kubernetes, because charts rely on them.
 
 export const read = ['get', 'list', 'watch'] as const;
 const write = ['create', 'delete', 'deletecollection', 'patch', 'update'] as const;
@@ -13,7 +13,7 @@ function onPaths(...nonResourceURLs: readonly string[]): PolicyRule {
   return { nonResourceURLs, verbs: ['get'] };
 }
 
-/** With the states and scales of those resources that have them. */
+/** Lists the resources together with the given subresources. */
 function withParts(resources: readonly string[], parts: readonly string[]): readonly string[] {
   return resources.flatMap((resource) => [resource, ...parts.map((part) => `${resource}/${part}`)]);
 }
@@ -21,7 +21,7 @@ function withParts(resources: readonly string[], parts: readonly string[]): read
 const intoPods = ['pods/attach', 'pods/exec', 'pods/portforward', 'pods/proxy'];
 const scaled = ['deployments', 'replicasets', 'statefulsets'];
 
-/** Everything in a namespace but what is secret, and who may what. */
+/** Read access to a namespace, except for Secrets and RBAC objects. */
 export const viewRules: readonly PolicyRule[] = [
   on('', ['configmaps', 'endpoints', 'pods', 'serviceaccounts'], read),
   on('', withParts(['persistentvolumeclaims', 'services'], ['status']), read),
@@ -50,7 +50,7 @@ export const viewRules: readonly PolicyRule[] = [
   on('resource.k8s.io', [...withParts(['resourceclaims'], ['status']), 'resourceclaimtemplates'], read),
 ];
 
-/** Changing it, reading secrets, entering pods, and acting as any service account of the namespace. */
+/** Write access, reading Secrets, connecting to pods, and impersonating the service accounts of the namespace. */
 export const editRules: readonly PolicyRule[] = [
   on('', [...intoPods, 'secrets', 'services/proxy'], read),
   on('', ['serviceaccounts'], ['impersonate']),
@@ -76,7 +76,7 @@ export const editRules: readonly PolicyRule[] = [
   on('resource.k8s.io', ['resourceclaims', 'resourceclaimtemplates'], write),
 ];
 
-/** Giving roles in the namespace to others. */
+/** Managing the roles and role bindings of the namespace. */
 export const adminRules: readonly PolicyRule[] = [
   on('authorization.k8s.io', ['localsubjectaccessreviews'], ['create']),
   on('rbac.authorization.k8s.io', ['rolebindings', 'roles'], [...read, ...write]),
@@ -94,12 +94,12 @@ const health = ['/healthz', '/livez', '/readyz'];
 const version = ['/version', '/version/'];
 const writeEvents = [on('', ['events'], ['create', 'patch', 'update']), on('events.k8s.io', ['events'], write)];
 
-/** Of the roles that are not made of others, by name. */
+/** The rules of the roles that are not aggregated, by role name. */
 export const plainRules: Readonly<Record<string, readonly PolicyRule[]>> = {
   // The timeline shows each user only the objects that they may list.
   'berth:timeline-viewer': [onPaths('/berth/v1/history')],
   'cluster-admin': everything,
-  // The answer contains only what its user may list.
+  // The response contains only what the user may list.
   'berth:health-viewer': [onPaths('/berth/v1/health')],
   'system:auth-delegator': [
     on('authentication.k8s.io', ['tokenreviews'], ['create']),

@@ -1,15 +1,15 @@
 import type { Subject } from './v1/subject.ts';
 
-/** Somebody as authentication established it. */
+/** An authenticated user. */
 export interface Someone {
   readonly user: string;
   readonly groups: readonly string[];
 }
 
-/** What a binding names and what somebody is, in one form: bindings are looked up by it. */
+/** A common form for binding subjects and user identities, used as the key for looking up bindings. */
 type SubjectKey = `User:${string}` | `Group:${string}`;
 
-/** How a service account is called where users are. */
+/** The user name of a service account. */
 export function serviceAccountUser(namespace: string, name: string): string {
   return `system:serviceaccount:${namespace}:${name}`;
 }
@@ -21,7 +21,7 @@ export function serviceAccountGroups(namespace: string): readonly string[] {
   return [serviceAccountsGroup, `${serviceAccountsGroup}:${namespace}`];
 }
 
-/** `bindingNamespace`: where service accounts are whose subject does not say it. */
+/** `bindingNamespace` is the default namespace for ServiceAccount subjects. */
 export function keysOfSubjects(subjects: readonly Subject[] = [], bindingNamespace = ''): readonly SubjectKey[] {
   return [...new Set(subjects.map((subject) => keyOfSubject(subject, bindingNamespace)))];
 }

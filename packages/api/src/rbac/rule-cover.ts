@@ -2,14 +2,14 @@ import { coversPath, coversResource, holds } from './access.ts';
 import type { PolicyRule } from './v1/policy-rule.ts';
 
 /**
- * What `wanted` allows and `held` does not, rule by rule; empty when whoever has `held` gives nothing away that is not theirs. Only what the
- * rules say counts: all verbs that there are do not make up for `*`.
+ * Lists the permissions in `wanted` that `held` lacks. If it is empty, granting `wanted` is no privilege escalation.
+ * Rules are compared literally: listing every verb does not cover `*`.
  */
 export function missingRules(held: readonly PolicyRule[], wanted: readonly PolicyRule[]): readonly PolicyRule[] {
   return wanted.flatMap(singleRights).filter((right) => !held.some((rule) => covers(rule, right)));
 }
 
-/** One verb on one thing each. */
+/** Splits a rule into rules with one verb and one resource or path each. */
 function singleRights(rule: PolicyRule): readonly PolicyRule[] {
   const { apiGroups = [], nonResourceURLs = [], resourceNames = [], resources = [], verbs } = rule;
   const names = resourceNames.length === 0 ? [undefined] : resourceNames;
@@ -45,7 +45,7 @@ function coversText(held: readonly string[] = [], resource: string): boolean {
   return held.some((allowed) => allowed === resource || coversResource(allowed, plural, subresource));
 }
 
-/** Rights on one kind of thing in one rule, so that people can read what is missing. */
+/** Merges rules that differ only in their verbs, to keep error messages readable. */
 export function compactRules(rules: readonly PolicyRule[]): readonly PolicyRule[] {
   const groups = Map.groupBy(rules, ({ verbs: _verbs, ...about }) => JSON.stringify(about));
   return [...groups.values()].flatMap((members) => {
@@ -62,7 +62,7 @@ const ruleWords = [
   ['Verbs', 'verbs'],
 ] as const;
 
-/** `{APIGroups:[""], Resources:["pods"], Verbs:["get" "list"]}`, as clients of Kubernetes know it. */
+/** Formats a rule as Kubernetes does: `{APIGroups:[""], Resources:["pods"], Verbs:["get" "list"]}`. */
 export function ruleText(rule: PolicyRule): string {
   const parts = ruleWords.flatMap(([word, field]) => {
     const values = rule[field] ?? [];

@@ -61,7 +61,7 @@ const hostNamespaces: PodCheck = {
   },
 };
 
-/** Of the restricted level the types of volumes say it. */
+/** At the restricted level, the check of volume types replaces this one. */
 export const hostPaths: PodCheck = {
   reason: 'hostPath volumes',
   find({ spec: { volumes = [] } }) {
@@ -109,7 +109,7 @@ const privileged: PodCheck = {
   },
 };
 
-/** `lenient`: a pod with users of its own may see what it likes. */
+/** If `lenient`, pods with their own user namespace can use any procMount type. */
 export function procMount(lenient: boolean): PodCheck {
   return {
     reason: 'procMount',
@@ -171,7 +171,7 @@ const seccompNotes: PodCheck = {
   },
 };
 
-/** What the field says, where it says something. */
+/** Describes the forbidden values of `seccompProfile.type`. An unset field is allowed. */
 export function forbiddenSeccomp(pod: CheckedPod): string | undefined {
   const { text, values } = settersOf(
     pod,
@@ -185,7 +185,7 @@ export function forbiddenSeccomp(pod: CheckedPod): string | undefined {
 
 export const seccompField: PodCheck = { reason: 'seccompProfile', since: 19, find: forbiddenSeccomp };
 
-/** Settings of the kernel that each pod has for itself, by the version since which they may be changed. */
+/** The allowed namespaced sysctls, each with the Kubernetes minor version that first allowed it. */
 const ownSysctls: Readonly<Record<string, number>> = {
   'kernel.shm_rmid_forced': 0,
   'net.ipv4.ip_local_port_range': 0,
@@ -224,7 +224,7 @@ const hostProcess: PodCheck = {
   },
 };
 
-/** In the order of messages. */
+/** Violations are reported in this order. */
 export const baselineChecks: readonly PodCheck[] = [
   appArmor,
   addedCapabilities,

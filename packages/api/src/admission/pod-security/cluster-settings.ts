@@ -4,7 +4,7 @@ import type { PodSecurityMode } from './pod-security.ts';
 /** The namespace whose annotations hold the settings. The defaults do not apply to it. */
 export const podSecurityHome = 'kube-system';
 
-/** What applies to the whole cluster, as in the PodSecurityConfiguration of Kubernetes. */
+/** Cluster-wide settings, equivalent to the PodSecurityConfiguration of Kubernetes. */
 export interface PodSecuritySettings {
   /** For namespaces without a label for the mode: `baseline` or `baseline:v1.33`. */
   readonly defaults: Readonly<Record<PodSecurityMode, string | undefined>>;

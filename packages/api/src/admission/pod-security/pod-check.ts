@@ -1,20 +1,22 @@
 import type { Container } from '../../core/v1/container.ts';
 import type { PodSpec } from '../../core/v1/pod-spec.ts';
 
-/** What is looked at: a pod, or the template of one. */
+/** The pod or pod template to check. */
 export interface CheckedPod {
   readonly annotations: Readonly<Record<string, string>>;
   readonly spec: PodSpec;
 }
 
-/** One thing that a level forbids. */
+/** One restriction of a Pod Security level. */
 export interface PodCheck {
-  /** In messages. */
+  /** The short name of the violation in messages. */
   readonly reason: string;
-  /** The minor version of Kubernetes that brought it, and the one that dropped it. */
+  /** The Kubernetes minor versions that added and removed the check. */
   readonly since?: number;
   readonly until?: number;
-  /** What of the pod is not allowed, for people; undefined when all is. `version` is the minor version whose rules hold. */
+  /**
+   * Describes the violation, or returns undefined if there is none. `version` is the minor version whose rules apply.
+   */
   find(pod: CheckedPod, version: number): string | undefined;
 }
 
@@ -46,21 +48,21 @@ export function sorted(texts: Iterable<string>): readonly string[] {
   return [...new Set(texts)].toSorted();
 }
 
-/** Names of the containers of which something is so. */
+/** Returns the names of the containers that satisfy a predicate. */
 export function containersWhere({ spec }: CheckedPod, holds: (container: Container) => boolean): readonly string[] {
   return containersOf(spec)
     .filter(holds)
     .map(({ name }) => name);
 }
 
-/** Who sets a value that is not allowed: the pod, some of its containers, or both. */
+/** Where a forbidden value is set: on the pod, on some of its containers, or both. */
 export interface Setters {
-  /** `pod and container "a"`; undefined when nobody does. */
+  /** For example `pod and container "a"`. Undefined if no forbidden value is set. */
   readonly text: string | undefined;
   readonly values: readonly string[];
 }
 
-/** Looks at one value in the security context of the pod and in those of its containers. */
+/** Checks one field in the security contexts of the pod and its containers. */
 export function settersOf(
   { spec }: CheckedPod,
   read: (context: SecurityContext | PodSecurityContext) => string | undefined,
@@ -81,12 +83,12 @@ export function settersOf(
   return { text: who.length === 0 ? undefined : who.join(' and '), values };
 }
 
-/** Windows has none of these settings; said of pods since 1.25. */
+/** Since 1.25, Windows pods are exempt from checks of Linux-only settings. */
 export function isExemptWindows({ spec }: CheckedPod, version: number): boolean {
   return version >= 25 && spec.os?.name === 'windows';
 }
 
-/** Root in a user namespace of the pod's own is nobody outside; believed since 1.35. */
+/** Since 1.35, some checks are relaxed for pods in a user namespace, where root is unprivileged on the host. */
 export function hasOwnUsers({ spec }: CheckedPod, version: number): boolean {
   return version >= 35 && spec.hostUsers === false;
 }

@@ -14,20 +14,20 @@ const checks: Readonly<Record<PodSecurityLevel, readonly PodCheck[]>> = {
 
 export type PodSecurityLevel = 'privileged' | 'baseline' | 'restricted';
 
-/** Pod Security Standards: how much pods may do, by the rules of one version of Kubernetes. */
+/** A level of the Pod Security Standards, as defined by one Kubernetes version. */
 export interface PodSecurityPolicy {
   readonly level: PodSecurityLevel;
   /** `latest` or `v1.30`. */
   readonly version: string;
 }
 
-/** The three policies of a namespace, each by a label and one for its version. */
+/** A namespace has one policy per mode, set by a level label and a version label. */
 export type PodSecurityMode = 'enforce' | 'audit' | 'warn';
 
 const modes: readonly PodSecurityMode[] = ['enforce', 'audit', 'warn'];
 const prefix = 'pod-security.kubernetes.io/';
 
-/** Something that a policy forbids. */
+/** A violation of a Pod Security policy. */
 export interface PodViolation {
   readonly reason: string;
   readonly detail: string;
@@ -52,8 +52,8 @@ export function podViolationText(policy: PodSecurityPolicy, pod: CheckedPod): st
 }
 
 /**
- * What the labels of a namespace say. `fallback` applies where they name no level, and is written as `baseline` or
- * `baseline:v1.33`. A level that does not exist forbids all that any does.
+ * Reads the policy for a mode from namespace labels. `fallback` (`baseline` or `baseline:v1.33`) applies if the labels
+ * set no level. An unknown level is enforced as `restricted`.
  */
 export function podSecurityPolicy(
   labels: Readonly<Record<string, string>>,
@@ -70,7 +70,7 @@ export function podSecurityPolicy(
   };
 }
 
-/** Faults of such labels, which are not let in. */
+/** Validates the Pod Security labels of a namespace. */
 export function checkPodSecurityLabels(labels: Readonly<Record<string, string>>, faults: FaultList): void {
   for (const mode of modes) {
     const [level, version] = [labels[`${prefix}${mode}`], labels[`${prefix}${mode}-version`]];

@@ -120,14 +120,14 @@ const seccomp: PodCheck = {
   },
 };
 
-/** Those of the baseline that a stricter one stands in for, once that is there. */
+/** Baseline checks that a stricter check replaces, with the minor version that introduced the replacement. */
 const replaced: ReadonlyMap<PodCheck, number> = new Map([
   [addedCapabilities, 22],
   [hostPaths, 0],
   [seccompField, 19],
 ]);
 
-/** In the order of messages. */
+/** Violations are reported in this order. */
 export const restrictedChecks: readonly PodCheck[] = [
   ...baselineChecks
     .filter(({ reason }) => reason !== 'procMount')

@@ -14,19 +14,19 @@ export interface MatchResources {
 
 export const matchResources: Message<MatchResources> = message({
   name: 'admissionregistration.v1.MatchResources',
-  description: 'Which requests a policy is about.',
+  description: 'Selects the requests that a policy applies to.',
   atomic: true,
   fields: {
-    namespaceSelector: nested(1, 'Only objects of namespaces with these labels.', labelSelector, { default: {} }),
-    objectSelector: nested(2, 'Only objects with these labels.', labelSelector, { default: {} }),
-    resourceRules: list(3, 'The requests that are meant.', namedRuleWithOperations, atomicList),
+    namespaceSelector: nested(1, 'Matches only objects in namespaces with these labels.', labelSelector, { default: {} }),
+    objectSelector: nested(2, 'Matches only objects with these labels.', labelSelector, { default: {} }),
+    resourceRules: list(3, 'The operations and resources to match.', namedRuleWithOperations, atomicList),
     excludeResourceRules: list(
       4,
-      'Requests that are not meant, whatever the others say.',
+      'The operations and resources to exclude. Takes precedence over resourceRules.',
       namedRuleWithOperations,
       atomicList,
     ),
-    matchPolicy: text(7, 'Whether requests for other versions of the resources are meant, too.', {
+    matchPolicy: text(7, 'Whether the rules also match other API versions of the same resource.', {
       keepZero: true,
       default: 'Equivalent',
       values: ['Equivalent', 'Exact'],

@@ -16,11 +16,11 @@ export interface MutatingAdmissionPolicyBindingSpec {
 
 const mutatingAdmissionPolicyBindingSpec: Message<MutatingAdmissionPolicyBindingSpec> = message({
   name: 'admissionregistration.v1.MutatingAdmissionPolicyBindingSpec',
-  description: 'Where a policy holds.',
+  description: 'The policy to bind, its parameters and its scope.',
   fields: {
-    policyName: required(text(1, 'The policy.')),
-    paramRef: nested(2, 'Its settings.', paramRef),
-    matchResources: nested(3, 'Only these of the requests that the policy is about.', matchResources),
+    policyName: required(text(1, 'The name of the MutatingAdmissionPolicy to bind.')),
+    paramRef: nested(2, 'Selects the parameter objects for the policy.', paramRef),
+    matchResources: nested(3, 'Narrows the set of requests that the policy matches.', matchResources),
   },
 });
 
@@ -30,10 +30,10 @@ export interface MutatingAdmissionPolicyBinding extends ApiObject {
 
 const mutatingAdmissionPolicyBindingMessage: Message<MutatingAdmissionPolicyBinding> = message({
   name: 'admissionregistration.v1.MutatingAdmissionPolicyBinding',
-  description: 'Puts a policy in force.',
+  description: 'Activates a MutatingAdmissionPolicy for a set of requests.',
   fields: {
     ...apiObjectFields,
-    spec: nested(2, 'Where the policy holds.', mutatingAdmissionPolicyBindingSpec),
+    spec: nested(2, 'The policy to bind, its parameters and its scope.', mutatingAdmissionPolicyBindingSpec),
   },
 });
 
@@ -56,8 +56,8 @@ export const mutatingAdmissionPolicyBinding: Kind<MutatingAdmissionPolicyBinding
   specChanged: specDiffers,
   columns: [
     nameColumn,
-    textColumn('PolicyName', 'The policy.', ({ spec }) => orNone(spec?.policyName)),
-    textColumn('ParamRef', 'Its settings.', ({ spec }) => paramRefText(spec?.paramRef)),
+    textColumn('PolicyName', 'The name of the bound policy.', ({ spec }) => orNone(spec?.policyName)),
+    textColumn('ParamRef', 'The parameter object of the policy.', ({ spec }) => paramRefText(spec?.paramRef)),
     ageColumn,
   ],
   selectableFields: {},

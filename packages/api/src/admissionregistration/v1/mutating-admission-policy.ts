@@ -20,14 +20,14 @@ interface PatchExpression {
 
 const applyConfiguration: Message<PatchExpression> = message({
   name: 'admissionregistration.v1.ApplyConfiguration',
-  description: 'Fields that objects shall have.',
-  fields: { expression: text(1, 'A CEL expression that gives them, such as Object{spec: Object.spec{replicas: 3}}.') },
+  description: 'A mutation that merges fields into the object.',
+  fields: { expression: text(1, 'A CEL expression that returns the fields to merge, such as Object{spec: Object.spec{replicas: 3}}.') },
 });
 
 const jsonPatch: Message<PatchExpression> = message({
   name: 'admissionregistration.v1.JSONPatch',
-  description: 'Steps that change an object.',
-  fields: { expression: text(1, 'A CEL expression that gives a list of JSONPatch{op, path, value}.') },
+  description: 'A mutation that applies a JSON patch to the object.',
+  fields: { expression: text(1, 'A CEL expression that returns a list of JSONPatch{op, path, value}.') },
 });
 
 export interface Mutation {
@@ -38,11 +38,11 @@ export interface Mutation {
 
 const mutation: Message<Mutation> = message({
   name: 'admissionregistration.v1.Mutation',
-  description: 'One change.',
+  description: 'A change that a policy makes to an object.',
   fields: {
-    patchType: required(text(2, 'Which of the two it is.', { values: ['ApplyConfiguration', 'JSONPatch'] })),
-    applyConfiguration: nested(3, 'Fields that objects shall have.', applyConfiguration),
-    jsonPatch: nested(4, 'Steps that change an object.', jsonPatch),
+    patchType: required(text(2, 'The type of the mutation.', { values: ['ApplyConfiguration', 'JSONPatch'] })),
+    applyConfiguration: nested(3, 'The fields to merge, if patchType is ApplyConfiguration.', applyConfiguration),
+    jsonPatch: nested(4, 'The patch to apply, if patchType is JSONPatch.', jsonPatch),
   },
 });
 
@@ -58,19 +58,19 @@ export interface MutatingAdmissionPolicySpec {
 
 const mutatingAdmissionPolicySpec: Message<MutatingAdmissionPolicySpec> = message({
   name: 'admissionregistration.v1.MutatingAdmissionPolicySpec',
-  description: 'What is changed.',
+  description: 'The requests that the policy matches and the mutations that it applies.',
   fields: {
-    paramKind: nested(1, 'The kind of objects with settings.', paramKind),
-    matchConstraints: nested(2, 'Requests that it is about.', matchResources),
-    variables: list(3, 'Values that several expressions need.', variable, atomicList),
-    mutations: list(4, 'The changes, in their order.', mutation, atomicList),
-    failurePolicy: text(5, 'What happens when an expression fails.', {
+    paramKind: nested(1, 'The kind of the parameter objects, which expressions read as params.', paramKind),
+    matchConstraints: nested(2, 'The requests that the policy applies to.', matchResources),
+    variables: list(3, 'Named values that other expressions can reuse.', variable, atomicList),
+    mutations: list(4, 'The mutations, applied in order.', mutation, atomicList),
+    failurePolicy: text(5, 'Whether an expression error denies the request or is ignored.', {
       keepZero: true,
       default: 'Fail',
       values: ['Fail', 'Ignore'],
     }),
-    matchConditions: list(6, 'Further conditions for being asked.', matchCondition, mergedBy('name')),
-    reinvocationPolicy: text(7, 'Whether it is asked again when others change the object after it.', {
+    matchConditions: list(6, 'CEL conditions that must all be true for the policy to apply.', matchCondition, mergedBy('name')),
+    reinvocationPolicy: text(7, 'Whether the policy runs again if a later admission step changes the object.', {
       values: ['IfNeeded', 'Never'],
     }),
   },
@@ -83,10 +83,10 @@ export interface MutatingAdmissionPolicy extends ApiObject {
 
 const mutatingAdmissionPolicyMessage: Message<MutatingAdmissionPolicy> = message({
   name: 'admissionregistration.v1.MutatingAdmissionPolicy',
-  description: 'Changes in CEL that are made to objects before they are stored, where a binding says so.',
+  description: 'Mutates objects with CEL expressions before they are stored. Takes effect through a binding.',
   fields: {
     ...apiObjectFields,
-    spec: nested(2, 'What is changed.', mutatingAdmissionPolicySpec),
+    spec: nested(2, 'The matched requests and the mutations.', mutatingAdmissionPolicySpec),
   },
 });
 
@@ -96,7 +96,7 @@ function checkSpec(spec: MutatingAdmissionPolicySpec, faults: FaultList): void {
   if (matchConstraints === undefined) faults.required('matchConstraints');
   else if (rules.length === 0) faults.required('matchConstraints.resourceRules');
   if (rules.some(({ operations = [] }) => operations.includes('DELETE')))
-    faults.invalid('matchConstraints.resourceRules', 'DELETE', 'what is deleted cannot be changed');
+    faults.invalid('matchConstraints.resourceRules', 'DELETE', 'a mutating policy cannot match DELETE operations');
   if (reinvocationPolicy === undefined) faults.required('reinvocationPolicy');
   if (mutations.length === 0) faults.required('mutations', 'mutations must contain at least one item');
   checkMutations(mutations, checkPolicyExpressions(spec, faults), faults);
@@ -121,8 +121,8 @@ export const mutatingAdmissionPolicy: Kind<MutatingAdmissionPolicy> = kind({
   specChanged: specDiffers,
   columns: [
     nameColumn,
-    numberColumn('Mutations', 'How many changes it makes.', ({ spec }) => spec?.mutations?.length ?? 0),
-    textColumn('ParamKind', 'The kind of objects with settings.', ({ spec }) => paramKindText(spec?.paramKind)),
+    numberColumn('Mutations', 'The number of mutations.', ({ spec }) => spec?.mutations?.length ?? 0),
+    textColumn('ParamKind', 'The kind of the parameter objects.', ({ spec }) => paramKindText(spec?.paramKind)),
     ageColumn,
   ],
   selectableFields: {},

@@ -13,10 +13,10 @@ export interface MutatingWebhookConfiguration extends ApiObject {
 
 const mutatingWebhookConfigurationMessage: Message<MutatingWebhookConfiguration> = message({
   name: 'admissionregistration.v1.MutatingWebhookConfiguration',
-  description: 'Programs that may change objects before they are stored.',
+  description: 'Registers admission webhooks that can change objects before they are stored.',
   fields: {
     ...apiObjectFields,
-    webhooks: list(2, 'The programs, in the order in which they are asked.', mutatingWebhook, mergedBy('name')),
+    webhooks: list(2, 'The webhooks, in the order in which they are called.', mutatingWebhook, mergedBy('name')),
   },
   check: ({ webhooks = [] }, faults) => checkWebhookNames(webhooks, faults),
 });
@@ -37,7 +37,7 @@ export const mutatingWebhookConfiguration: Kind<MutatingWebhookConfiguration> = 
   specChanged: specDiffers,
   columns: [
     nameColumn,
-    numberColumn('Webhooks', 'How many programs it names.', ({ webhooks = [] }) => webhooks.length),
+    numberColumn('Webhooks', 'The number of webhooks.', ({ webhooks = [] }) => webhooks.length),
     ageColumn,
   ],
   selectableFields: {},

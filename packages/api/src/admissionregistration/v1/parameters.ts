@@ -12,11 +12,11 @@ export interface ParamKind {
 
 export const paramKind: Message<ParamKind> = message({
   name: 'admissionregistration.v1.ParamKind',
-  description: 'The kind of the objects that hold the settings of a policy.',
+  description: 'The kind of the objects that hold the parameters of a policy.',
   atomic: true,
   fields: {
-    apiVersion: text(1, 'Its group and version.'),
-    kind: text(2, 'The kind.'),
+    apiVersion: text(1, 'The API group and version of the kind.'),
+    kind: text(2, 'The name of the kind.'),
   },
   check({ apiVersion = '', kind = '' }, faults) {
     const [version = '', group, ...more] = apiVersion.split('/').reverse();
@@ -33,7 +33,7 @@ export const paramKind: Message<ParamKind> = message({
   },
 });
 
-/** As `kubectl get` shows it. */
+/** Formats the ParamKind column of `kubectl get`. */
 export function paramKindText({ apiVersion, kind }: ParamKind = {}): string {
   return orNone(kind === undefined ? '' : `${apiVersion}/${kind}`);
 }
@@ -47,13 +47,13 @@ export interface ParamRef {
 
 export const paramRef: Message<ParamRef> = message({
   name: 'admissionregistration.v1.ParamRef',
-  description: 'Where a policy gets its settings.',
+  description: 'Selects the parameter objects for a policy.',
   atomic: true,
   fields: {
-    name: text(1, 'The object with this name.'),
-    namespace: text(2, 'Its namespace; that of the object in question when absent.'),
-    selector: nested(3, 'All objects with these labels: each of them must allow.', labelSelector),
-    parameterNotFoundAction: text(4, 'What happens when there are none.', {
+    name: text(1, 'The name of the parameter object.'),
+    namespace: text(2, 'The namespace of the parameter objects. Defaults to the namespace of the request.'),
+    selector: nested(3, 'Selects parameter objects by label. The policy is evaluated for each of them.', labelSelector),
+    parameterNotFoundAction: text(4, 'Whether to allow or deny the request if no parameter object is found.', {
       keepZero: true,
       values: ['Allow', 'Deny'],
     }),
@@ -67,7 +67,7 @@ function checkParamRef({ name = '', parameterNotFoundAction, selector }: ParamRe
   if (parameterNotFoundAction === undefined) faults.required('parameterNotFoundAction');
 }
 
-/** As `kubectl get` shows it. */
+/** Formats the ParamRef column of `kubectl get`. */
 export function paramRefText({ name, namespace, selector }: ParamRef = {}): string {
   if (name !== undefined) return `${namespace ?? '*'}/${name}`;
   return selector === undefined ? orNone('') : '*';

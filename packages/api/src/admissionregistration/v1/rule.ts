@@ -4,7 +4,7 @@ import { embedded, text, texts } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
 
-/** Which requests are meant. `*` stands for all, in each field. */
+/** Matches requests. `*` is a wildcard in every field. */
 export interface RuleWithOperations {
   /** CREATE, UPDATE, DELETE, CONNECT. */
   readonly operations?: readonly string[];
@@ -16,15 +16,15 @@ export interface RuleWithOperations {
   readonly scope?: string;
 }
 
-/** What Kubernetes has in a message of its own. */
+/** Kubernetes defines these fields in a separate, embedded protobuf message. */
 const rule: Message<Omit<RuleWithOperations, 'operations'>> = message({
   name: 'admissionregistration.v1.Rule',
-  description: 'Resources of the API.',
+  description: 'Matches API resources.',
   fields: {
-    apiGroups: texts(1, 'Groups of the API; the core group is the empty text.', atomicList),
-    apiVersions: texts(2, 'Versions of the API.', atomicList),
-    resources: texts(3, 'Resources such as pods, sub-resources such as pods/status, or */scale.', atomicList),
-    scope: text(4, 'Whether objects of namespaces or of the cluster are meant.', {
+    apiGroups: texts(1, 'The API groups to match. The empty string is the core group.', atomicList),
+    apiVersions: texts(2, 'The API versions to match.', atomicList),
+    resources: texts(3, 'Resources such as pods, or subresources such as pods/status and */scale.', atomicList),
+    scope: text(4, 'Whether to match namespaced resources, cluster-scoped resources or both.', {
       keepZero: true,
       default: '*',
       values: ['*', 'Cluster', 'Namespaced'],
@@ -34,7 +34,7 @@ const rule: Message<Omit<RuleWithOperations, 'operations'>> = message({
 
 export const ruleWithOperations: Message<RuleWithOperations> = message({
   name: 'admissionregistration.v1.RuleWithOperations',
-  description: 'Requests, by what they want to do to which resources.',
+  description: 'Matches requests by operation and resource.',
   fields: {
     operations: texts(1, 'CREATE, UPDATE, DELETE and CONNECT, or * for all.', {
       ...atomicList,
@@ -51,9 +51,9 @@ export interface NamedRuleWithOperations extends RuleWithOperations {
 
 export const namedRuleWithOperations: Message<NamedRuleWithOperations> = message({
   name: 'admissionregistration.v1.NamedRuleWithOperations',
-  description: 'Requests, by what they want to do to which objects.',
+  description: 'Matches requests by operation, resource and object name.',
   atomic: true,
-  fields: { resourceNames: texts(1, 'Only objects with these names.', atomicList), ...embedded(2, ruleWithOperations) },
+  fields: { resourceNames: texts(1, 'Matches only objects with these names.', atomicList), ...embedded(2, ruleWithOperations) },
   check: checkRule,
 });
 
@@ -90,7 +90,7 @@ function checkResources(resources: readonly string[], faults: FaultList): void {
 
 export interface MatchCondition {
   readonly name: string;
-  /** CEL; true where the webhook or policy is to be asked. */
+  /** A CEL expression that is true if the webhook or policy applies. */
   readonly expression: string;
 }
 
@@ -98,7 +98,7 @@ export const matchCondition: Message<MatchCondition> = message({
   name: 'admissionregistration.v1.MatchCondition',
   description: 'A condition that a request must meet besides the rules.',
   fields: {
-    name: required(text(1, 'Names the condition, for people.')),
+    name: required(text(1, 'The name of the condition.')),
     expression: required(text(2, 'A CEL expression over object, oldObject, request and authorizer.')),
   },
 });

@@ -18,13 +18,13 @@ export interface ValidatingAdmissionPolicyBindingSpec {
 
 const validatingAdmissionPolicyBindingSpec: Message<ValidatingAdmissionPolicyBindingSpec> = message({
   name: 'admissionregistration.v1.ValidatingAdmissionPolicyBindingSpec',
-  description: 'Where a policy holds, and what happens to what it does not allow.',
+  description: 'The policy to bind, its parameters, its scope and the actions on failure.',
   fields: {
-    policyName: required(text(1, 'The policy.', { format: dnsSubdomain })),
-    paramRef: nested(2, 'Its settings.', paramRef),
-    matchResources: nested(3, 'Only these of the requests that the policy is about.', matchResources),
+    policyName: required(text(1, 'The name of the ValidatingAdmissionPolicy to bind.', { format: dnsSubdomain })),
+    paramRef: nested(2, 'Selects the parameter objects for the policy.', paramRef),
+    matchResources: nested(3, 'Narrows the set of requests that the policy matches.', matchResources),
     validationActions: required(
-      texts(4, 'Deny refuses, Warn tells the client, Audit notes it in the log of requests.', {
+      texts(4, 'Actions on a failed validation: Deny the request, Warn the client, or record it in the Audit log.', {
         listType: 'set',
         each: { values: ['Audit', 'Deny', 'Warn'] },
       }),
@@ -46,10 +46,10 @@ export interface ValidatingAdmissionPolicyBinding extends ApiObject {
 
 const validatingAdmissionPolicyBindingMessage: Message<ValidatingAdmissionPolicyBinding> = message({
   name: 'admissionregistration.v1.ValidatingAdmissionPolicyBinding',
-  description: 'Puts a policy in force.',
+  description: 'Activates a ValidatingAdmissionPolicy for a set of requests.',
   fields: {
     ...apiObjectFields,
-    spec: nested(2, 'Where the policy holds.', validatingAdmissionPolicyBindingSpec),
+    spec: nested(2, 'The policy to bind, its parameters and its scope.', validatingAdmissionPolicyBindingSpec),
   },
 });
 
@@ -75,8 +75,8 @@ export const validatingAdmissionPolicyBinding: Kind<ValidatingAdmissionPolicyBin
   specChanged: specDiffers,
   columns: [
     nameColumn,
-    textColumn('PolicyName', 'The policy.', ({ spec }) => orNone(spec?.policyName)),
-    textColumn('ParamRef', 'Its settings.', ({ spec }) => paramRefText(spec?.paramRef)),
+    textColumn('PolicyName', 'The name of the bound policy.', ({ spec }) => orNone(spec?.policyName)),
+    textColumn('ParamRef', 'The parameter object of the policy.', ({ spec }) => paramRefText(spec?.paramRef)),
     ageColumn,
   ],
   selectableFields: {},

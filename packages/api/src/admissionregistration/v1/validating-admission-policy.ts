@@ -21,11 +21,11 @@ export interface Variable {
 
 export const variable: Message<Variable> = message({
   name: 'admissionregistration.v1.Variable',
-  description: 'A value that later expressions know as variables.NAME.',
+  description: 'A named value that later expressions can use as variables.NAME.',
   atomic: true,
   fields: {
-    name: required(text(1, 'Its name.')),
-    expression: required(text(2, 'A CEL expression that gives the value.')),
+    name: required(text(1, 'The name of the variable.')),
+    expression: required(text(2, 'A CEL expression that computes the value.')),
   },
 });
 
@@ -40,13 +40,13 @@ const validation: Message<Validation> = message({
   name: 'admissionregistration.v1.Validation',
   description: 'A condition that objects must meet.',
   fields: {
-    expression: required(text(1, 'A CEL expression that is true for what is allowed.')),
-    message: text(2, 'What is told when it is not.'),
-    reason: text(3, 'The reason of the refusal.', {
+    expression: required(text(1, 'A CEL expression that must be true for the request to be valid.')),
+    message: text(2, 'The message to return if the validation fails.'),
+    reason: text(3, 'The status reason to return if the request is denied.', {
       keepZero: true,
       values: ['Forbidden', 'Invalid', 'RequestEntityTooLarge', 'Unauthorized'],
     }),
-    messageExpression: text(4, 'A CEL expression that makes the message.'),
+    messageExpression: text(4, 'A CEL expression that computes the failure message.'),
   },
 });
 
@@ -57,10 +57,10 @@ export interface AuditAnnotation {
 
 const auditAnnotation: Message<AuditAnnotation> = message({
   name: 'admissionregistration.v1.AuditAnnotation',
-  description: 'A note for the log of requests.',
+  description: 'An annotation that the policy adds to the audit event of a request.',
   fields: {
-    key: required(text(1, 'The key, which follows the name of the policy.')),
-    valueExpression: required(text(2, 'A CEL expression that gives a text, or null for no note.')),
+    key: required(text(1, 'The annotation key. It is prefixed with the name of the policy.')),
+    valueExpression: required(text(2, 'A CEL expression that returns a string, or null to add no annotation.')),
   },
 });
 
@@ -76,19 +76,19 @@ export interface ValidatingAdmissionPolicySpec {
 
 const validatingAdmissionPolicySpec: Message<ValidatingAdmissionPolicySpec> = message({
   name: 'admissionregistration.v1.ValidatingAdmissionPolicySpec',
-  description: 'What is allowed.',
+  description: 'The requests that the policy matches and the validations that it applies.',
   fields: {
-    paramKind: nested(1, 'The kind of objects with settings.', paramKind),
-    matchConstraints: nested(2, 'Requests that it is about.', matchResources),
-    validations: list(3, 'Conditions that must hold.', validation, atomicList),
-    failurePolicy: text(4, 'What happens when an expression fails.', {
+    paramKind: nested(1, 'The kind of the parameter objects, which expressions read as params.', paramKind),
+    matchConstraints: nested(2, 'The requests that the policy applies to.', matchResources),
+    validations: list(3, 'The conditions that matched requests must meet.', validation, atomicList),
+    failurePolicy: text(4, 'Whether an expression error fails the validation or is ignored.', {
       keepZero: true,
       default: 'Fail',
       values: ['Fail', 'Ignore'],
     }),
-    auditAnnotations: list(5, 'Notes for the log of requests.', auditAnnotation, atomicList),
-    matchConditions: list(6, 'Further conditions for being asked.', matchCondition, mergedBy('name')),
-    variables: list(7, 'Values that several expressions need.', variable, mergedBy('name')),
+    auditAnnotations: list(5, 'Annotations to add to the audit event of the request.', auditAnnotation, atomicList),
+    matchConditions: list(6, 'CEL conditions that must all be true for the policy to apply.', matchCondition, mergedBy('name')),
+    variables: list(7, 'Named values that other expressions can reuse.', variable, mergedBy('name')),
   },
   check: checkSpec,
 });
@@ -100,10 +100,10 @@ export interface ExpressionWarning {
 
 const expressionWarning: Message<ExpressionWarning> = message({
   name: 'admissionregistration.v1.ExpressionWarning',
-  description: 'What is odd about an expression.',
+  description: 'A type-checking warning for an expression.',
   fields: {
-    fieldRef: required(text(2, 'The field that holds it.')),
-    warning: required(text(3, 'What does not fit, for each kind of object.')),
+    fieldRef: required(text(2, 'The path of the field that contains the expression.')),
+    warning: required(text(3, 'The type errors, listed by kind.')),
   },
 });
 
@@ -113,8 +113,8 @@ export interface TypeChecking {
 
 const typeChecking: Message<TypeChecking> = message({
   name: 'admissionregistration.v1.TypeChecking',
-  description: 'Expressions held against the kinds that the policy is about.',
-  fields: { expressionWarnings: list(1, 'What does not fit.', expressionWarning, atomicList) },
+  description: 'The result of type-checking the expressions against the kinds that the policy matches.',
+  fields: { expressionWarnings: list(1, 'The type-checking warnings.', expressionWarning, atomicList) },
 });
 
 export interface ValidatingAdmissionPolicyStatus {
@@ -125,11 +125,11 @@ export interface ValidatingAdmissionPolicyStatus {
 
 const validatingAdmissionPolicyStatus: Message<ValidatingAdmissionPolicyStatus> = message({
   name: 'admissionregistration.v1.ValidatingAdmissionPolicyStatus',
-  description: 'What was found out about the policy.',
+  description: 'The observed state of the policy.',
   fields: {
-    observedGeneration: int64(1, 'Generation that this status is about.', { min: 0 }),
-    typeChecking: nested(2, 'Expressions that do not fit the objects.', typeChecking),
-    conditions: list(3, 'Observations.', condition, { listType: 'map', mapKeys: ['type'] }),
+    observedGeneration: int64(1, 'The generation that this status describes.', { min: 0 }),
+    typeChecking: nested(2, 'The result of type-checking the expressions.', typeChecking),
+    conditions: list(3, 'The current conditions of the policy.', condition, { listType: 'map', mapKeys: ['type'] }),
   },
 });
 
@@ -140,11 +140,11 @@ export interface ValidatingAdmissionPolicy extends ApiObject {
 
 const validatingAdmissionPolicyMessage: Message<ValidatingAdmissionPolicy> = message({
   name: 'admissionregistration.v1.ValidatingAdmissionPolicy',
-  description: 'Conditions in CEL that objects must meet, where a binding says so.',
+  description: 'Validates requests with CEL expressions. Takes effect through a binding.',
   fields: {
     ...apiObjectFields,
-    spec: nested(2, 'What is allowed.', validatingAdmissionPolicySpec),
-    status: nested(3, 'What was found out about the policy.', validatingAdmissionPolicyStatus),
+    spec: nested(2, 'The matched requests and the validations.', validatingAdmissionPolicySpec),
+    status: nested(3, 'The observed state of the policy.', validatingAdmissionPolicyStatus),
   },
 });
 
@@ -179,8 +179,8 @@ export const validatingAdmissionPolicy: Kind<ValidatingAdmissionPolicy> = kind({
   specChanged: specDiffers,
   columns: [
     nameColumn,
-    numberColumn('Validations', 'How many conditions it has.', ({ spec }) => spec?.validations?.length ?? 0),
-    textColumn('ParamKind', 'The kind of objects with settings.', ({ spec }) => paramKindText(spec?.paramKind)),
+    numberColumn('Validations', 'The number of validations.', ({ spec }) => spec?.validations?.length ?? 0),
+    textColumn('ParamKind', 'The kind of the parameter objects.', ({ spec }) => paramKindText(spec?.paramKind)),
     ageColumn,
   ],
   selectableFields: {},

@@ -13,10 +13,10 @@ export interface ValidatingWebhookConfiguration extends ApiObject {
 
 const validatingWebhookConfigurationMessage: Message<ValidatingWebhookConfiguration> = message({
   name: 'admissionregistration.v1.ValidatingWebhookConfiguration',
-  description: 'Programs that are asked whether requests may go on.',
+  description: 'Registers admission webhooks that allow or deny requests.',
   fields: {
     ...apiObjectFields,
-    webhooks: list(2, 'The programs, in the order in which they are asked.', validatingWebhook, mergedBy('name')),
+    webhooks: list(2, 'The webhooks to call.', validatingWebhook, mergedBy('name')),
   },
   check: ({ webhooks = [] }, faults) => checkWebhookNames(webhooks, faults),
 });
@@ -37,7 +37,7 @@ export const validatingWebhookConfiguration: Kind<ValidatingWebhookConfiguration
   specChanged: specDiffers,
   columns: [
     nameColumn,
-    numberColumn('Webhooks', 'How many programs it names.', ({ webhooks = [] }) => webhooks.length),
+    numberColumn('Webhooks', 'The number of webhooks.', ({ webhooks = [] }) => webhooks.length),
     ageColumn,
   ],
   selectableFields: {},

@@ -4,7 +4,7 @@ import { bytes, int32, nested, text } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 
-/** Where a webhook is reached, for whichever kind names one. */
+/** Connection settings shared by admission webhooks and conversion webhooks. */
 
 export interface ServiceReference {
   readonly namespace: string;
@@ -19,37 +19,40 @@ export interface WebhookClientConfig {
   readonly caBundle?: string;
 }
 
-/** Each API group has a definition of its own, with the same fields. `checkClientConfig` is the caller's to use: it knows the field's name. */
+/**
+ * Each API group has its own message with the same fields. The caller decides where `checkClientConfig` runs, because
+ * only it knows the field path.
+ */
 export function clientConfigMessage(
   group: 'admissionregistration' | 'apiextensions',
   check?: typeof checkClientConfig,
 ): Message<WebhookClientConfig> {
   const serviceReference: Message<ServiceReference> = message({
     name: `${group}.v1.ServiceReference`,
-    description: 'A service of the cluster that answers.',
+    description: 'A reference to the Service of a webhook.',
     fields: {
-      namespace: required(text(1, 'Its namespace.')),
-      name: required(text(2, 'Its name.')),
-      path: text(3, 'The path to ask for.', { keepZero: true }),
-      port: int32(4, 'Its port.', { keepZero: true, default: 443, min: 1, max: 65_535 }),
+      namespace: required(text(1, 'The namespace of the Service.')),
+      name: required(text(2, 'The name of the Service.')),
+      path: text(3, 'The URL path to which requests are sent.', { keepZero: true }),
+      port: int32(4, 'The port of the Service.', { keepZero: true, default: 443, min: 1, max: 65_535 }),
     },
   });
   return message({
     name: `${group}.v1.WebhookClientConfig`,
-    description: 'Where the webhook is reached.',
+    description: 'How to connect to a webhook.',
     fields: {
-      url: text(3, 'Its address, beginning with https://.', { keepZero: true }),
-      service: nested(1, 'The service that it stands behind.', serviceReference),
+      url: text(3, 'The URL of the webhook. Must begin with https://.', { keepZero: true }),
+      service: nested(1, 'The Service of a webhook that runs in the cluster.', serviceReference),
       caBundle: bytes(
         2,
-        'Certificates, in PEM, one of which must have signed that of the webhook; those of the system when absent.',
+        "PEM-encoded CA certificates for verifying the webhook's certificate. Defaults to the system's CAs.",
       ),
     },
     ...(check === undefined ? {} : { check }),
   });
 }
 
-/** Rules for the whole, in Kubernetes' words. The list stands at the field that holds it. */
+/** Validates a client config with Kubernetes' messages. `faults` must point at the field that holds it. */
 export function checkClientConfig({ caBundle = '', service, url }: WebhookClientConfig, faults: FaultList): void {
   if ((url === undefined) === (service === undefined)) faults.required('', 'exactly one of url or service is required');
   else if (url !== undefined) checkUrl(url, faults);
@@ -73,7 +76,7 @@ function checkUrl(url: string, faults: FaultList): void {
   if (query !== undefined) faults.invalid('url', url, 'query parameters are not permitted in the URL');
 }
 
-/** Each step between slashes is a name of its own. */
+/** Each path segment must be a DNS subdomain. */
 function pathFaults(path: string): readonly string[] {
   if (path === '' || path === '/') return [];
   if (!path.startsWith('/')) return ["must start with a '/'"];
@@ -88,7 +91,7 @@ function pathFaults(path: string): readonly string[] {
   });
 }
 
-/** Manifests keep the place with an empty line until the certificates are known. */
+/** A blank bundle is valid: manifests use a newline as a placeholder until the CA is injected. */
 function isCertificate(base64: string): boolean {
   const pem = atob(base64).trim();
   return pem === '' || pem.includes('-----BEGIN CERTIFICATE-----');

@@ -28,35 +28,35 @@ export interface MutatingWebhook extends ValidatingWebhook {
   readonly reinvocationPolicy?: string;
 }
 
-/** Versions of AdmissionReview that this server speaks, the preferred one first. */
+/** The AdmissionReview versions that this server supports, in order of preference. */
 export const reviewVersions: readonly string[] = ['v1', 'v1beta1'];
 
-/** The numbers of the two last fields differ between the two kinds of webhooks. */
+/** The parameters are protobuf field numbers, which differ between validating and mutating webhooks. */
 function webhookFields(objectSelector: number, matchConditions: number): FieldsOf<ValidatingWebhook> {
   return {
-    name: required(text(1, 'Names the webhook, as a domain with at least three parts.')),
+    name: required(text(1, 'The name of the webhook: a domain name with at least three segments.')),
     clientConfig: required(
-      nested(2, 'Where it is reached.', clientConfigMessage('admissionregistration', checkClientConfig)),
+      nested(2, 'How to connect to the webhook.', clientConfigMessage('admissionregistration', checkClientConfig)),
     ),
-    rules: list(3, 'Requests that it is asked about.', ruleWithOperations, atomicList),
-    failurePolicy: text(4, 'What happens to a request when it gives no answer.', {
+    rules: list(3, 'The operations and resources for which the webhook is called.', ruleWithOperations, atomicList),
+    failurePolicy: text(4, 'Whether a failed call denies the request or is ignored.', {
       keepZero: true,
       default: 'Fail',
       values: ['Fail', 'Ignore'],
     }),
-    matchPolicy: text(9, 'Whether requests for other versions of the resources are meant, too.', {
+    matchPolicy: text(9, 'Whether the rules also match other API versions of the same resource.', {
       keepZero: true,
       default: 'Equivalent',
       values: ['Equivalent', 'Exact'],
     }),
-    namespaceSelector: nested(5, 'Only objects of namespaces with these labels.', labelSelector, { default: {} }),
-    objectSelector: nested(objectSelector, 'Only objects with these labels.', labelSelector, { default: {} }),
+    namespaceSelector: nested(5, 'Matches only objects in namespaces with these labels.', labelSelector, { default: {} }),
+    objectSelector: nested(objectSelector, 'Matches only objects with these labels.', labelSelector, { default: {} }),
     sideEffects: required(
-      text(6, 'Whether it does more than answer: if so, it is not asked about dry runs.', {
+      text(6, 'Declares that the webhook has no side effects, or none for dry-run requests.', {
         values: ['None', 'NoneOnDryRun'],
       }),
     ),
-    timeoutSeconds: int32(7, 'How long to wait for its answer.', {
+    timeoutSeconds: int32(7, 'The timeout for a call to the webhook, in seconds.', {
       keepZero: true,
       default: 10,
       min: 1,
@@ -64,25 +64,25 @@ function webhookFields(objectSelector: number, matchConditions: number): FieldsO
       rule: 'the timeout value must be between 1 and 30 seconds',
     }),
     admissionReviewVersions: required(
-      texts(8, 'Versions of AdmissionReview that it understands; the first that the server knows is sent.', atomicList),
+      texts(8, 'The AdmissionReview versions that the webhook accepts. The server uses the first one it supports.', atomicList),
     ),
-    matchConditions: list(matchConditions, 'Further conditions for being asked.', matchCondition, mergedBy('name')),
+    matchConditions: list(matchConditions, 'CEL conditions that must all be true to call the webhook.', matchCondition, mergedBy('name')),
   };
 }
 
 export const validatingWebhook: Message<ValidatingWebhook> = message({
   name: 'admissionregistration.v1.ValidatingWebhook',
-  description: 'A program that is asked whether a request may go on.',
+  description: 'An admission webhook that allows or denies requests.',
   fields: webhookFields(10, 11),
   check: checkWebhook,
 });
 
 export const mutatingWebhook: Message<MutatingWebhook> = message({
   name: 'admissionregistration.v1.MutatingWebhook',
-  description: 'A program that may change an object before it is stored.',
+  description: 'An admission webhook that can change an object before it is stored.',
   fields: {
     ...webhookFields(11, 12),
-    reinvocationPolicy: text(10, 'Whether it is asked again when others change the object after it.', {
+    reinvocationPolicy: text(10, 'Whether the webhook is called again if a later admission step changes the object.', {
       keepZero: true,
       default: 'Never',
       values: ['IfNeeded', 'Never'],
@@ -110,7 +110,7 @@ function checkWebhook(webhook: ValidatingWebhook, faults: FaultList): void {
   checkMatchConditions(matchConditions, faults, { hasParams: false });
 }
 
-/** No two webhooks of a configuration share a name. */
+/** Webhook names must be unique within a configuration. */
 export function checkWebhookNames(webhooks: readonly ValidatingWebhook[], faults: FaultList): void {
   const names = new Set<string>();
   for (const [index, { name }] of webhooks.entries()) {

@@ -2,7 +2,7 @@ import { checkClientConfig } from '../../admissionregistration/v1/webhook-client
 import type { FaultList } from '../../errors/fault-list.ts';
 import type { CustomResourceConversion } from './custom-resource-conversion.ts';
 
-/** Versions of ConversionReview that Berth speaks. */
+/** The ConversionReview versions that Berth supports. */
 const reviewVersions: readonly string[] = ['v1', 'v1beta1'];
 
 export function checkConversion({ strategy, webhook }: CustomResourceConversion, faults: FaultList): void {

@@ -11,10 +11,10 @@ export interface WebhookConversion {
 
 const webhookConversion: Message<WebhookConversion> = message({
   name: 'apiextensions.v1.WebhookConversion',
-  description: 'A program that knows how to get from one version to another.',
+  description: 'A webhook that converts custom resources between versions.',
   fields: {
-    clientConfig: nested(0, 'Where it is.', clientConfigMessage('apiextensions')),
-    conversionReviewVersions: texts(0, 'Versions of ConversionReview that it understands.', atomicList),
+    clientConfig: nested(0, 'How to connect to the webhook.', clientConfigMessage('apiextensions')),
+    conversionReviewVersions: texts(0, 'The ConversionReview versions that the webhook accepts.', atomicList),
   },
 });
 
@@ -25,9 +25,9 @@ export interface CustomResourceConversion {
 
 export const customResourceConversion: Message<CustomResourceConversion> = message({
   name: 'apiextensions.v1.CustomResourceConversion',
-  description: 'How objects get from one version to another.',
+  description: 'How custom resources are converted between versions.',
   fields: {
-    strategy: required(text(0, 'None: all versions have the same fields. Webhook: a program is asked.')),
-    webhook: nested(0, 'The program.', webhookConversion),
+    strategy: required(text(0, 'None changes only the apiVersion. Webhook calls a conversion webhook.')),
+    webhook: nested(0, 'The conversion webhook, if strategy is Webhook.', webhookConversion),
   },
 });

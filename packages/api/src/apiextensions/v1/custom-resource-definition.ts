@@ -21,14 +21,14 @@ export interface CustomResourceDefinitionNames {
 
 const customResourceDefinitionNames: Message<CustomResourceDefinitionNames> = message({
   name: 'apiextensions.v1.CustomResourceDefinitionNames',
-  description: 'How the new kind is called.',
+  description: 'The names of a custom resource.',
   fields: {
-    plural: filled(text(0, 'In addresses, e.g. widgets.')),
-    singular: text(0, 'For one, e.g. widget; by default the kind in small letters.'),
-    shortNames: texts(0, 'For kubectl, e.g. wd.', atomicList),
-    kind: filled(text(0, 'In objects, e.g. Widget.')),
-    listKind: text(0, 'Of lists; by default the kind with List behind it.'),
-    categories: texts(0, 'Groups of kinds that kubectl shows together, e.g. all.', atomicList),
+    plural: filled(text(0, 'The plural name used in URLs, e.g. widgets.')),
+    singular: text(0, 'The singular name, e.g. widget. Defaults to the kind in lowercase.'),
+    shortNames: texts(0, 'Short names for kubectl, e.g. wd.', atomicList),
+    kind: filled(text(0, 'The kind used in manifests, e.g. Widget.')),
+    listKind: text(0, 'The kind of lists. Defaults to the kind followed by List.'),
+    categories: texts(0, 'The categories that include the resource, e.g. all for kubectl get all.', atomicList),
   },
 });
 
@@ -43,16 +43,16 @@ export interface CustomResourceDefinitionSpec {
 
 const customResourceDefinitionSpec: Message<CustomResourceDefinitionSpec> = message({
   name: 'apiextensions.v1.CustomResourceDefinitionSpec',
-  description: 'A new kind of objects.',
+  description: 'The definition of a custom resource.',
   fields: {
-    group: filled(text(0, 'The API group, a domain of whoever makes the kind.')),
-    names: filled(nested(0, 'How it is called.', customResourceDefinitionNames)),
-    scope: filled(text(0, 'Namespaced or Cluster.')),
-    versions: filled(list(0, 'Its versions; exactly one is stored.', customResourceDefinitionVersion, atomicList)),
-    conversion: nested(0, 'How objects get from one version to another.', customResourceConversion, {
+    group: filled(text(0, 'The API group: a domain name, e.g. example.com.')),
+    names: filled(nested(0, 'The names of the resource.', customResourceDefinitionNames)),
+    scope: filled(text(0, 'The scope of the resource: Namespaced or Cluster.')),
+    versions: filled(list(0, 'The API versions. Exactly one must be the storage version.', customResourceDefinitionVersion, atomicList)),
+    conversion: nested(0, 'How custom resources are converted between versions.', customResourceConversion, {
       default: { strategy: 'None' },
     }),
-    preserveUnknownFields: flag(0, 'Has to be false; a schema can say x-kubernetes-preserve-unknown-fields.'),
+    preserveUnknownFields: flag(0, 'Must be false. Use x-kubernetes-preserve-unknown-fields in the schema instead.'),
   },
 });
 
@@ -66,13 +66,13 @@ export interface CustomResourceDefinitionCondition {
 
 const customResourceDefinitionCondition: Message<CustomResourceDefinitionCondition> = message({
   name: 'apiextensions.v1.CustomResourceDefinitionCondition',
-  description: 'One observation about a definition.',
+  description: 'A condition of a CustomResourceDefinition.',
   fields: {
-    type: required(text(0, 'What is observed: NamesAccepted, Established, Terminating, NonStructuralSchema.')),
-    status: required(text(0, 'Whether it is so.', { values: ['False', 'True', 'Unknown'] })),
-    lastTransitionTime: time(0, 'When status last changed.'),
-    reason: text(0, 'Why, as one word.'),
-    message: text(0, 'Why, in a sentence.'),
+    type: required(text(0, 'The type of the condition: NamesAccepted, Established, Terminating or NonStructuralSchema.')),
+    status: required(text(0, 'The status of the condition.', { values: ['False', 'True', 'Unknown'] })),
+    lastTransitionTime: time(0, 'The time at which the status last changed.'),
+    reason: text(0, 'A machine-readable reason in CamelCase.'),
+    message: text(0, 'A human-readable explanation.'),
   },
 });
 
@@ -84,11 +84,11 @@ export interface CustomResourceDefinitionStatus {
 
 const customResourceDefinitionStatus: Message<CustomResourceDefinitionStatus> = message({
   name: 'apiextensions.v1.CustomResourceDefinitionStatus',
-  description: 'Whether the kind is served.',
+  description: 'The observed state of a CustomResourceDefinition.',
   fields: {
-    conditions: list(0, 'Observations.', customResourceDefinitionCondition, mergedBy('type')),
-    acceptedNames: filled(nested(0, 'The names that it has got.', customResourceDefinitionNames)),
-    storedVersions: filled(texts(0, 'Versions in which objects may lie in the store.', atomicList)),
+    conditions: list(0, 'The current conditions.', customResourceDefinitionCondition, mergedBy('type')),
+    acceptedNames: filled(nested(0, 'The names under which the resource is served.', customResourceDefinitionNames)),
+    storedVersions: filled(texts(0, 'The versions in which objects may still be stored.', atomicList)),
   },
 });
 
@@ -99,15 +99,15 @@ export interface CustomResourceDefinition extends ApiObject {
 
 const customResourceDefinitionMessage: Message<CustomResourceDefinition> = message({
   name: 'apiextensions.v1.CustomResourceDefinition',
-  description: 'Makes a new kind of objects that the API serves like its own. Its name is PLURAL.GROUP.',
+  description: 'Adds a custom resource to the API. Its name must be PLURAL.GROUP.',
   fields: {
     ...apiObjectFields,
-    spec: required(nested(0, 'The new kind.', customResourceDefinitionSpec)),
-    status: nested(0, 'Whether it is served.', customResourceDefinitionStatus),
+    spec: required(nested(0, 'The definition of the custom resource.', customResourceDefinitionSpec)),
+    status: nested(0, 'The observed state of the definition.', customResourceDefinitionStatus),
   },
 });
 
-/** Keeps a definition until the last object of its kind is gone. */
+/** Blocks the removal of a definition until all its custom resources are deleted. */
 export const cleanupFinalizer = 'customresourcecleanup.apiextensions.k8s.io';
 
 export const customResourceDefinition: Kind<CustomResourceDefinition> = kind({
@@ -141,7 +141,7 @@ export const customResourceDefinition: Kind<CustomResourceDefinition> = kind({
   checkStatusUpdate: checkDefinitionStatus,
   ending: {
     keepsGeneration: true,
-    // Until it is marked: what it defined goes first.
+    // Hold the definition until it is marked as terminating: its custom resources must be deleted first.
     isHeld: ({ status }) => !isTerminating(status),
     mark(definition, { now }) {
       definition.metadata.finalizers = [...new Set([...(definition.metadata.finalizers ?? []), cleanupFinalizer])];
@@ -153,7 +153,7 @@ export const customResourceDefinition: Kind<CustomResourceDefinition> = kind({
         reason: 'InstanceDeletionPending',
         message: 'CustomResourceDefinition marked for deletion; CustomResource deletion will begin soon',
       };
-      // What lies below the top-level fields is shared with the stored object.
+      // Nested values are shared with the stored object, so they must not be changed in place.
       definition.status = { ...status, conditions: [...(status.conditions ?? []), terminating] };
     },
   },
@@ -165,7 +165,7 @@ export function isTerminating(status: CustomResourceDefinitionStatus | undefined
   return status?.conditions?.some(({ type, status }) => type === 'Terminating' && status === 'True') === true;
 }
 
-/** Objects of the version that is stored now may lie there from now on. */
+/** Adds the current storage version to `status.storedVersions`. */
 function noteStoredVersion(definition: Draft<CustomResourceDefinition>): void {
   const { spec, status } = definition;
   const stored = spec.versions.filter(({ storage }) => storage).map(({ name }) => name);

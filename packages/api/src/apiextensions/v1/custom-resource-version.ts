@@ -11,9 +11,9 @@ export interface CustomResourceValidation {
 
 const customResourceValidation: Message<CustomResourceValidation> = message({
   name: 'apiextensions.v1.CustomResourceValidation',
-  description: 'What objects look like.',
+  description: 'The schema of a custom resource.',
   fields: {
-    openAPIV3Schema: readJson(0, 'The schema that objects are pruned, completed and checked by.', readSchema),
+    openAPIV3Schema: readJson(0, 'The OpenAPI v3 schema used for pruning, defaulting and validation.', readSchema),
   },
 });
 
@@ -25,11 +25,11 @@ export interface CustomResourceSubresourceScale {
 
 const customResourceSubresourceScale: Message<CustomResourceSubresourceScale> = message({
   name: 'apiextensions.v1.CustomResourceSubresourceScale',
-  description: 'Where objects have what /scale shows.',
+  description: 'Maps fields of the custom resource to the scale subresource.',
   fields: {
-    specReplicasPath: text(0, 'The wished number, below .spec.'),
-    statusReplicasPath: text(0, 'The present number, below .status.'),
-    labelSelectorPath: text(0, 'A selector of the pods, as text.'),
+    specReplicasPath: text(0, 'The JSON path of the desired replica count, under .spec.'),
+    statusReplicasPath: text(0, 'The JSON path of the observed replica count, under .status.'),
+    labelSelectorPath: text(0, 'The JSON path of the label selector for the pods, in string form.'),
   },
 });
 
@@ -40,10 +40,10 @@ export interface CustomResourceSubresources {
 
 const customResourceSubresources: Message<CustomResourceSubresources> = message({
   name: 'apiextensions.v1.CustomResourceSubresources',
-  description: 'Which sub-resources objects have.',
+  description: 'The subresources of a custom resource.',
   fields: {
-    status: json(0, 'With /status, which alone writes the field status.'),
-    scale: nested(0, 'With /scale.', customResourceSubresourceScale),
+    status: json(0, 'Enables the status subresource. The status can then be written only through it.'),
+    scale: nested(0, 'Enables the scale subresource.', customResourceSubresourceScale),
   },
 });
 
@@ -60,12 +60,12 @@ const customResourceColumnDefinition: Message<CustomResourceColumnDefinition> = 
   name: 'apiextensions.v1.CustomResourceColumnDefinition',
   description: 'A column of the table that kubectl get prints.',
   fields: {
-    name: filled(text(0, 'Its title.')),
-    type: filled(text(0, 'Type of its values: boolean, date, integer, number or string.')),
-    format: text(0, 'Format of its values.'),
-    description: text(0, 'What it shows.'),
-    priority: int32(0, 'Above 0: shown by -o wide alone.', { min: 0 }),
-    jsonPath: filled(text(0, 'Where its values stand, e.g. .spec.replicas.')),
+    name: filled(text(0, 'The column heading.')),
+    type: filled(text(0, 'The type of the values: boolean, date, integer, number or string.')),
+    format: text(0, 'The OpenAPI format of the values.'),
+    description: text(0, 'A description of the column.'),
+    priority: int32(0, 'Columns with a priority above 0 appear only with -o wide.', { min: 0 }),
+    jsonPath: filled(text(0, 'The JSON path of the value, e.g. .spec.replicas.')),
   },
 });
 
@@ -75,8 +75,8 @@ export interface SelectableField {
 
 const selectableField: Message<SelectableField> = message({
   name: 'apiextensions.v1.SelectableField',
-  description: 'A field that field selectors may name.',
-  fields: { jsonPath: filled(text(0, 'Where it stands, e.g. .spec.colour.')) },
+  description: 'A field that can be used in field selectors.',
+  fields: { jsonPath: filled(text(0, 'The JSON path of the field, e.g. .spec.color.')) },
 });
 
 export interface CustomResourceDefinitionVersion {
@@ -93,16 +93,16 @@ export interface CustomResourceDefinitionVersion {
 
 export const customResourceDefinitionVersion: Message<CustomResourceDefinitionVersion> = message({
   name: 'apiextensions.v1.CustomResourceDefinitionVersion',
-  description: 'A version of the new kind.',
+  description: 'An API version of a custom resource.',
   fields: {
-    name: required(text(0, 'Its name, e.g. v1.')),
-    served: filled(flag(0, 'Whether clients can use it.')),
-    storage: filled(flag(0, 'Whether objects are stored in it.')),
-    deprecated: flag(0, 'Whether clients are told to use another one.'),
-    deprecationWarning: text(0, 'What they are told.', { keepZero: true }),
-    schema: nested(0, 'What objects look like.', customResourceValidation),
-    subresources: nested(0, 'Which sub-resources they have.', customResourceSubresources),
-    additionalPrinterColumns: list(0, 'Columns of kubectl get.', customResourceColumnDefinition, atomicList),
-    selectableFields: list(0, 'Fields that selectors may name.', selectableField, atomicList),
+    name: required(text(0, 'The name of the version, e.g. v1.')),
+    served: filled(flag(0, 'Whether the API serves this version.')),
+    storage: filled(flag(0, 'Whether this is the storage version.')),
+    deprecated: flag(0, 'Whether requests for this version return a deprecation warning.'),
+    deprecationWarning: text(0, 'The text of the deprecation warning.', { keepZero: true }),
+    schema: nested(0, 'The schema of this version.', customResourceValidation),
+    subresources: nested(0, 'The subresources of this version.', customResourceSubresources),
+    additionalPrinterColumns: list(0, 'Additional columns for kubectl get.', customResourceColumnDefinition, atomicList),
+    selectableFields: list(0, 'The fields that can be used in field selectors.', selectableField, atomicList),
   },
 });

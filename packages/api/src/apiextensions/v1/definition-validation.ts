@@ -58,7 +58,7 @@ export function checkDefinitionStatus(
   if (status !== undefined) faults.within('status', () => checkStoredVersions(spec, status.storedVersions, faults));
 }
 
-/** Whatever version objects lie in has to be there to read them. */
+/** Every stored version must remain in `spec.versions`, so that its objects can be read. */
 function checkStoredVersions(
   { versions }: CustomResourceDefinitionSpec,
   stored: readonly string[],
@@ -70,7 +70,7 @@ function checkStoredVersions(
       faults.invalid(`storedVersions[${index}]`, name, 'must appear in spec.versions');
 }
 
-/** A schema that one of the `stored` versions has is not judged again. */
+/** A schema that one of the `stored` versions already has is not validated again. */
 function checkSpec(
   spec: CustomResourceDefinitionSpec,
   stored: readonly CustomResourceDefinitionVersion[],
@@ -137,8 +137,8 @@ function checkNames({ names }: CustomResourceDefinitionSpec, faults: FaultList):
 }
 
 /**
- * What all versions say alike is told as a fault of the definition, as with Kubernetes, where it once stood there alone: a client that shows faults
- * beside their fields knows these paths.
+ * An error in a setting that all versions share is reported at the top-level path, as in Kubernetes, where these fields
+ * were once top-level. Clients that display errors next to fields expect those paths.
  */
 function checkVersions(
   versions: readonly CustomResourceDefinitionVersion[],

@@ -75,7 +75,7 @@ function pathIn(field: string, text: string, faults: FaultList): JsonPath | unde
   }
 }
 
-/** The names on a way that goes through fields alone; undefined for all others. */
+/** Returns the field names of a path that consists only of single fields; undefined for any other path. */
 export function fieldNames(path: JsonPath): readonly string[] | undefined {
   const names = path.flatMap((step) => (step.kind === 'fields' && step.names.length === 1 ? step.names : []));
   return names.length === path.length ? names : undefined;

@@ -8,7 +8,7 @@ import { mergedBy } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 
-/** What a server of the cluster is called when it asks the server behind an APIService in the name of others. */
+/** The identity with which the API server proxies user requests to an aggregated API server. */
 export const frontProxyName = 'system:front-proxy';
 
 export interface APIServiceReference {
@@ -19,11 +19,11 @@ export interface APIServiceReference {
 
 const apiServiceReference: Message<APIServiceReference> = message({
   name: 'apiregistration.v1.ServiceReference',
-  description: 'A service of the cluster.',
+  description: 'A reference to the Service of an aggregated API server.',
   fields: {
-    namespace: text(1, 'Its namespace.'),
-    name: text(2, 'Its name.'),
-    port: int32(3, 'Its port.', { default: 443, min: 1, max: 65535 }),
+    namespace: text(1, 'The namespace of the Service.'),
+    name: text(2, 'The name of the Service.'),
+    port: int32(3, 'The port of the Service.', { default: 443, min: 1, max: 65535 }),
   },
 });
 
@@ -39,15 +39,15 @@ export interface APIServiceSpec {
 
 const apiServiceSpec: Message<APIServiceSpec> = message({
   name: 'apiregistration.v1.APIServiceSpec',
-  description: 'Who serves a version of an API group.',
+  description: 'An API group version and the server that serves it.',
   fields: {
-    service: nested(1, 'The server behind it; absent for what this one serves.', apiServiceReference),
-    group: text(2, 'The group.'),
-    version: text(3, 'The version.'),
-    insecureSkipTLSVerify: flag(4, 'Whether the certificate of the server is not looked at.'),
-    caBundle: bytes(5, 'Certificates of those who may vouch for the server, PEM in base64.'),
-    groupPriorityMinimum: required(int32(7, 'Groups with more come first in discovery.', { min: 1, max: 20_000 })),
-    versionPriority: required(int32(8, 'Versions with more come first within their group.', { min: 1, max: 1000 })),
+    service: nested(1, 'The Service of the aggregated API server. Absent if the API is served locally.', apiServiceReference),
+    group: text(2, 'The name of the API group.'),
+    version: text(3, 'The API version.'),
+    insecureSkipTLSVerify: flag(4, "Whether to skip verification of the server's TLS certificate."),
+    caBundle: bytes(5, 'CA certificates for verifying the server, as base64-encoded PEM.'),
+    groupPriorityMinimum: required(int32(7, 'Groups with a higher priority come first in discovery.', { min: 1, max: 20_000 })),
+    versionPriority: required(int32(8, 'Versions with a higher priority come first within their group.', { min: 1, max: 1000 })),
   },
 });
 
@@ -61,13 +61,13 @@ export interface APIServiceCondition {
 
 const apiServiceCondition: Message<APIServiceCondition> = message({
   name: 'apiregistration.v1.APIServiceCondition',
-  description: 'One observation about an APIService.',
+  description: 'A condition of an APIService.',
   fields: {
-    type: required(text(1, 'What is observed: Available.')),
-    status: required(text(2, 'Whether it is so.', { values: ['False', 'True', 'Unknown'] })),
-    lastTransitionTime: time(3, 'When status last changed.'),
-    reason: text(4, 'Why, as one word.'),
-    message: text(5, 'Why, in a sentence.'),
+    type: required(text(1, 'The type of the condition: Available.')),
+    status: required(text(2, 'The status of the condition.', { values: ['False', 'True', 'Unknown'] })),
+    lastTransitionTime: time(3, 'The time at which the status last changed.'),
+    reason: text(4, 'A machine-readable reason in CamelCase.'),
+    message: text(5, 'A human-readable explanation.'),
   },
 });
 
@@ -77,8 +77,8 @@ export interface APIServiceStatus {
 
 const apiServiceStatus: Message<APIServiceStatus> = message({
   name: 'apiregistration.v1.APIServiceStatus',
-  description: 'Whether the server answers.',
-  fields: { conditions: list(1, 'Observations.', apiServiceCondition, mergedBy('type')) },
+  description: 'The observed state of an APIService.',
+  fields: { conditions: list(1, 'The current conditions.', apiServiceCondition, mergedBy('type')) },
 });
 
 export interface APIService extends ApiObject {
@@ -88,11 +88,11 @@ export interface APIService extends ApiObject {
 
 const apiServiceMessage: Message<APIService> = message({
   name: 'apiregistration.v1.APIService',
-  description: 'Says which server answers for a version of an API group. Its name is VERSION.GROUP.',
+  description: 'Registers the server for an API group version. Its name must be VERSION.GROUP.',
   fields: {
     ...apiObjectFields,
-    spec: required(nested(2, 'The version, and who serves it.', apiServiceSpec)),
-    status: nested(3, 'Whether the server answers.', apiServiceStatus, { default: {} }),
+    spec: required(nested(2, 'The API group version and its server.', apiServiceSpec)),
+    status: nested(3, 'Whether the server is available.', apiServiceStatus, { default: {} }),
   },
 });
 
@@ -128,17 +128,17 @@ export const apiService: Kind<APIService> = kind({
   message: apiServiceMessage,
   verbs: allVerbs,
   subresources: [statusSubresource],
-  // That of the core group ends with its dot.
+  // The core group has an empty name, so its APIService is named `v1.`.
   nameFault: (name) => (name === 'v1.' ? undefined : checkDnsSubdomain(name)),
   specChanged: specDiffers,
   checkCreate: check,
   checkUpdate: (object, _old, faults) => check(object, faults),
   columns: [
     nameColumn,
-    textColumn('Service', 'Who answers.', ({ spec: { service } }) =>
+    textColumn('Service', 'The Service that serves the API, or Local.', ({ spec: { service } }) =>
       service === undefined ? 'Local' : `${service.namespace}/${service.name}`,
     ),
-    textColumn('Available', 'Whether the server answers.', ({ status }) => {
+    textColumn('Available', 'Whether the server is available.', ({ status }) => {
       const available = status?.conditions?.find(({ type }) => type === 'Available');
       return available === undefined
         ? 'Unknown'

@@ -1,20 +1,20 @@
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 
-/** On a workload: a release that fails is undone. */
+/** Workload annotation: roll back a failed rollout automatically. */
 export const autoRollbackAnnotation = 'berth.dev/auto-rollback';
 
-/** How long a new copy has to stay ready before it takes the place of an old one, if `true` is all that is said. */
+/** How long a new replica must stay ready before it replaces an old one, if the annotation is just `true`. */
 const monitorSecondsDefault = 30;
 const monitorSecondsMin = 5;
 const monitorSecondsMax = 3_600;
 
-/** Undefined: releases are not undone. */
+/** Returns undefined if automatic rollback is disabled. */
 export function monitorSeconds({ annotations }: ObjectMeta): number | undefined {
   const text = annotations?.[autoRollbackAnnotation];
   return text === undefined ? undefined : parse(text);
 }
 
-/** `true` and `false`, or a time such as `45s` or `5m`. Undefined for `false` and for what is neither. */
+/** Parses `true`, `false` or a duration such as `45s` or `5m`. Returns undefined for `false` and invalid values. */
 function parse(text: string): number | undefined {
   if (text === 'true') return monitorSecondsDefault;
   const [, count = '', unit] = /^([0-9]{1,5})(s|m|h)$/.exec(text) ?? [];

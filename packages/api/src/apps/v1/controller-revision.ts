@@ -14,11 +14,11 @@ export interface ControllerRevision extends ApiObject {
 
 const controllerRevisionMessage: Message<ControllerRevision> = message({
   name: 'apps.v1.ControllerRevision',
-  description: 'A state that a workload had, kept for going back to it.',
+  description: 'An immutable snapshot of a workload revision, used for updates and rollbacks.',
   fields: {
     ...apiObjectFields,
-    data: json(2, 'The state.', { immutable: true }),
-    revision: required(int64(3, 'The higher, the newer.', { min: 0 })),
+    data: json(2, 'The serialized state of the revision.', { immutable: true }),
+    revision: required(int64(3, 'The revision number. Higher is newer.', { min: 0 })),
   },
 });
 
@@ -40,11 +40,11 @@ export const controllerRevision: Kind<ControllerRevision> = kind({
   },
   columns: [
     nameColumn,
-    textColumn('Controller', 'The workload.', ({ metadata }) => {
+    textColumn('Controller', 'The workload that owns the revision.', ({ metadata }) => {
       const owner = metadata.ownerReferences?.find(({ controller }) => controller === true);
       return owner === undefined ? none : `${owner.kind.toLowerCase()}.${owner.apiVersion.split('/')[0]}/${owner.name}`;
     }),
-    numberColumn('Revision', 'The higher, the newer.', ({ revision }) => revision),
+    numberColumn('Revision', 'The revision number.', ({ revision }) => revision),
     ageColumn,
   ],
   selectableFields: {},

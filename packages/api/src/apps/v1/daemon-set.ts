@@ -31,13 +31,13 @@ export interface RollingUpdateDaemonSet {
 
 const rollingUpdateDaemonSet: Message<RollingUpdateDaemonSet> = message({
   name: 'apps.v1.RollingUpdateDaemonSet',
-  description: 'How many pods may come and go at a time.',
+  description: 'Limits on the number of pods that a rolling update replaces at once.',
   fields: {
-    maxUnavailable: intOrString(1, 'How many may be missing, as a number or a percentage.', {
+    maxUnavailable: intOrString(1, 'The maximum number or percentage of unavailable pods during an update.', {
       keepZero: true,
       default: 1,
     }),
-    maxSurge: intOrString(2, 'How many nodes may have the old and the new pod, as a number or a percentage.', {
+    maxSurge: intOrString(2, 'The maximum number or percentage of nodes that run both the old and the new pod.', {
       keepZero: true,
       default: 0,
     }),
@@ -51,13 +51,13 @@ export interface DaemonSetUpdateStrategy {
 
 const daemonSetUpdateStrategy: Message<DaemonSetUpdateStrategy> = message({
   name: 'apps.v1.DaemonSetUpdateStrategy',
-  description: 'How old pods are replaced by new ones.',
+  description: 'The strategy for replacing old pods with new ones.',
   fields: {
-    type: text(1, 'RollingUpdate replaces them little by little, OnDelete when somebody deletes them.', {
+    type: text(1, 'RollingUpdate replaces pods gradually. OnDelete replaces a pod only after it is deleted.', {
       default: 'RollingUpdate',
       values: ['OnDelete', 'RollingUpdate'],
     }),
-    rollingUpdate: nested(2, 'Settings of RollingUpdate.', rollingUpdateDaemonSet),
+    rollingUpdate: nested(2, 'Parameters for the RollingUpdate strategy.', rollingUpdateDaemonSet),
   },
   fill: fillDaemonSetStrategy,
   check: checkDaemonSetStrategy,
@@ -73,13 +73,13 @@ export interface DaemonSetSpec {
 
 const daemonSetSpec: Message<DaemonSetSpec> = message({
   name: 'apps.v1.DaemonSetSpec',
-  description: 'What pod every node is to have.',
+  description: 'The desired state of a DaemonSet.',
   fields: {
-    selector: required(nested(1, 'The pods that belong to it.', labelSelector, { immutable: true, staysAbsent: true })),
-    template: required(nested(2, 'What new pods are made from.', podTemplateSpec)),
-    updateStrategy: nested(3, 'How old pods are replaced.', daemonSetUpdateStrategy, { default: {} }),
-    minReadySeconds: int32(4, 'How long a pod must be ready before it counts as available.', { min: 0 }),
-    revisionHistoryLimit: int32(6, 'How many old states are kept for going back.', {
+    selector: required(nested(1, 'A label selector for the managed pods.', labelSelector, { immutable: true, staysAbsent: true })),
+    template: required(nested(2, 'The template for new pods.', podTemplateSpec)),
+    updateStrategy: nested(3, 'The strategy for replacing old pods.', daemonSetUpdateStrategy, { default: {} }),
+    minReadySeconds: int32(4, 'Seconds that a pod must be ready before it counts as available.', { min: 0 }),
+    revisionHistoryLimit: int32(6, 'The number of old revisions to keep for rollbacks.', {
       keepZero: true,
       default: 10,
       min: 0,
@@ -98,13 +98,13 @@ export interface DaemonSetCondition {
 
 const daemonSetCondition: Message<DaemonSetCondition> = message({
   name: 'apps.v1.DaemonSetCondition',
-  description: 'One observation about a DaemonSet.',
+  description: 'A condition of a DaemonSet.',
   fields: {
-    type: filled(text(1, 'What is observed.')),
-    status: filled(text(2, 'Whether it is so: True, False or Unknown.')),
-    lastTransitionTime: time(3, 'When status last changed.'),
-    reason: text(4, 'Why, as one word.'),
-    message: text(5, 'Why, in a sentence.'),
+    type: filled(text(1, 'The type of the condition.')),
+    status: filled(text(2, 'The status of the condition: True, False or Unknown.')),
+    lastTransitionTime: time(3, 'The time at which the status last changed.'),
+    reason: text(4, 'A machine-readable reason in CamelCase.'),
+    message: text(5, 'A human-readable explanation.'),
   },
 });
 
@@ -123,18 +123,18 @@ export interface DaemonSetStatus {
 
 const daemonSetStatus: Message<DaemonSetStatus> = message({
   name: 'apps.v1.DaemonSetStatus',
-  description: 'On how many nodes its pods run.',
+  description: 'The observed state of a DaemonSet.',
   fields: {
-    currentNumberScheduled: required(int32(1, 'Nodes that have a pod and are to have one.', { min: 0 })),
-    numberMisscheduled: required(int32(2, 'Nodes that have a pod and are not to have one.', { min: 0 })),
-    desiredNumberScheduled: required(int32(3, 'Nodes that are to have a pod.', { min: 0 })),
-    numberReady: required(int32(4, 'Nodes with a pod that is ready.', { min: 0 })),
-    observedGeneration: int64(5, 'Generation that this status is about.', { min: 0 }),
-    updatedNumberScheduled: int32(6, 'Nodes with a pod of the present template.', { min: 0 }),
-    numberAvailable: int32(7, 'Nodes with a pod that has been ready for minReadySeconds.', { min: 0 }),
-    numberUnavailable: int32(8, 'Nodes that still lack one.', { min: 0 }),
-    collisionCount: int32(9, 'How often two templates met in one hash.', { keepZero: true, min: 0 }),
-    conditions: list(10, 'Observations.', daemonSetCondition, mergedBy('type')),
+    currentNumberScheduled: required(int32(1, 'The number of nodes that run the pod and should run it.', { min: 0 })),
+    numberMisscheduled: required(int32(2, 'The number of nodes that run the pod but should not.', { min: 0 })),
+    desiredNumberScheduled: required(int32(3, 'The number of nodes that should run the pod.', { min: 0 })),
+    numberReady: required(int32(4, 'The number of nodes with a ready pod.', { min: 0 })),
+    observedGeneration: int64(5, 'The generation that this status describes.', { min: 0 }),
+    updatedNumberScheduled: int32(6, 'The number of nodes with an up-to-date pod.', { min: 0 }),
+    numberAvailable: int32(7, 'The number of nodes whose pod has been ready for minReadySeconds.', { min: 0 }),
+    numberUnavailable: int32(8, 'The number of nodes that should have an available pod but do not.', { min: 0 }),
+    collisionCount: int32(9, 'The number of template hash collisions.', { keepZero: true, min: 0 }),
+    conditions: list(10, 'The current conditions.', daemonSetCondition, mergedBy('type')),
   },
 });
 
@@ -145,11 +145,11 @@ export interface DaemonSet extends ApiObject {
 
 const daemonSetMessage: Message<DaemonSet> = message({
   name: 'apps.v1.DaemonSet',
-  description: 'Keeps one pod on every node, or on every node that fits.',
+  description: 'Runs one pod on every eligible node.',
   fields: {
     ...apiObjectFields,
-    spec: filled(nested(2, 'What pod every node is to have.', daemonSetSpec)),
-    status: nested(3, 'On how many nodes it runs.', daemonSetStatus, { default: noDaemons }),
+    spec: filled(nested(2, 'The pod template and update strategy.', daemonSetSpec)),
+    status: nested(3, 'The observed state of the DaemonSet.', daemonSetStatus, { default: noDaemons }),
   },
 });
 
@@ -192,16 +192,16 @@ export const daemonSet: Kind<DaemonSet> = kind({
   checkUpdate: ({ metadata }, old, faults) => checkRolloutAnnotations(metadata, faults, old.metadata),
   columns: [
     nameColumn,
-    numberColumn('Desired', 'Nodes that are to have a pod.', ({ status }) => status?.desiredNumberScheduled ?? 0),
-    numberColumn('Current', 'Nodes that have one.', ({ status }) => status?.currentNumberScheduled ?? 0),
-    numberColumn('Ready', 'Nodes with a pod that is ready.', ({ status }) => status?.numberReady ?? 0),
+    numberColumn('Desired', 'The number of nodes that should run the pod.', ({ status }) => status?.desiredNumberScheduled ?? 0),
+    numberColumn('Current', 'The number of nodes that run the pod.', ({ status }) => status?.currentNumberScheduled ?? 0),
+    numberColumn('Ready', 'The number of nodes with a ready pod.', ({ status }) => status?.numberReady ?? 0),
     numberColumn(
       'Up-to-date',
-      'Nodes with a pod of the present template.',
+      'The number of nodes with an up-to-date pod.',
       ({ status }) => status?.updatedNumberScheduled ?? 0,
     ),
-    numberColumn('Available', 'Nodes with a pod that can be relied on.', ({ status }) => status?.numberAvailable ?? 0),
-    textColumn('Node Selector', 'Labels of the nodes.', ({ spec }) =>
+    numberColumn('Available', 'The number of nodes with an available pod.', ({ status }) => status?.numberAvailable ?? 0),
+    textColumn('Node Selector', 'The node selector of the pod template.', ({ spec }) =>
       orNone(
         Object.entries(spec.template.spec?.nodeSelector ?? {})
           .map(([name, value]) => `${name}=${value}`)

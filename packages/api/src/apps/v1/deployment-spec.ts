@@ -13,13 +13,13 @@ export interface RollingUpdateDeployment {
 
 const rollingUpdateDeployment: Message<RollingUpdateDeployment> = message({
   name: 'apps.v1.RollingUpdateDeployment',
-  description: 'How many pods may come and go at a time.',
+  description: 'Limits on the number of pods that a rolling update replaces at once.',
   fields: {
-    maxUnavailable: intOrString(1, 'How many may be missing, as a number or a percentage (rounded down).', {
+    maxUnavailable: intOrString(1, 'The maximum number or percentage (rounded down) of unavailable pods.', {
       keepZero: true,
       default: '25%',
     }),
-    maxSurge: intOrString(2, 'How many may be there in excess, as a number or a percentage (rounded up).', {
+    maxSurge: intOrString(2, 'The maximum number or percentage (rounded up) of pods above the desired count.', {
       keepZero: true,
       default: '25%',
     }),
@@ -33,13 +33,13 @@ export interface DeploymentStrategy {
 
 const deploymentStrategy: Message<DeploymentStrategy> = message({
   name: 'apps.v1.DeploymentStrategy',
-  description: 'How old pods are replaced by new ones.',
+  description: 'The strategy for replacing old pods with new ones.',
   fields: {
-    type: text(1, 'RollingUpdate replaces them little by little, Recreate ends all old ones first.', {
+    type: text(1, 'RollingUpdate replaces pods gradually. Recreate terminates all old pods first.', {
       default: 'RollingUpdate',
       values: ['Recreate', 'RollingUpdate'],
     }),
-    rollingUpdate: nested(2, 'Settings of RollingUpdate.', rollingUpdateDeployment),
+    rollingUpdate: nested(2, 'Parameters for the RollingUpdate strategy.', rollingUpdateDeployment),
   },
   fill: fillDeploymentStrategy,
   check: checkDeploymentStrategy,
@@ -58,20 +58,20 @@ export interface DeploymentSpec {
 
 export const deploymentSpec: Message<DeploymentSpec> = message({
   name: 'apps.v1.DeploymentSpec',
-  description: 'How many pods of what kind there are to be, and how they are replaced.',
+  description: 'The desired state of a Deployment.',
   fields: {
-    replicas: int32(1, 'How many pods.', { keepZero: true, default: 1, min: 0 }),
-    selector: required(nested(2, 'The pods that belong to it.', labelSelector, { immutable: true, staysAbsent: true })),
-    template: required(nested(3, 'What new pods are made from.', podTemplateSpec)),
-    strategy: nested(4, 'How old pods are replaced.', deploymentStrategy, { patchStrategy: 'retainKeys', default: {} }),
-    minReadySeconds: int32(5, 'How long a pod must be ready before it counts as available.', { min: 0 }),
-    revisionHistoryLimit: int32(6, 'How many old ReplicaSets are kept for going back.', {
+    replicas: int32(1, 'The desired number of pods.', { keepZero: true, default: 1, min: 0 }),
+    selector: required(nested(2, 'A label selector for the managed pods.', labelSelector, { immutable: true, staysAbsent: true })),
+    template: required(nested(3, 'The template for new pods.', podTemplateSpec)),
+    strategy: nested(4, 'The strategy for replacing old pods.', deploymentStrategy, { patchStrategy: 'retainKeys', default: {} }),
+    minReadySeconds: int32(5, 'Seconds that a pod must be ready before it counts as available.', { min: 0 }),
+    revisionHistoryLimit: int32(6, 'The number of old ReplicaSets to keep for rollbacks.', {
       keepZero: true,
       default: 10,
       min: 0,
     }),
-    paused: flag(7, 'Whether changes of the template are held back.'),
-    progressDeadlineSeconds: int32(9, 'After this time without progress a rollout counts as failed.', {
+    paused: flag(7, 'Whether rollouts are paused. Template changes take effect after resuming.'),
+    progressDeadlineSeconds: int32(9, 'Seconds without progress after which a rollout counts as failed.', {
       keepZero: true,
       default: 600,
       min: 0,

@@ -25,14 +25,14 @@ export interface DeploymentCondition {
 
 const deploymentCondition: Message<DeploymentCondition> = message({
   name: 'apps.v1.DeploymentCondition',
-  description: 'One observation about a Deployment.',
+  description: 'A condition of a Deployment.',
   fields: {
-    type: filled(text(1, 'What is observed: Available, Progressing, ReplicaFailure.')),
-    status: filled(text(2, 'Whether it is so: True, False or Unknown.')),
-    reason: text(4, 'Why, as one word.'),
-    message: text(5, 'Why, in a sentence.'),
-    lastUpdateTime: time(6, 'When it was last confirmed.'),
-    lastTransitionTime: time(7, 'When status last changed.'),
+    type: filled(text(1, 'The type of the condition: Available, Progressing or ReplicaFailure.')),
+    status: filled(text(2, 'The status of the condition: True, False or Unknown.')),
+    reason: text(4, 'A machine-readable reason in CamelCase.'),
+    message: text(5, 'A human-readable explanation.'),
+    lastUpdateTime: time(6, 'The time at which the condition was last updated.'),
+    lastTransitionTime: time(7, 'The time at which the status last changed.'),
   },
 });
 
@@ -50,17 +50,17 @@ export interface DeploymentStatus {
 
 const deploymentStatus: Message<DeploymentStatus> = message({
   name: 'apps.v1.DeploymentStatus',
-  description: 'How far a Deployment is.',
+  description: 'The observed state of a Deployment.',
   fields: {
-    observedGeneration: int64(1, 'Generation that this status is about.', { min: 0 }),
-    replicas: int32(2, 'All pods.', { min: 0 }),
-    updatedReplicas: int32(3, 'Pods of the present template.', { min: 0 }),
-    availableReplicas: int32(4, 'Pods that have been ready for minReadySeconds.', { min: 0 }),
-    unavailableReplicas: int32(5, 'Pods still missing.', { min: 0 }),
-    conditions: list(6, 'Observations.', deploymentCondition, mergedBy('type')),
-    readyReplicas: int32(7, 'Pods that are ready.', { min: 0 }),
-    collisionCount: int32(8, 'How often two templates met in one hash.', { keepZero: true, min: 0 }),
-    terminatingReplicas: int32(9, 'Pods that are ending.', { keepZero: true, min: 0 }),
+    observedGeneration: int64(1, 'The generation that this status describes.', { min: 0 }),
+    replicas: int32(2, 'The total number of pods, excluding terminating ones.', { min: 0 }),
+    updatedReplicas: int32(3, 'The number of pods with the current template.', { min: 0 }),
+    availableReplicas: int32(4, 'The number of pods that have been ready for minReadySeconds.', { min: 0 }),
+    unavailableReplicas: int32(5, 'The number of pods still needed for full availability.', { min: 0 }),
+    conditions: list(6, 'The current conditions.', deploymentCondition, mergedBy('type')),
+    readyReplicas: int32(7, 'The number of ready pods.', { min: 0 }),
+    collisionCount: int32(8, 'The number of template hash collisions.', { keepZero: true, min: 0 }),
+    terminatingReplicas: int32(9, 'The number of terminating pods.', { keepZero: true, min: 0 }),
   },
 });
 
@@ -71,11 +71,11 @@ export interface Deployment extends ApiObject {
 
 const deploymentMessage: Message<Deployment> = message({
   name: 'apps.v1.Deployment',
-  description: 'Rolls out pods and keeps them running.',
+  description: 'Runs replicated pods and manages their rollouts and rollbacks.',
   fields: {
     ...apiObjectFields,
-    spec: filled(nested(2, 'How many of what.', deploymentSpec)),
-    status: nested(3, 'How far it is.', deploymentStatus, { default: {} }),
+    spec: filled(nested(2, 'The desired replica count and pod template.', deploymentSpec)),
+    status: nested(3, 'The observed state.', deploymentStatus, { default: {} }),
   },
 });
 
@@ -105,14 +105,14 @@ export const deployment: Kind<Deployment> = kind({
   checkClientStatus: checkCollisionCount,
   warnOfCreate: warnOfPodNames,
   statusKeepsLabels: true,
-  // Annotations count: they are copied to the ReplicaSets, so the controller has to look.
+  // Annotation changes also increment the generation, because the controller copies them to the ReplicaSets.
   specChanged: (object, old) =>
     specDiffers(object, old) || !deepEqual(object.metadata.annotations ?? {}, old.metadata.annotations ?? {}),
   columns: [
     nameColumn,
-    textColumn('Ready', 'Pods that are ready, of those that there are to be.', readyText),
-    numberColumn('Up-to-date', 'Pods of the present template.', ({ status }) => status?.updatedReplicas ?? 0),
-    numberColumn('Available', 'Pods that can be relied on.', ({ status }) => status?.availableReplicas ?? 0),
+    textColumn('Ready', 'Ready replicas out of the desired replicas.', readyText),
+    numberColumn('Up-to-date', 'The number of pods with the current template.', ({ status }) => status?.updatedReplicas ?? 0),
+    numberColumn('Available', 'The number of available pods.', ({ status }) => status?.availableReplicas ?? 0),
     ageColumn,
     ...templateColumns,
   ],

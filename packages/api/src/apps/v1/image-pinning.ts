@@ -32,7 +32,7 @@ export function pinnedRevisionOf({
   return { resource: 'controllerrevisions.apps', key: `${namespace}/${name}` };
 }
 
-/** By image reference. Entries that are no digests are left out. */
+/** Returns the digests by image reference. Invalid entries are skipped. */
 export function recordedDigests({ annotations }: ObjectMeta): ReadonlyMap<string, string> {
   try {
     const entries = Object.entries(JSON.parse(annotations?.[imageDigestsAnnotation] ?? '{}') as object);

@@ -24,13 +24,13 @@ export interface ReplicaSetCondition {
 
 const replicaSetCondition: Message<ReplicaSetCondition> = message({
   name: 'apps.v1.ReplicaSetCondition',
-  description: 'One observation about a ReplicaSet.',
+  description: 'A condition of a ReplicaSet.',
   fields: {
-    type: filled(text(1, 'What is observed, e.g. ReplicaFailure.')),
-    status: filled(text(2, 'Whether it is so: True, False or Unknown.')),
-    lastTransitionTime: time(3, 'When status last changed.'),
-    reason: text(4, 'Why, as one word.'),
-    message: text(5, 'Why, in a sentence.'),
+    type: filled(text(1, 'The type of the condition, e.g. ReplicaFailure.')),
+    status: filled(text(2, 'The status of the condition: True, False or Unknown.')),
+    lastTransitionTime: time(3, 'The time at which the status last changed.'),
+    reason: text(4, 'A machine-readable reason in CamelCase.'),
+    message: text(5, 'A human-readable explanation.'),
   },
 });
 
@@ -43,12 +43,12 @@ export interface ReplicaSetSpec {
 
 const replicaSetSpec: Message<ReplicaSetSpec> = message({
   name: 'apps.v1.ReplicaSetSpec',
-  description: 'How many pods of what kind there are to be.',
+  description: 'The desired state of a ReplicaSet.',
   fields: {
-    replicas: int32(1, 'How many.', { keepZero: true, default: 1, min: 0 }),
-    minReadySeconds: int32(4, 'How long a pod must be ready before it counts as available.', { min: 0 }),
-    selector: required(nested(2, 'The pods that belong to it.', labelSelector, { immutable: true, staysAbsent: true })),
-    template: nested(3, 'What new pods are made from.', podTemplateSpec, { default: {} }),
+    replicas: int32(1, 'The desired number of pods.', { keepZero: true, default: 1, min: 0 }),
+    minReadySeconds: int32(4, 'Seconds that a pod must be ready before it counts as available.', { min: 0 }),
+    selector: required(nested(2, 'A label selector for the managed pods.', labelSelector, { immutable: true, staysAbsent: true })),
+    template: nested(3, 'The template for new pods.', podTemplateSpec, { default: {} }),
   },
   check: checkReplicaSetSpec,
 });
@@ -65,15 +65,15 @@ export interface ReplicaSetStatus {
 
 const replicaSetStatus: Message<ReplicaSetStatus> = message({
   name: 'apps.v1.ReplicaSetStatus',
-  description: 'How many pods there are.',
+  description: 'The observed state of a ReplicaSet.',
   fields: {
-    replicas: filled(int32(1, 'All of them.', { min: 0 })),
-    fullyLabeledReplicas: int32(2, 'Those with all labels of the template.', { min: 0 }),
-    observedGeneration: int64(3, 'Generation that this status is about.', { min: 0 }),
-    readyReplicas: int32(4, 'Those that are ready.', { min: 0 }),
-    availableReplicas: int32(5, 'Those that have been ready for minReadySeconds.', { min: 0 }),
-    conditions: list(6, 'Observations.', replicaSetCondition, mergedBy('type')),
-    terminatingReplicas: int32(7, 'Those that are ending.', { keepZero: true, min: 0 }),
+    replicas: filled(int32(1, 'The total number of pods, excluding terminating ones.', { min: 0 })),
+    fullyLabeledReplicas: int32(2, 'The number of pods that have all labels of the template.', { min: 0 }),
+    observedGeneration: int64(3, 'The generation that this status describes.', { min: 0 }),
+    readyReplicas: int32(4, 'The number of ready pods.', { min: 0 }),
+    availableReplicas: int32(5, 'The number of pods that have been ready for minReadySeconds.', { min: 0 }),
+    conditions: list(6, 'The current conditions.', replicaSetCondition, mergedBy('type')),
+    terminatingReplicas: int32(7, 'The number of terminating pods.', { keepZero: true, min: 0 }),
   },
 });
 
@@ -84,11 +84,11 @@ export interface ReplicaSet extends ApiObject {
 
 const replicaSetMessage: Message<ReplicaSet> = message({
   name: 'apps.v1.ReplicaSet',
-  description: 'Keeps a number of equal pods running.',
+  description: 'Keeps a given number of identical pods running.',
   fields: {
     ...apiObjectFields,
-    spec: filled(nested(2, 'How many of what.', replicaSetSpec)),
-    status: nested(3, 'How many there are.', replicaSetStatus, { default: { replicas: 0 } }),
+    spec: filled(nested(2, 'The desired replica count and pod template.', replicaSetSpec)),
+    status: nested(3, 'The observed replica counts.', replicaSetStatus, { default: { replicas: 0 } }),
   },
 });
 
@@ -113,9 +113,9 @@ export const replicaSet: Kind<ReplicaSet> = kind({
   warnOfCreate: warnOfPodNames,
   columns: [
     nameColumn,
-    numberColumn('Desired', 'Pods that there are to be.', ({ spec }) => spec.replicas ?? 0),
-    numberColumn('Current', 'Pods that there are.', ({ status }) => status?.replicas ?? 0),
-    numberColumn('Ready', 'Pods that are ready.', ({ status }) => status?.readyReplicas ?? 0),
+    numberColumn('Desired', 'The desired number of pods.', ({ spec }) => spec.replicas ?? 0),
+    numberColumn('Current', 'The current number of pods.', ({ status }) => status?.replicas ?? 0),
+    numberColumn('Ready', 'The number of ready pods.', ({ status }) => status?.readyReplicas ?? 0),
     ageColumn,
     ...templateColumns,
   ],

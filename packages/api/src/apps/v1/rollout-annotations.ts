@@ -2,7 +2,7 @@ import { annotationChanges, checkAnnotationValues } from '../../annotation/annot
 import type { FaultList } from '../../errors/fault-list.ts';
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 
-/** What a Deployment, StatefulSet or DaemonSet says about its rollouts. */
+/** Validates the rollout annotations of a Deployment, StatefulSet or DaemonSet. */
 export function checkRolloutAnnotations(metadata: ObjectMeta, faults: FaultList, old?: ObjectMeta): void {
   checkAnnotationValues(annotationChanges('Deployment', metadata.annotations, old?.annotations), 'metadata', faults);
 }

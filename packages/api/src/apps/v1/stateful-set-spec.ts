@@ -16,10 +16,10 @@ export interface RollingUpdateStatefulSetStrategy {
 
 const rollingUpdateStatefulSetStrategy: Message<RollingUpdateStatefulSetStrategy> = message({
   name: 'apps.v1.RollingUpdateStatefulSetStrategy',
-  description: 'Which pods are replaced, and how many at a time.',
+  description: 'Selects which pods a rolling update replaces, and how many at once.',
   fields: {
-    partition: int32(1, 'Pods below this number keep what they have.', { keepZero: true, default: 0, min: 0 }),
-    maxUnavailable: intOrString(2, 'How many may be missing, as a number or a percentage.', { keepZero: true }),
+    partition: int32(1, 'Pods with an ordinal below this number are not updated.', { keepZero: true, default: 0, min: 0 }),
+    maxUnavailable: intOrString(2, 'The maximum number or percentage of unavailable pods during an update.', { keepZero: true }),
   },
 });
 
@@ -30,13 +30,13 @@ export interface StatefulSetUpdateStrategy {
 
 const statefulSetUpdateStrategy: Message<StatefulSetUpdateStrategy> = message({
   name: 'apps.v1.StatefulSetUpdateStrategy',
-  description: 'How old pods are replaced by new ones.',
+  description: 'The strategy for replacing old pods with new ones.',
   fields: {
-    type: text(1, 'RollingUpdate replaces them from the last to the first, OnDelete when somebody deletes them.', {
+    type: text(1, 'RollingUpdate replaces pods from the highest ordinal down. OnDelete waits for their deletion.', {
       default: 'RollingUpdate',
       values: ['OnDelete', 'RollingUpdate'],
     }),
-    rollingUpdate: nested(2, 'Settings of RollingUpdate.', rollingUpdateStatefulSetStrategy),
+    rollingUpdate: nested(2, 'Parameters for the RollingUpdate strategy.', rollingUpdateStatefulSetStrategy),
   },
   fill: fillStatefulSetStrategy,
   check: checkStatefulSetStrategy,
@@ -50,10 +50,10 @@ export interface StatefulSetPersistentVolumeClaimRetentionPolicy {
 const statefulSetPersistentVolumeClaimRetentionPolicy: Message<StatefulSetPersistentVolumeClaimRetentionPolicy> =
   message({
     name: 'apps.v1.StatefulSetPersistentVolumeClaimRetentionPolicy',
-    description: 'What becomes of the claims of pods that go.',
+    description: 'Whether the PersistentVolumeClaims of removed pods are kept or deleted.',
     fields: {
-      whenDeleted: text(1, 'When the StatefulSet is deleted.', { default: 'Retain', values: ['Delete', 'Retain'] }),
-      whenScaled: text(2, 'When there are to be fewer pods.', { default: 'Retain', values: ['Delete', 'Retain'] }),
+      whenDeleted: text(1, 'The policy when the StatefulSet is deleted.', { default: 'Retain', values: ['Delete', 'Retain'] }),
+      whenScaled: text(2, 'The policy when the StatefulSet is scaled down.', { default: 'Retain', values: ['Delete', 'Retain'] }),
     },
   });
 
@@ -63,9 +63,9 @@ export interface StatefulSetOrdinals {
 
 const statefulSetOrdinals: Message<StatefulSetOrdinals> = message({
   name: 'apps.v1.StatefulSetOrdinals',
-  description: 'The numbers of the pods.',
+  description: 'The numbering of the pods.',
   fields: {
-    start: filled(int32(1, 'The first number.', { min: 0 })),
+    start: filled(int32(1, 'The ordinal of the first pod.', { min: 0 })),
   },
 });
 
@@ -85,39 +85,39 @@ export interface StatefulSetSpec {
 
 export const statefulSetSpec: Message<StatefulSetSpec> = message({
   name: 'apps.v1.StatefulSetSpec',
-  description: 'How many pods there are to be, each with a name and storage of its own.',
+  description: 'The desired state of a StatefulSet.',
   fields: {
-    replicas: int32(1, 'How many.', { keepZero: true, default: 1, min: 0 }),
-    selector: required(nested(2, 'The pods that belong to it.', labelSelector, { staysAbsent: true })),
-    template: required(nested(3, 'What new pods are made from.', podTemplateSpec)),
+    replicas: int32(1, 'The desired number of pods.', { keepZero: true, default: 1, min: 0 }),
+    selector: required(nested(2, 'A label selector for the managed pods.', labelSelector, { staysAbsent: true })),
+    template: required(nested(3, 'The template for new pods.', podTemplateSpec)),
     volumeClaimTemplates: list(
       4,
-      'Claims that each pod gets; they outlive it.',
+      'Templates for the PersistentVolumeClaims of each pod. The claims outlive the pod.',
       persistentVolumeClaimMessage,
       atomicList,
     ),
-    serviceName: text(5, 'The headless Service that gives the pods their names.', {
+    serviceName: text(5, 'The headless Service that gives the pods their DNS names.', {
       keepZero: true,
       default: '',
       mayBeEmpty: true,
       format: dnsLabel,
     }),
-    podManagementPolicy: text(6, 'One after the other, or all at once.', {
+    podManagementPolicy: text(6, 'Whether pods are created and deleted in order or in parallel.', {
       default: 'OrderedReady',
       values: ['OrderedReady', 'Parallel'],
     }),
-    updateStrategy: nested(7, 'How old pods are replaced.', statefulSetUpdateStrategy, { default: {} }),
+    updateStrategy: nested(7, 'The strategy for replacing old pods.', statefulSetUpdateStrategy, { default: {} }),
     revisionHistoryLimit: int32(8, 'How many old revisions are kept for a rollback; all of them when negative.', {
       keepZero: true,
       default: 10,
     }),
-    minReadySeconds: int32(9, 'How long a pod must be ready before it counts as available.', { min: 0 }),
+    minReadySeconds: int32(9, 'Seconds that a pod must be ready before it counts as available.', { min: 0 }),
     persistentVolumeClaimRetentionPolicy: nested(
       10,
-      'What becomes of the claims of pods that go.',
+      'Whether the PersistentVolumeClaims of removed pods are kept or deleted.',
       statefulSetPersistentVolumeClaimRetentionPolicy,
     ),
-    ordinals: nested(11, 'The numbers of the pods.', statefulSetOrdinals),
+    ordinals: nested(11, 'The numbering of the pods.', statefulSetOrdinals),
   },
   fill: fillStatefulSetSpec,
   check: checkStatefulSetSpec,

@@ -24,13 +24,13 @@ export interface StatefulSetCondition {
 
 const statefulSetCondition: Message<StatefulSetCondition> = message({
   name: 'apps.v1.StatefulSetCondition',
-  description: 'One observation about a StatefulSet.',
+  description: 'A condition of a StatefulSet.',
   fields: {
-    type: filled(text(1, 'What is observed.')),
-    status: filled(text(2, 'Whether it is so: True, False or Unknown.')),
-    lastTransitionTime: time(3, 'When status last changed.'),
-    reason: text(4, 'Why, as one word.'),
-    message: text(5, 'Why, in a sentence.'),
+    type: filled(text(1, 'The type of the condition.')),
+    status: filled(text(2, 'The status of the condition: True, False or Unknown.')),
+    lastTransitionTime: time(3, 'The time at which the status last changed.'),
+    reason: text(4, 'A machine-readable reason in CamelCase.'),
+    message: text(5, 'A human-readable explanation.'),
   },
 });
 
@@ -49,18 +49,18 @@ export interface StatefulSetStatus {
 
 const statefulSetStatus: Message<StatefulSetStatus> = message({
   name: 'apps.v1.StatefulSetStatus',
-  description: 'How many pods there are, and of which state.',
+  description: 'The observed state of a StatefulSet.',
   fields: {
-    observedGeneration: int64(1, 'Generation that this status is about.', { min: 0 }),
-    replicas: required(int32(2, 'All of them.', { min: 0 })),
-    readyReplicas: int32(3, 'Those that are ready.', { min: 0 }),
-    currentReplicas: int32(4, 'Those of currentRevision.', { min: 0 }),
-    updatedReplicas: int32(5, 'Those of updateRevision.', { min: 0 }),
-    currentRevision: text(6, 'The state that pods had before the present change.'),
-    updateRevision: text(7, 'The state that they are to have.'),
-    collisionCount: int32(9, 'How often two states met in one hash.', { keepZero: true, min: 0 }),
-    conditions: list(10, 'Observations.', statefulSetCondition, mergedBy('type')),
-    availableReplicas: filled(int32(11, 'Those that have been ready for minReadySeconds.', { min: 0 })),
+    observedGeneration: int64(1, 'The generation that this status describes.', { min: 0 }),
+    replicas: required(int32(2, 'The total number of pods.', { min: 0 })),
+    readyReplicas: int32(3, 'The number of ready pods.', { min: 0 }),
+    currentReplicas: int32(4, 'The number of pods at currentRevision.', { min: 0 }),
+    updatedReplicas: int32(5, 'The number of pods at updateRevision.', { min: 0 }),
+    currentRevision: text(6, 'The revision of the pods before the current update.'),
+    updateRevision: text(7, 'The revision to which the pods are being updated.'),
+    collisionCount: int32(9, 'The number of revision hash collisions.', { keepZero: true, min: 0 }),
+    conditions: list(10, 'The current conditions.', statefulSetCondition, mergedBy('type')),
+    availableReplicas: filled(int32(11, 'The number of pods that have been ready for minReadySeconds.', { min: 0 })),
   },
 });
 
@@ -71,11 +71,11 @@ export interface StatefulSet extends ApiObject {
 
 const statefulSetMessage: Message<StatefulSet> = message({
   name: 'apps.v1.StatefulSet',
-  description: 'Keeps pods running that each have a name and storage of their own.',
+  description: 'Runs pods that each have a stable name and their own persistent storage.',
   fields: {
     ...apiObjectFields,
-    spec: filled(nested(2, 'How many of what.', statefulSetSpec)),
-    status: nested(3, 'How many there are.', statefulSetStatus, { default: { replicas: 0, availableReplicas: 0 } }),
+    spec: filled(nested(2, 'The desired replica count and pod template.', statefulSetSpec)),
+    status: nested(3, 'The observed replica counts.', statefulSetStatus, { default: { replicas: 0, availableReplicas: 0 } }),
   },
 });
 
@@ -110,7 +110,7 @@ export const statefulSet: Kind<StatefulSet> = kind({
     nameColumn,
     textColumn(
       'Ready',
-      'Pods that are ready, of those that there are to be.',
+      'Ready replicas out of the desired replicas.',
       ({ spec, status }) => `${status?.readyReplicas ?? 0}/${spec.replicas ?? 0}`,
     ),
     ageColumn,

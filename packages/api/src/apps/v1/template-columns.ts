@@ -8,14 +8,14 @@ interface Workload {
   readonly spec: { readonly selector?: LabelSelector; readonly template?: PodTemplateSpec };
 }
 
-/** What `-o wide` adds for every kind that makes pods. */
+/** The columns that `-o wide` adds for every kind with a pod template. */
 export const templateColumns: readonly Column<Workload>[] = [
   wide(textColumn('Containers', 'Names of the containers.', (workload) => containers(workload, ({ name }) => name))),
   wide(
     textColumn('Images', 'Images of the containers.', (workload) => containers(workload, ({ image = '' }) => image)),
   ),
   wide(
-    textColumn('Selector', 'Labels of the pods.', ({ spec }) =>
+    textColumn('Selector', 'The label selector for the pods.', ({ spec }) =>
       orNone(spec.selector === undefined ? '' : printLabelRequirements(labelSelectorTerms(spec.selector))),
     ),
   ),

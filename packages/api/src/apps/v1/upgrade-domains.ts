@@ -1,9 +1,12 @@
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 
-/** On a workload: a label of nodes. Nodes with one value of it are a domain, and an update goes domain by domain. */
+/**
+ * Workload annotation that names a node label. Nodes with the same value form a domain; a rollout updates one domain at
+ * a time.
+ */
 const upgradeDomainsAnnotation = 'berth.dev/upgrade-domains';
 
-/** The label that tells the domains apart; undefined: there are none. */
+/** Returns the node label that defines the upgrade domains, or undefined if there are none. */
 export function upgradeDomainLabel({ annotations }: ObjectMeta): string | undefined {
   return annotations?.[upgradeDomainsAnnotation];
 }

@@ -66,7 +66,7 @@ export function checkStatefulSetSpec(
 
 const nameOf = ({ metadata }: { readonly metadata: ObjectMeta }): string | undefined => metadata.name;
 
-/** Containers may mount claims of the pod that its template does not name as volumes. */
+/** Containers can mount volume claim templates, although the pod template does not list them as volumes. */
 function findClaims(spec: PodSpec | undefined, claims: ReadonlySet<string | undefined>, faults: FaultList): void {
   for (const field of ['initContainers', 'containers'] as const)
     spec?.[field]?.forEach((container, index) => {
@@ -97,7 +97,10 @@ function checkSelector(
   else checkTemplateLabels(selector, template, faults);
 }
 
-/** A workload whose selector does not select the pods that it makes would make them without end. An absent selector selects nothing. */
+/**
+ * A workload whose selector does not match its own pods would create pods endlessly. An absent selector matches
+ * nothing.
+ */
 export function checkTemplateLabels(
   selector: LabelSelector | undefined,
   template: PodTemplateSpec | undefined,
@@ -108,7 +111,7 @@ export function checkTemplateLabels(
     faults.invalid('template.metadata.labels', labels ?? {}, '`selector` does not match template `labels`');
 }
 
-/** Pods of a workload that outlives them must be restarted for ever. */
+/** Pods of long-running workloads must always restart and cannot have a deadline. */
 export function checkTemplate(template: PodTemplateSpec | undefined, faults: FaultList): void {
   const spec = template?.spec;
   if (spec === undefined) return;

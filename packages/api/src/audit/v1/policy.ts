@@ -3,7 +3,7 @@ import { required } from '../../schema/field.ts';
 import { flag, list, text, texts } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
 
-/** How much is written down of a request: nothing, who did what, also what was sent, also what was answered. */
+/** How much of a request is logged: nothing, its metadata, also the request body, or also the response body. */
 export const auditLevels = ['None', 'Metadata', 'Request', 'RequestResponse'] as const;
 
 const stages = ['Panic', 'RequestReceived', 'ResponseComplete', 'ResponseStarted'] as const;
@@ -16,11 +16,11 @@ export interface AuditedResources {
 
 const auditedResources: Message<AuditedResources> = message({
   name: 'audit.v1.GroupResources',
-  description: 'Resources of one group.',
+  description: 'Resources of one API group.',
   fields: {
-    group: text(1, 'The group; empty is core.'),
-    resources: texts(2, 'pods, pods/log, pods/* for all parts of pods, */scale; empty means all.'),
-    resourceNames: texts(3, 'Only objects of these names.'),
+    group: text(1, 'The API group. The empty string is the core group.'),
+    resources: texts(2, 'Resources such as pods, pods/log, pods/* or */scale. Empty matches all.'),
+    resourceNames: texts(3, 'Matches only objects with these names.'),
   },
 });
 
@@ -38,17 +38,17 @@ export interface AuditRule {
 
 const auditRule: Message<AuditRule> = message({
   name: 'audit.v1.PolicyRule',
-  description: 'How much is written down of which requests.',
+  description: 'Sets the audit level for matching requests.',
   fields: {
-    level: required(text(1, 'How much.', { values: auditLevels })),
-    users: texts(2, 'Whose; empty means everybody.'),
-    userGroups: texts(3, 'Members of which groups; empty means everybody.'),
-    verbs: texts(4, 'Which verbs; empty means all.'),
-    resources: list(5, 'Which resources.', auditedResources),
-    namespaces: texts(6, 'Where; "" is what lies in no namespace.'),
-    nonResourceURLs: texts(7, 'Which paths that are no resources; a * may end one.'),
-    omitStages: texts(8, 'Stages that are left out.', { each: { values: stages } }),
-    omitManagedFields: flag(9, 'Whether the owners of fields are left out.', { keepZero: true }),
+    level: required(text(1, 'The audit level.', { values: auditLevels })),
+    users: texts(2, 'The users to match. Empty matches all.'),
+    userGroups: texts(3, 'The user groups to match. Empty matches all.'),
+    verbs: texts(4, 'The verbs to match. Empty matches all.'),
+    resources: list(5, 'The resources to match.', auditedResources),
+    namespaces: texts(6, 'The namespaces to match. The empty string matches cluster-scoped resources.'),
+    nonResourceURLs: texts(7, 'The non-resource paths to match. A trailing * is a wildcard.'),
+    omitStages: texts(8, 'The stages for which no event is logged.', { each: { values: stages } }),
+    omitManagedFields: flag(9, 'Whether to omit managedFields from logged objects.', { keepZero: true }),
   },
   check({ nonResourceURLs = [], resources = [] }, faults) {
     if (nonResourceURLs.length > 0 && resources.length > 0)
@@ -71,14 +71,14 @@ export interface AuditPolicy {
 
 export const auditPolicyMessage: Message<AuditPolicy> = message({
   name: 'audit.v1.Policy',
-  description: 'Which requests are written down, and how much of them; the first rule that fits counts.',
+  description: 'Selects which requests are written to the audit log, and at what level.',
   fields: {
-    kind: text(0, 'Policy.', { values: ['Policy'] }),
-    apiVersion: text(0, 'Of this form.', { values: ['audit.k8s.io/v1'] }),
-    metadata: { number: 1, description: 'Not looked at.', presence: 'optional', type: { kind: 'json' } },
-    rules: required(list(2, 'The first that fits counts; without one nothing is written.', auditRule)),
-    omitStages: texts(3, 'Stages that are left out everywhere.', { each: { values: stages } }),
-    omitManagedFields: flag(4, 'Whether the owners of fields are left out everywhere.'),
+    kind: text(0, 'Must be Policy.', { values: ['Policy'] }),
+    apiVersion: text(0, 'The API version of the policy.', { values: ['audit.k8s.io/v1'] }),
+    metadata: { number: 1, description: 'Ignored.', presence: 'optional', type: { kind: 'json' } },
+    rules: required(list(2, 'The first matching rule applies. Requests that match none are not logged.', auditRule)),
+    omitStages: texts(3, 'The stages for which no event is logged, for all rules.', { each: { values: stages } }),
+    omitManagedFields: flag(4, 'Whether to omit managedFields from logged objects by default.'),
   },
 });
 
@@ -88,7 +88,7 @@ export interface AuditedRequest {
   readonly access: Access;
 }
 
-/** The rule for a request; undefined when nothing is written of it. */
+/** Returns the rule for a request, or undefined if the request is not logged. */
 export function auditRuleFor({ rules }: AuditPolicy, request: AuditedRequest): AuditRule | undefined {
   const rule = rules.find((each) => fits(each, request));
   return rule === undefined || rule.level === 'None' ? undefined : rule;

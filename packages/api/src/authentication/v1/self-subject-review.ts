@@ -10,8 +10,8 @@ export interface SelfSubjectReviewStatus {
 
 const selfSubjectReviewStatus: Message<SelfSubjectReviewStatus> = message({
   name: 'authentication.v1.SelfSubjectReviewStatus',
-  description: 'Who asks.',
-  fields: { userInfo: nested(1, 'Who asks.', userInfo) },
+  description: 'The result of a SelfSubjectReview.',
+  fields: { userInfo: nested(1, 'The identity of the requesting user.', userInfo) },
 });
 
 export interface SelfSubjectReview extends ApiObject {
@@ -20,11 +20,11 @@ export interface SelfSubjectReview extends ApiObject {
 
 const selfSubjectReviewMessage: Message<SelfSubjectReview> = message({
   name: 'authentication.v1.SelfSubjectReview',
-  description: 'Asks who one is; what kubectl auth whoami sends.',
-  fields: { ...apiObjectFields, status: nested(2, 'The answer.', selfSubjectReviewStatus) },
+  description: 'Returns the identity of the requesting user. Used by kubectl auth whoami.',
+  fields: { ...apiObjectFields, status: nested(2, 'The result of the review, set by the server.', selfSubjectReviewStatus) },
 });
 
-/** Not stored: answered at once, like all reviews. */
+/** Like all reviews, it is evaluated immediately and never stored. */
 export const selfSubjectReview: Kind<SelfSubjectReview> = kind({
   group: 'authentication.k8s.io',
   version: 'v1',

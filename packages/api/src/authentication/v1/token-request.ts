@@ -4,7 +4,6 @@ import { int64, nested, text, texts, time } from '../../schema/field-builder.ts'
 import { atomicList } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
 
-/** The object with which a token ends. */
 export interface BoundObjectReference {
   readonly kind?: string;
   readonly apiVersion?: string;
@@ -14,12 +13,12 @@ export interface BoundObjectReference {
 
 const boundObjectReference: Message<BoundObjectReference> = message({
   name: 'authentication.v1.BoundObjectReference',
-  description: 'The object with which a token ends.',
+  description: 'The object that a token is bound to. Deleting the object invalidates the token.',
   fields: {
     kind: text(1, 'Pod, Secret or Node.', { values: ['Node', 'Pod', 'Secret'] }),
     apiVersion: text(2, 'Group and version of the object.'),
     name: text(3, 'Name of the object.'),
-    uid: text(4, 'Uid of the object; when it is given, only this one is meant.'),
+    uid: text(4, 'The UID of the object. If set, it must match.'),
   },
 });
 
@@ -31,11 +30,11 @@ export interface TokenRequestSpec {
 
 const tokenRequestSpec: Message<TokenRequestSpec> = message({
   name: 'authentication.v1.TokenRequestSpec',
-  description: 'What a token should be good for.',
+  description: 'The audiences, lifetime and binding of the requested token.',
   fields: {
-    audiences: texts(1, 'For whom the token is meant; empty means the API server.', { ...atomicList, itemsMax: 32 }),
-    boundObjectRef: nested(3, 'The token ends with this object.', boundObjectReference),
-    expirationSeconds: int64(4, 'How long the token is to be valid; it may be given a shorter life.', {
+    audiences: texts(1, 'The audiences of the token. Defaults to the API server.', { ...atomicList, itemsMax: 32 }),
+    boundObjectRef: nested(3, 'The token is valid only while this object exists.', boundObjectReference),
+    expirationSeconds: int64(4, 'The requested lifetime of the token. The server may shorten it.', {
       keepZero: true,
       default: 3600,
       min: 600,
@@ -52,10 +51,10 @@ export interface TokenRequestStatus {
 
 const tokenRequestStatus: Message<TokenRequestStatus> = message({
   name: 'authentication.v1.TokenRequestStatus',
-  description: 'The token that was made.',
+  description: 'The issued token.',
   fields: {
-    token: text(1, 'The token.'),
-    expirationTimestamp: time(2, 'When it ends.'),
+    token: text(1, 'The bearer token.'),
+    expirationTimestamp: time(2, 'The time at which the token expires.'),
   },
 });
 
@@ -66,10 +65,10 @@ export interface TokenRequest extends ApiObject {
 
 export const tokenRequestMessage: Message<TokenRequest> = message({
   name: 'authentication.v1.TokenRequest',
-  description: 'Asks for a token of a service account; posted to the sub-resource token of the account.',
+  description: 'Requests a token for a ServiceAccount through its token subresource.',
   fields: {
     ...apiObjectFields,
-    spec: filled(nested(2, 'What the token should be good for.', tokenRequestSpec)),
-    status: nested(3, 'The token; what a client sends here is ignored.', tokenRequestStatus),
+    spec: filled(nested(2, 'The parameters of the requested token.', tokenRequestSpec)),
+    status: nested(3, 'The issued token. Ignored in requests.', tokenRequestStatus),
   },
 });

@@ -13,10 +13,10 @@ export interface TokenReviewSpec {
 
 const tokenReviewSpec: Message<TokenReviewSpec> = message({
   name: 'authentication.v1.TokenReviewSpec',
-  description: 'The token that is asked about.',
+  description: 'The token to authenticate.',
   fields: {
-    token: required(text(1, 'The token.')),
-    audiences: texts(2, 'For whom it has to be meant, one of them; empty means the API server.', atomicList),
+    token: required(text(1, 'The bearer token.')),
+    audiences: texts(2, 'The token must be valid for one of these audiences. Defaults to the API server.', atomicList),
   },
 });
 
@@ -29,12 +29,12 @@ export interface TokenReviewStatus {
 
 const tokenReviewStatus: Message<TokenReviewStatus> = message({
   name: 'authentication.v1.TokenReviewStatus',
-  description: 'Whom the token stands for.',
+  description: 'The result of authenticating a token.',
   fields: {
-    authenticated: flag(1, 'Whether the token is good.'),
-    user: nested(2, 'Whom it stands for.', userInfo),
-    error: text(3, 'Why it is not good.'),
-    audiences: texts(4, 'Which of those that were asked for the token is meant for.', atomicList),
+    authenticated: flag(1, 'Whether the token is valid.'),
+    user: nested(2, 'The user that the token identifies.', userInfo),
+    error: text(3, 'Why the token could not be authenticated.'),
+    audiences: texts(4, 'The requested audiences for which the token is valid.', atomicList),
   },
 });
 
@@ -45,15 +45,15 @@ export interface TokenReview extends ApiObject {
 
 const tokenReviewMessage: Message<TokenReview> = message({
   name: 'authentication.v1.TokenReview',
-  description: 'Asks whom a token stands for.',
+  description: 'Authenticates a token and returns its user.',
   fields: {
     ...apiObjectFields,
-    spec: required(nested(2, 'The token.', tokenReviewSpec)),
-    status: nested(3, 'The answer.', tokenReviewStatus),
+    spec: required(nested(2, 'The token to authenticate.', tokenReviewSpec)),
+    status: nested(3, 'The result of the review, set by the server.', tokenReviewStatus),
   },
 });
 
-/** Not stored: answered at once, like all reviews. */
+/** Like all reviews, it is evaluated immediately and never stored. */
 export const tokenReview: Kind<TokenReview> = kind({
   group: 'authentication.k8s.io',
   version: 'v1',

@@ -2,7 +2,6 @@ import { text, textListMap, texts } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
 
-/** Somebody, as authentication knows him. */
 export interface UserInfo {
   readonly username?: string;
   readonly uid?: string;
@@ -12,11 +11,11 @@ export interface UserInfo {
 
 export const userInfo: Message<UserInfo> = message({
   name: 'authentication.v1.UserInfo',
-  description: 'Somebody, as authentication knows him.',
+  description: 'The identity of an authenticated user.',
   fields: {
-    username: text(1, 'The name by which roles know him.'),
-    uid: text(2, 'Tells him from others who had the name before.'),
-    groups: texts(3, 'The groups that he belongs to.', atomicList),
-    extra: textListMap(4, 'What else is known, e.g. the pod that asks.'),
+    username: text(1, 'The user name, as used in role bindings.'),
+    uid: text(2, 'Distinguishes the user from earlier users with the same name.'),
+    groups: texts(3, 'The groups that the user belongs to.', atomicList),
+    extra: textListMap(4, 'Additional attributes, e.g. the pod that a token is bound to.'),
   },
 });

@@ -15,15 +15,15 @@ export interface ResourceAttributes {
 
 const resourceAttributes: Message<ResourceAttributes> = message({
   name: 'authorization.v1.ResourceAttributes',
-  description: 'What is to be done to which resource.',
+  description: 'An action on an API resource.',
   fields: {
-    namespace: text(1, 'Where; empty means in the whole cluster.'),
-    verb: text(2, 'What, e.g. get, list, create; * for everything.'),
-    group: text(3, 'Group of the resource; * for all.'),
-    version: text(4, 'Version of the resource; rights do not depend on it.'),
-    resource: text(5, 'Plural of the resource; * for all.'),
-    subresource: text(6, 'A part of it, e.g. log.'),
-    name: text(7, 'One object; empty means all.'),
+    namespace: text(1, 'The namespace. Empty means cluster-wide.'),
+    verb: text(2, 'The verb, e.g. get, list or create; * for all.'),
+    group: text(3, 'The API group of the resource; * for all.'),
+    version: text(4, 'The API version of the resource. Permissions do not depend on it.'),
+    resource: text(5, 'The plural name of the resource; * for all.'),
+    subresource: text(6, 'The subresource, e.g. log.'),
+    name: text(7, 'The name of the object. Empty means all objects.'),
   },
 });
 
@@ -34,8 +34,8 @@ export interface NonResourceAttributes {
 
 const nonResourceAttributes: Message<NonResourceAttributes> = message({
   name: 'authorization.v1.NonResourceAttributes',
-  description: 'A path that is no resource.',
-  fields: { path: text(1, 'The path.'), verb: text(2, 'The method in lower case.') },
+  description: 'An action on a non-resource path, such as /healthz.',
+  fields: { path: text(1, 'The URL path.'), verb: text(2, 'The HTTP method in lowercase.') },
 });
 
 export interface AskedAttributes {
@@ -43,10 +43,10 @@ export interface AskedAttributes {
   readonly nonResourceAttributes?: NonResourceAttributes;
 }
 
-/** The first two fields of every review of access. */
+/** The first two fields of every access review spec. */
 export const askedFields: FieldsOf<AskedAttributes> = {
-  resourceAttributes: nested(1, 'What is to be done to which resource.', resourceAttributes),
-  nonResourceAttributes: nested(2, 'Or to which path.', nonResourceAttributes),
+  resourceAttributes: nested(1, 'The action to check, for a resource request.', resourceAttributes),
+  nonResourceAttributes: nested(2, 'The action to check, for a non-resource request.', nonResourceAttributes),
 };
 
 export function checkAsked(asked: AskedAttributes, faults: FaultList): void {
@@ -70,11 +70,11 @@ export interface SubjectAccessReviewStatus {
 
 export const accessReviewStatus: Message<SubjectAccessReviewStatus> = message({
   name: 'authorization.v1.SubjectAccessReviewStatus',
-  description: 'Whether it is allowed.',
+  description: 'The result of an access review.',
   fields: {
-    allowed: required(flag(1, 'Whether it is allowed.')),
-    denied: flag(4, 'Whether somebody has forbidden it, whatever others allow.'),
-    reason: text(2, 'Which role allows it, or what is wrong with one.'),
-    evaluationError: text(3, 'What could not be looked at.'),
+    allowed: required(flag(1, 'Whether the action is allowed.')),
+    denied: flag(4, 'Whether an authorizer explicitly denied the action.'),
+    reason: text(2, 'The role that allows the action, or the error in a role.'),
+    evaluationError: text(3, 'An error that occurred during the authorization check.'),
   },
 });

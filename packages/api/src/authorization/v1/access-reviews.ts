@@ -22,13 +22,13 @@ export interface SubjectAccessReviewSpec extends AskedAttributes {
 
 const subjectAccessReviewSpec: Message<SubjectAccessReviewSpec> = message({
   name: 'authorization.v1.SubjectAccessReviewSpec',
-  description: 'Who wants to do what.',
+  description: 'The user and the action to check.',
   fields: {
     ...askedFields,
-    user: text(3, 'Who.'),
-    groups: texts(4, 'His groups.', atomicList),
-    extra: textListMap(5, 'What else is known of him.'),
-    uid: text(6, 'His uid.'),
+    user: text(3, 'The name of the user.'),
+    groups: texts(4, 'The groups of the user.', atomicList),
+    extra: textListMap(5, 'Additional attributes of the user.'),
+    uid: text(6, 'The UID of the user.'),
   },
   check(spec, faults) {
     checkAsked(spec, faults);
@@ -39,7 +39,7 @@ const subjectAccessReviewSpec: Message<SubjectAccessReviewSpec> = message({
 
 const selfSubjectAccessReviewSpec: Message<AskedAttributes> = message({
   name: 'authorization.v1.SelfSubjectAccessReviewSpec',
-  description: 'What the sender wants to do.',
+  description: 'The action to check for the requesting user.',
   fields: askedFields,
   check: (spec: AskedAttributes, faults: FaultList) => checkAsked(spec, faults),
 });
@@ -54,7 +54,7 @@ export interface SelfSubjectAccessReview extends ApiObject {
   readonly status?: SubjectAccessReviewStatus;
 }
 
-/** Not stored: answered at once, like all reviews. */
+/** Like all reviews, these are evaluated immediately and never stored. */
 const common = {
   group: 'authorization.k8s.io',
   version: 'v1',
@@ -73,8 +73,8 @@ function reviewMessage(name: string, description: string): Message<SubjectAccess
     description,
     fields: {
       ...apiObjectFields,
-      spec: required(nested(2, 'The question.', subjectAccessReviewSpec)),
-      status: nested(3, 'The answer.', accessReviewStatus),
+      spec: required(nested(2, 'The access to check.', subjectAccessReviewSpec)),
+      status: nested(3, 'The result of the review, set by the server.', accessReviewStatus),
     },
   });
 }
@@ -85,7 +85,7 @@ export const subjectAccessReview: Kind<SubjectAccessReview> = kind({
   plural: 'subjectaccessreviews',
   singular: 'subjectaccessreview',
   namespaced: false,
-  message: reviewMessage('SubjectAccessReview', 'Asks whether somebody may do something.'),
+  message: reviewMessage('SubjectAccessReview', 'Checks whether a user or group can perform an action.'),
 });
 
 export const localSubjectAccessReview: Kind<SubjectAccessReview> = kind({
@@ -94,7 +94,7 @@ export const localSubjectAccessReview: Kind<SubjectAccessReview> = kind({
   plural: 'localsubjectaccessreviews',
   singular: 'localsubjectaccessreview',
   namespaced: true,
-  message: reviewMessage('LocalSubjectAccessReview', 'Asks whether somebody may do something in this namespace.'),
+  message: reviewMessage('LocalSubjectAccessReview', 'Checks whether a user or group can perform an action in a namespace.'),
 });
 
 export const selfSubjectAccessReview: Kind<SelfSubjectAccessReview> = kind({
@@ -105,11 +105,11 @@ export const selfSubjectAccessReview: Kind<SelfSubjectAccessReview> = kind({
   namespaced: false,
   message: message({
     name: 'authorization.v1.SelfSubjectAccessReview',
-    description: 'Asks whether one may do something; what kubectl auth can-i sends.',
+    description: 'Checks whether the requesting user can perform an action. Used by kubectl auth can-i.',
     fields: {
       ...apiObjectFields,
-      spec: required(nested(2, 'The question.', selfSubjectAccessReviewSpec)),
-      status: nested(3, 'The answer.', accessReviewStatus),
+      spec: required(nested(2, 'The access to check.', selfSubjectAccessReviewSpec)),
+      status: nested(3, 'The result of the review, set by the server.', accessReviewStatus),
     },
   }),
 });

@@ -14,12 +14,12 @@ export interface ResourceRule {
 
 const resourceRule: Message<ResourceRule> = message({
   name: 'authorization.v1.ResourceRule',
-  description: 'What may be done to which resources.',
+  description: 'The actions allowed on a set of resources.',
   fields: {
-    verbs: required(texts(1, 'What may be done.', atomicList)),
-    apiGroups: texts(2, 'Groups of the resources.', atomicList),
-    resources: texts(3, 'The resources.', atomicList),
-    resourceNames: texts(4, 'Only objects of these names.', atomicList),
+    verbs: required(texts(1, 'The allowed verbs.', atomicList)),
+    apiGroups: texts(2, 'The API groups of the resources.', atomicList),
+    resources: texts(3, 'The resources that the rule applies to.', atomicList),
+    resourceNames: texts(4, 'Restricts the rule to objects with these names.', atomicList),
   },
 });
 
@@ -30,10 +30,10 @@ export interface NonResourceRule {
 
 const nonResourceRule: Message<NonResourceRule> = message({
   name: 'authorization.v1.NonResourceRule',
-  description: 'What may be done on which paths.',
+  description: 'The actions allowed on a set of non-resource paths.',
   fields: {
-    verbs: required(texts(1, 'What may be done.', atomicList)),
-    nonResourceURLs: texts(2, 'The paths.', atomicList),
+    verbs: required(texts(1, 'The allowed verbs.', atomicList)),
+    nonResourceURLs: texts(2, 'The URL paths that the rule applies to.', atomicList),
   },
 });
 
@@ -44,17 +44,17 @@ export interface SubjectRulesReviewStatus {
   readonly evaluationError?: string;
 }
 
-/** Protobuf cannot tell an empty list from none. */
+/** Protobuf cannot distinguish an empty list from an absent one. */
 const someOrNone = { ...atomicList, mayBeEmpty: true, default: [] };
 
 const subjectRulesReviewStatus: Message<SubjectRulesReviewStatus> = message({
   name: 'authorization.v1.SubjectRulesReviewStatus',
-  description: 'All that one may do in a namespace.',
+  description: 'The permissions of a user in a namespace.',
   fields: {
-    resourceRules: required(list(1, 'To resources.', resourceRule, someOrNone)),
-    nonResourceRules: required(list(2, 'On paths.', nonResourceRule, someOrNone)),
-    incomplete: required(flag(3, 'Whether there may be more.')),
-    evaluationError: text(4, 'What could not be looked at.'),
+    resourceRules: required(list(1, 'The permissions on resources.', resourceRule, someOrNone)),
+    nonResourceRules: required(list(2, 'The permissions on non-resource paths.', nonResourceRule, someOrNone)),
+    incomplete: required(flag(3, 'Whether the user may have permissions that are not listed.')),
+    evaluationError: text(4, 'An error that occurred during the authorization check.'),
   },
 });
 
@@ -64,8 +64,8 @@ export interface SelfSubjectRulesReviewSpec {
 
 const selfSubjectRulesReviewSpec: Message<SelfSubjectRulesReviewSpec> = message({
   name: 'authorization.v1.SelfSubjectRulesReviewSpec',
-  description: 'Where.',
-  fields: { namespace: text(1, 'The namespace that is asked about.') },
+  description: 'The scope of a rules review.',
+  fields: { namespace: text(1, 'The namespace for which to list permissions.') },
 });
 
 export interface SelfSubjectRulesReview extends ApiObject {
@@ -73,7 +73,7 @@ export interface SelfSubjectRulesReview extends ApiObject {
   readonly status?: SubjectRulesReviewStatus;
 }
 
-/** Not stored: answered at once, like all reviews. */
+/** Like all reviews, it is evaluated immediately and never stored. */
 export const selfSubjectRulesReview: Kind<SelfSubjectRulesReview> = kind({
   group: 'authorization.k8s.io',
   version: 'v1',
@@ -85,11 +85,11 @@ export const selfSubjectRulesReview: Kind<SelfSubjectRulesReview> = kind({
   namespaced: false,
   message: message({
     name: 'authorization.v1.SelfSubjectRulesReview',
-    description: 'Asks for all that one may do in a namespace; what kubectl auth can-i --list sends.',
+    description: 'Lists the permissions of the requesting user in a namespace. Used by kubectl auth can-i --list.',
     fields: {
       ...apiObjectFields,
-      spec: required(nested(2, 'Where.', selfSubjectRulesReviewSpec)),
-      status: nested(3, 'The answer.', subjectRulesReviewStatus),
+      spec: required(nested(2, 'The namespace to review.', selfSubjectRulesReviewSpec)),
+      status: nested(3, 'The result of the review, set by the server.', subjectRulesReviewStatus),
     },
   }),
   verbs: ['create'],

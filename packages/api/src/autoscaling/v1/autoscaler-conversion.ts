@@ -5,8 +5,8 @@ import type { MetricStatus } from '../v2/metric-status.ts';
 import type { HorizontalPodAutoscaler } from './horizontal-pod-autoscaler.ts';
 
 /**
- * Annotations in which `autoscaling/v1` carries what it has no field for, so that reading and writing back loses nothing. Their names are those of
- * Kubernetes; their values are JSON in the form of `autoscaling/v2`.
+ * Annotations that carry the fields that `autoscaling/v1` lacks, so that a round trip loses nothing. The names are
+ * those of Kubernetes; the values are JSON in the format of `autoscaling/v2`.
  */
 const annotation = {
   metrics: 'autoscaling.alpha.kubernetes.io/metrics',
@@ -56,7 +56,7 @@ export function storedAutoscaler({ metadata, spec, status, ...rest }: Horizontal
   const present = cpuShare(currentCPUUtilizationPercentage, (averageUtilization) => ({
     current: { averageUtilization },
   }));
-  // Their types are for the stored version's rules to judge, like all that a client sends.
+  // The casts are safe: validation of the storage version checks these values like any other client input.
   const metrics = [...share, ...(listOf(taken(annotation.metrics)) as readonly MetricSpec[])];
   const currentMetrics = [...present, ...(listOf(taken(annotation.currentMetrics)) as readonly MetricStatus[])];
   const conditions = listOf(taken(annotation.conditions)) as NonNullable<StoredAutoscaler['status']>['conditions'];
@@ -90,7 +90,7 @@ function listOf(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : [];
 }
 
-/** Undefined for what is no JSON: then it is an annotation like any other. */
+/** Returns undefined for invalid JSON, which is then kept as an ordinary annotation. */
 function parsed(text: string | undefined): unknown {
   try {
     return text === undefined ? undefined : JSON.parse(text);

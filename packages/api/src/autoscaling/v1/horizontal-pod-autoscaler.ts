@@ -20,12 +20,12 @@ export interface HorizontalPodAutoscalerSpec {
 
 const horizontalPodAutoscalerSpec: Message<HorizontalPodAutoscalerSpec> = message({
   name: 'autoscaling.v1.HorizontalPodAutoscalerSpec',
-  description: 'What is scaled, within which bounds, and by how much of its processor time.',
+  description: 'The workload to scale, its replica limits and its CPU target.',
   fields: {
-    scaleTargetRef: required(nested(1, 'What is scaled.', crossVersionObjectReference)),
-    minReplicas: int32(2, 'The fewest pods.', { keepZero: true, default: 1, min: 0 }),
-    maxReplicas: required(int32(3, 'The most pods.', { min: 1 })),
-    targetCPUUtilizationPercentage: int32(4, 'The share of the requested processor time, in percent.', {
+    scaleTargetRef: required(nested(1, 'The workload to scale.', crossVersionObjectReference)),
+    minReplicas: int32(2, 'The minimum number of replicas.', { keepZero: true, default: 1, min: 0 }),
+    maxReplicas: required(int32(3, 'The maximum number of replicas.', { min: 1 })),
+    targetCPUUtilizationPercentage: int32(4, 'The target CPU usage, as a percentage of the CPU requests.', {
       keepZero: true,
     }),
   },
@@ -41,13 +41,13 @@ export interface HorizontalPodAutoscalerStatus {
 
 const horizontalPodAutoscalerStatus: Message<HorizontalPodAutoscalerStatus> = message({
   name: 'autoscaling.v1.HorizontalPodAutoscalerStatus',
-  description: 'What the autoscaler sees and does.',
+  description: 'The observed state of an autoscaler.',
   fields: {
-    observedGeneration: int64(1, 'Generation that this status is about.', { keepZero: true }),
-    lastScaleTime: time(2, 'When it last changed the number.'),
-    currentReplicas: required(int32(3, 'How many pods there are.', { min: 0 })),
-    desiredReplicas: required(int32(4, 'How many it wants.', { min: 0 })),
-    currentCPUUtilizationPercentage: int32(5, 'The present share of the requested processor time, in percent.', {
+    observedGeneration: int64(1, 'The generation that this status describes.', { keepZero: true }),
+    lastScaleTime: time(2, 'The time at which the autoscaler last scaled the workload.'),
+    currentReplicas: required(int32(3, 'The current number of replicas.', { min: 0 })),
+    desiredReplicas: required(int32(4, 'The number of replicas that the autoscaler recommends.', { min: 0 })),
+    currentCPUUtilizationPercentage: int32(5, 'The current CPU usage, as a percentage of the CPU requests.', {
       keepZero: true,
     }),
   },
@@ -61,15 +61,15 @@ export interface HorizontalPodAutoscaler extends ApiObject {
 const horizontalPodAutoscalerMessage: Message<HorizontalPodAutoscaler> = message({
   name: 'autoscaling.v1.HorizontalPodAutoscaler',
   description:
-    'Changes the number of pods by the processor time that they use. The version v2 knows more that can be followed.',
+    'Scales a workload based on the CPU usage of its pods. Use autoscaling/v2 for other metrics.',
   fields: {
     ...apiObjectFields,
-    spec: required(nested(2, 'What is scaled, and by what.', horizontalPodAutoscalerSpec)),
-    status: nested(3, 'What it sees and does.', horizontalPodAutoscalerStatus),
+    spec: required(nested(2, 'The workload to scale and the metrics to scale on.', horizontalPodAutoscalerSpec)),
+    status: nested(3, 'The observed state of the autoscaler.', horizontalPodAutoscalerStatus),
   },
 });
 
-/** The same autoscalers as in `autoscaling/v2`. What this version has no field for stands in annotations, as with Kubernetes. */
+/** Serves the same objects as `autoscaling/v2`. As in Kubernetes, fields that v1 lacks are carried in annotations. */
 export const horizontalPodAutoscaler: Kind<HorizontalPodAutoscaler> = kind({
   group: 'autoscaling',
   version: 'v1',
@@ -86,11 +86,11 @@ export const horizontalPodAutoscaler: Kind<HorizontalPodAutoscaler> = kind({
   conversion: conversionBetween(preferred, shownAutoscaler, storedAutoscaler),
   columns: [
     nameColumn,
-    textColumn('Reference', 'What is scaled.', ({ spec }) => `${spec.scaleTargetRef.kind}/${spec.scaleTargetRef.name}`),
-    textColumn('Targets', 'The processor time: as it is / as it is to be.', targetText),
-    numberColumn('MinPods', 'The fewest pods.', ({ spec }) => spec.minReplicas ?? 1),
-    numberColumn('MaxPods', 'The most pods.', ({ spec }) => spec.maxReplicas),
-    numberColumn('Replicas', 'How many pods there are.', ({ status }) => status?.currentReplicas ?? 0),
+    textColumn('Reference', 'The workload to scale.', ({ spec }) => `${spec.scaleTargetRef.kind}/${spec.scaleTargetRef.name}`),
+    textColumn('Targets', 'The current and target CPU utilization.', targetText),
+    numberColumn('MinPods', 'The minimum number of replicas.', ({ spec }) => spec.minReplicas ?? 1),
+    numberColumn('MaxPods', 'The maximum number of replicas.', ({ spec }) => spec.maxReplicas),
+    numberColumn('Replicas', 'The current number of replicas.', ({ status }) => status?.currentReplicas ?? 0),
     ageColumn,
   ],
   selectableFields: {},

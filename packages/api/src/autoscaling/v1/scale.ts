@@ -14,9 +14,9 @@ export interface ScaleSpec {
 
 const scaleSpec: Message<ScaleSpec> = message({
   name: 'autoscaling.v1.ScaleSpec',
-  description: 'How many.',
+  description: 'The desired scale of a workload.',
   fields: {
-    replicas: int32(1, 'The wished number.', { min: 0 }),
+    replicas: int32(1, 'The desired number of replicas.', { min: 0 }),
   },
 });
 
@@ -27,10 +27,10 @@ export interface ScaleStatus {
 
 const scaleStatus: Message<ScaleStatus> = message({
   name: 'autoscaling.v1.ScaleStatus',
-  description: 'How many there are.',
+  description: 'The observed scale of a workload.',
   fields: {
-    replicas: filled(int32(1, 'The present number.')),
-    selector: text(2, 'The pods counted, as text.'),
+    replicas: filled(int32(1, 'The current number of replicas.')),
+    selector: text(2, 'The label selector for the replicas, in string form.'),
   },
 });
 
@@ -41,15 +41,15 @@ export interface Scale extends ApiObject {
 
 export const scaleMessage: Message<Scale> = message({
   name: 'autoscaling.v1.Scale',
-  description: 'The number of replicas of a workload; read and written at its sub-resource scale.',
+  description: 'The replica count of a workload, read and written through its scale subresource.',
   fields: {
     ...apiObjectFields,
-    spec: filled(nested(2, 'How many.', scaleSpec)),
-    status: nested(3, 'How many there are.', scaleStatus, { default: { replicas: 0 } }),
+    spec: filled(nested(2, 'The desired scale.', scaleSpec)),
+    status: nested(3, 'The observed scale.', scaleStatus, { default: { replicas: 0 } }),
   },
 });
 
-/** Which pods the replicas of a workload are. That of a ReplicationController is a plain map of labels. */
+/** Returns the selector for a workload's pods. The selector of a ReplicationController is a plain label map. */
 export function replicaSelector({
   kind,
   spec: { selector },
@@ -61,7 +61,7 @@ export function replicaSelector({
   return labelSelectorTerms({ matchLabels: selector as Readonly<Record<string, string>> });
 }
 
-/** Shows a Scale in the forms of other objects, such as a table. It has no path of its own. */
+/** Used to render a Scale like other objects, for example as a table. It has no API path of its own. */
 export const scaleResource: Kind<Scale> = kind({
   group: 'autoscaling',
   version: 'v1',

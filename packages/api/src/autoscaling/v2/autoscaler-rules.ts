@@ -6,7 +6,7 @@ import type { HorizontalPodAutoscaler, HorizontalPodAutoscalerSpec } from './hor
 import type { MetricSpec, MetricTarget } from './metric.ts';
 import type { MetricStatus, MetricValueStatus } from './metric-status.ts';
 
-/** What is followed when nothing is said: 80 % of the processor time that the pods ask for. */
+/** Sets the default metric: 80% of the requested CPU. */
 export function fillAutoscaler(spec: Draft<HorizontalPodAutoscalerSpec>): void {
   if ((spec.metrics?.length ?? 0) === 0)
     spec.metrics = [
@@ -20,7 +20,7 @@ export function checkAutoscaler(
 ): void {
   if (maxReplicas < minReplicas)
     faults.invalid('maxReplicas', maxReplicas, 'must be greater than or equal to `minReplicas`');
-  // Without pods, only a metric of something else can ask for the first one.
+  // With zero replicas, only an Object or External metric can trigger a scale-up.
   if (minReplicas !== 0 || metrics.some(({ type }) => type === 'Object' || type === 'External')) return;
   faults.invalid('minReplicas', minReplicas, 'must be greater than or equal to 1');
   faults.forbidden(
@@ -29,7 +29,7 @@ export function checkAutoscaler(
   );
 }
 
-/** The order in which Kubernetes looks at them. */
+/** In the order in which Kubernetes validates them. */
 const sources = ['object', 'external', 'pods', 'resource', 'containerResource'] as const;
 
 export function checkMetric(metric: MetricSpec, faults: FaultList): void {

@@ -28,13 +28,13 @@ export interface HorizontalPodAutoscalerSpec {
 
 const horizontalPodAutoscalerSpec: Message<HorizontalPodAutoscalerSpec> = message({
   name: 'autoscaling.v2.HorizontalPodAutoscalerSpec',
-  description: 'What is scaled, within which bounds, and by what.',
+  description: 'The workload to scale, its replica limits and its metrics.',
   fields: {
-    scaleTargetRef: required(nested(1, 'What is scaled.', crossVersionObjectReference)),
-    minReplicas: int32(2, 'The fewest pods.', { keepZero: true, default: 1, min: 0 }),
-    maxReplicas: required(int32(3, 'The most pods.', { min: 1 })),
-    metrics: list(4, 'What the number follows.', metricSpec, atomicList),
-    behavior: nested(5, 'How fast.', horizontalPodAutoscalerBehavior),
+    scaleTargetRef: required(nested(1, 'The workload to scale.', crossVersionObjectReference)),
+    minReplicas: int32(2, 'The minimum number of replicas.', { keepZero: true, default: 1, min: 0 }),
+    maxReplicas: required(int32(3, 'The maximum number of replicas.', { min: 1 })),
+    metrics: list(4, 'The metrics from which the replica count is calculated.', metricSpec, atomicList),
+    behavior: nested(5, 'Limits on the rate of scaling up and down.', horizontalPodAutoscalerBehavior),
   },
   fill: fillAutoscaler,
   check: checkAutoscaler,
@@ -50,13 +50,13 @@ export interface HorizontalPodAutoscalerCondition {
 
 const horizontalPodAutoscalerCondition: Message<HorizontalPodAutoscalerCondition> = message({
   name: 'autoscaling.v2.HorizontalPodAutoscalerCondition',
-  description: 'One observation about an autoscaler.',
+  description: 'A condition of a HorizontalPodAutoscaler.',
   fields: {
-    type: filled(text(1, 'What is observed: AbleToScale, ScalingActive, ScalingLimited.')),
-    status: filled(text(2, 'Whether it is so: True, False or Unknown.')),
-    lastTransitionTime: time(3, 'When status last changed.'),
-    reason: text(4, 'Why, as one word.'),
-    message: text(5, 'Why, in a sentence.'),
+    type: filled(text(1, 'The type of the condition: AbleToScale, ScalingActive or ScalingLimited.')),
+    status: filled(text(2, 'The status of the condition: True, False or Unknown.')),
+    lastTransitionTime: time(3, 'The time at which the status last changed.'),
+    reason: text(4, 'A machine-readable reason in CamelCase.'),
+    message: text(5, 'A human-readable explanation.'),
   },
 });
 
@@ -71,14 +71,14 @@ export interface HorizontalPodAutoscalerStatus {
 
 const horizontalPodAutoscalerStatus: Message<HorizontalPodAutoscalerStatus> = message({
   name: 'autoscaling.v2.HorizontalPodAutoscalerStatus',
-  description: 'What the autoscaler sees and does.',
+  description: 'The observed state of an autoscaler.',
   fields: {
-    observedGeneration: int64(1, 'Generation that this status is about.', { keepZero: true }),
-    lastScaleTime: time(2, 'When it last changed the number.'),
-    currentReplicas: int32(3, 'How many pods there are.', { min: 0 }),
-    desiredReplicas: required(int32(4, 'How many it wants.', { min: 0 })),
-    currentMetrics: list(5, 'What it follows, as it is.', unchecked(metricStatus), atomicList),
-    conditions: list(6, 'Observations.', horizontalPodAutoscalerCondition, mergedBy('type')),
+    observedGeneration: int64(1, 'The generation that this status describes.', { keepZero: true }),
+    lastScaleTime: time(2, 'The time at which the autoscaler last scaled the workload.'),
+    currentReplicas: int32(3, 'The current number of replicas.', { min: 0 }),
+    desiredReplicas: required(int32(4, 'The number of replicas that the autoscaler recommends.', { min: 0 })),
+    currentMetrics: list(5, 'The most recent values of the metrics.', unchecked(metricStatus), atomicList),
+    conditions: list(6, 'The current conditions.', horizontalPodAutoscalerCondition, mergedBy('type')),
   },
 });
 
@@ -89,11 +89,11 @@ export interface HorizontalPodAutoscaler extends ApiObject {
 
 const horizontalPodAutoscalerMessage: Message<HorizontalPodAutoscaler> = message({
   name: 'autoscaling.v2.HorizontalPodAutoscaler',
-  description: 'Changes the number of pods by what they have to do.',
+  description: 'Scales a workload based on resource usage or other metrics.',
   fields: {
     ...apiObjectFields,
-    spec: required(nested(2, 'What is scaled, and by what.', horizontalPodAutoscalerSpec)),
-    status: nested(3, 'What it sees and does.', horizontalPodAutoscalerStatus, { default: { desiredReplicas: 0 } }),
+    spec: required(nested(2, 'The workload to scale and the metrics to scale on.', horizontalPodAutoscalerSpec)),
+    status: nested(3, 'The observed state of the autoscaler.', horizontalPodAutoscalerStatus, { default: { desiredReplicas: 0 } }),
   },
 });
 
@@ -115,11 +115,11 @@ export const horizontalPodAutoscaler: Kind<HorizontalPodAutoscaler> = kind({
   },
   columns: [
     nameColumn,
-    textColumn('Reference', 'What is scaled.', ({ spec }) => `${spec.scaleTargetRef.kind}/${spec.scaleTargetRef.name}`),
-    textColumn('Targets', 'What the number follows: as it is / as it is to be.', metricTexts),
-    textColumn('MinPods', 'The fewest pods.', ({ spec }) => String(spec.minReplicas ?? '<unset>')),
-    numberColumn('MaxPods', 'The most pods.', ({ spec }) => spec.maxReplicas),
-    numberColumn('Replicas', 'How many pods there are.', ({ status }) => status?.currentReplicas ?? 0),
+    textColumn('Reference', 'The workload to scale.', ({ spec }) => `${spec.scaleTargetRef.kind}/${spec.scaleTargetRef.name}`),
+    textColumn('Targets', 'The current and target values of the metrics.', metricTexts),
+    textColumn('MinPods', 'The minimum number of replicas.', ({ spec }) => String(spec.minReplicas ?? '<unset>')),
+    numberColumn('MaxPods', 'The maximum number of replicas.', ({ spec }) => spec.maxReplicas),
+    numberColumn('Replicas', 'The current number of replicas.', ({ status }) => status?.currentReplicas ?? 0),
     ageColumn,
   ],
   selectableFields: {},

@@ -16,11 +16,11 @@ export interface MetricValueStatus {
 
 const metricValueStatus: Message<MetricValueStatus> = message({
   name: 'autoscaling.v2.MetricValueStatus',
-  description: 'What a metric is.',
+  description: 'The current value of a metric.',
   fields: {
-    value: quantity(1, 'The amount.', { keepZero: true }),
-    averageValue: quantity(2, 'The average over the pods.', { keepZero: true }),
-    averageUtilization: int32(3, 'The share of the requests, in percent.', { keepZero: true }),
+    value: quantity(1, 'The total value of the metric.', { keepZero: true }),
+    averageValue: quantity(2, 'The average value per pod.', { keepZero: true }),
+    averageUtilization: int32(3, 'The average usage as a percentage of the resource requests.', { keepZero: true }),
   },
 });
 
@@ -32,11 +32,11 @@ export interface ObjectMetricStatus {
 
 const objectMetricStatus: Message<ObjectMetricStatus> = message({
   name: 'autoscaling.v2.ObjectMetricStatus',
-  description: 'What a metric of another object is.',
+  description: 'The current value of a metric that describes a single object.',
   fields: {
-    metric: required(nested(1, 'The metric.', metricIdentifier)),
-    current: required(nested(2, 'What it is.', metricValueStatus)),
-    describedObject: required(nested(3, 'The object.', crossVersionObjectReference)),
+    metric: required(nested(1, 'The name and selector of the metric.', metricIdentifier)),
+    current: required(nested(2, 'The current value of the metric.', metricValueStatus)),
+    describedObject: required(nested(3, 'The object that the metric describes.', crossVersionObjectReference)),
   },
 });
 
@@ -47,10 +47,10 @@ export interface PodsMetricStatus {
 
 const podsMetricStatus: Message<PodsMetricStatus> = message({
   name: 'autoscaling.v2.PodsMetricStatus',
-  description: 'What a metric of the pods is.',
+  description: 'The current value of a metric that each pod reports.',
   fields: {
-    metric: required(nested(1, 'The metric.', metricIdentifier)),
-    current: required(nested(2, 'What it is.', metricValueStatus)),
+    metric: required(nested(1, 'The name and selector of the metric.', metricIdentifier)),
+    current: required(nested(2, 'The current value of the metric.', metricValueStatus)),
   },
 });
 
@@ -61,10 +61,10 @@ export interface ResourceMetricStatus {
 
 const resourceMetricStatus: Message<ResourceMetricStatus> = message({
   name: 'autoscaling.v2.ResourceMetricStatus',
-  description: 'What the pods use of a resource.',
+  description: 'The resource usage of the pods.',
   fields: {
-    name: required(text(1, 'The resource.')),
-    current: required(nested(2, 'How much.', metricValueStatus)),
+    name: required(text(1, 'The name of the resource.')),
+    current: required(nested(2, 'The current usage.', metricValueStatus)),
   },
 });
 
@@ -76,11 +76,11 @@ export interface ContainerResourceMetricStatus {
 
 const containerResourceMetricStatus: Message<ContainerResourceMetricStatus> = message({
   name: 'autoscaling.v2.ContainerResourceMetricStatus',
-  description: 'What one container of the pods uses of a resource.',
+  description: 'The resource usage of one container in each pod.',
   fields: {
-    name: required(text(1, 'The resource.')),
-    current: required(nested(2, 'How much.', metricValueStatus)),
-    container: required(text(3, 'The container.')),
+    name: required(text(1, 'The name of the resource.')),
+    current: required(nested(2, 'The current usage.', metricValueStatus)),
+    container: required(text(3, 'The name of the container.')),
   },
 });
 
@@ -91,10 +91,10 @@ export interface ExternalMetricStatus {
 
 const externalMetricStatus: Message<ExternalMetricStatus> = message({
   name: 'autoscaling.v2.ExternalMetricStatus',
-  description: 'What a metric outside of the cluster is.',
+  description: 'The current value of a metric from outside the cluster.',
   fields: {
-    metric: required(nested(1, 'The metric.', metricIdentifier)),
-    current: required(nested(2, 'What it is.', metricValueStatus)),
+    metric: required(nested(1, 'The name and selector of the metric.', metricIdentifier)),
+    current: required(nested(2, 'The current value of the metric.', metricValueStatus)),
   },
 });
 
@@ -109,13 +109,13 @@ export interface MetricStatus {
 
 export const metricStatus: Message<MetricStatus> = message({
   name: 'autoscaling.v2.MetricStatus',
-  description: 'What the number of pods follows, as it is.',
+  description: 'The most recent value of one metric.',
   fields: {
-    type: required(text(1, 'Which of the fields below is set.')),
-    object: nested(2, 'A metric of another object.', objectMetricStatus),
-    pods: nested(3, 'A metric of each pod.', podsMetricStatus),
-    resource: nested(4, 'What the pods use of a resource.', resourceMetricStatus),
-    external: nested(5, 'A metric of something outside of the cluster.', externalMetricStatus),
-    containerResource: nested(7, 'What one container of each pod uses of a resource.', containerResourceMetricStatus),
+    type: required(text(1, 'The type of the metric source.')),
+    object: nested(2, 'A metric that describes a single object, such as an Ingress.', objectMetricStatus),
+    pods: nested(3, 'A metric that each pod reports.', podsMetricStatus),
+    resource: nested(4, 'The resource usage of the pods.', resourceMetricStatus),
+    external: nested(5, 'A metric from outside the cluster.', externalMetricStatus),
+    containerResource: nested(7, 'The resource usage of one container in each pod.', containerResourceMetricStatus),
   },
 });

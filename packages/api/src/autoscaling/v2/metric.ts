@@ -13,10 +13,10 @@ export interface MetricIdentifier {
 
 export const metricIdentifier: Message<MetricIdentifier> = message({
   name: 'autoscaling.v2.MetricIdentifier',
-  description: 'Names a metric.',
+  description: 'Identifies a metric.',
   fields: {
-    name: required(text(1, 'Its name.', { format: pathSegment })),
-    selector: nested(2, 'Which of its series count; their labels are not those of objects.', unchecked(labelSelector)),
+    name: required(text(1, 'The name of the metric.', { format: pathSegment })),
+    selector: nested(2, 'Selects time series by their metric labels.', unchecked(labelSelector)),
   },
 });
 
@@ -29,16 +29,16 @@ export interface MetricTarget {
 
 const metricTarget: Message<MetricTarget> = message({
   name: 'autoscaling.v2.MetricTarget',
-  description: 'What a metric is to be.',
+  description: 'The target value of a metric.',
   fields: {
     type: required(
-      text(1, 'Whether it is an amount, an average over the pods, or a share of the requests.', {
+      text(1, 'Whether the target is a total value, an average per pod or a percentage of the requests.', {
         values: ['AverageValue', 'Utilization', 'Value'],
       }),
     ),
-    value: quantity(2, 'The amount.', { keepZero: true }),
-    averageValue: quantity(3, 'The average over the pods.', { keepZero: true }),
-    averageUtilization: int32(4, 'The share of the requests, in percent.', { keepZero: true, min: 1 }),
+    value: quantity(2, 'The total value of the metric.', { keepZero: true }),
+    averageValue: quantity(3, 'The average value per pod.', { keepZero: true }),
+    averageUtilization: int32(4, 'The average usage as a percentage of the resource requests.', { keepZero: true, min: 1 }),
   },
   check: checkMetricTarget,
 });
@@ -51,11 +51,11 @@ export interface CrossVersionObjectReference {
 
 export const crossVersionObjectReference: Message<CrossVersionObjectReference> = message({
   name: 'autoscaling.v2.CrossVersionObjectReference',
-  description: 'Names an object, whatever the version of its API.',
+  description: 'A reference to an object in any API version.',
   fields: {
-    kind: required(text(1, 'Its kind.', { format: pathSegment })),
-    name: required(text(2, 'Its name.', { format: pathSegment })),
-    apiVersion: text(3, 'Its API group and version.'),
+    kind: required(text(1, 'The kind of the object.', { format: pathSegment })),
+    name: required(text(2, 'The name of the object.', { format: pathSegment })),
+    apiVersion: text(3, 'The API group and version of the object.'),
   },
 });
 
@@ -67,11 +67,11 @@ export interface ObjectMetricSource {
 
 const objectMetricSource: Message<ObjectMetricSource> = message({
   name: 'autoscaling.v2.ObjectMetricSource',
-  description: 'A metric of another object.',
+  description: 'A metric that describes a single object, such as an Ingress.',
   fields: {
-    describedObject: required(nested(1, 'The object.', crossVersionObjectReference)),
-    target: required(nested(2, 'What it is to be.', metricTarget)),
-    metric: required(nested(3, 'The metric.', metricIdentifier)),
+    describedObject: required(nested(1, 'The object that the metric describes.', crossVersionObjectReference)),
+    target: required(nested(2, 'The target value of the metric.', metricTarget)),
+    metric: required(nested(3, 'The name and selector of the metric.', metricIdentifier)),
   },
 });
 
@@ -82,10 +82,10 @@ export interface PodsMetricSource {
 
 const podsMetricSource: Message<PodsMetricSource> = message({
   name: 'autoscaling.v2.PodsMetricSource',
-  description: 'A metric of each pod.',
+  description: 'A metric that each pod reports.',
   fields: {
-    metric: required(nested(1, 'The metric.', metricIdentifier)),
-    target: required(nested(2, 'What it is to be.', metricTarget)),
+    metric: required(nested(1, 'The name and selector of the metric.', metricIdentifier)),
+    target: required(nested(2, 'The target value of the metric.', metricTarget)),
   },
 });
 
@@ -96,10 +96,10 @@ export interface ResourceMetricSource {
 
 const resourceMetricSource: Message<ResourceMetricSource> = message({
   name: 'autoscaling.v2.ResourceMetricSource',
-  description: 'What the pods use of a resource.',
+  description: 'The resource usage of the pods.',
   fields: {
-    name: required(text(1, 'The resource, e.g. cpu.')),
-    target: required(nested(2, 'What it is to be.', metricTarget)),
+    name: required(text(1, 'The name of the resource, e.g. cpu.')),
+    target: required(nested(2, 'The target value of the metric.', metricTarget)),
   },
 });
 
@@ -111,11 +111,11 @@ export interface ContainerResourceMetricSource {
 
 const containerResourceMetricSource: Message<ContainerResourceMetricSource> = message({
   name: 'autoscaling.v2.ContainerResourceMetricSource',
-  description: 'What one container of each pod uses of a resource.',
+  description: 'The resource usage of one container in each pod.',
   fields: {
-    name: required(text(1, 'The resource, e.g. cpu.')),
-    target: required(nested(2, 'What it is to be.', metricTarget)),
-    container: required(text(3, 'The container.', { format: dnsLabel })),
+    name: required(text(1, 'The name of the resource, e.g. cpu.')),
+    target: required(nested(2, 'The target value of the metric.', metricTarget)),
+    container: required(text(3, 'The name of the container.', { format: dnsLabel })),
   },
 });
 
@@ -126,10 +126,10 @@ export interface ExternalMetricSource {
 
 const externalMetricSource: Message<ExternalMetricSource> = message({
   name: 'autoscaling.v2.ExternalMetricSource',
-  description: 'A metric of something outside of the cluster.',
+  description: 'A metric from outside the cluster.',
   fields: {
-    metric: required(nested(1, 'The metric.', metricIdentifier)),
-    target: required(nested(2, 'What it is to be.', metricTarget)),
+    metric: required(nested(1, 'The name and selector of the metric.', metricIdentifier)),
+    target: required(nested(2, 'The target value of the metric.', metricTarget)),
   },
 });
 
@@ -144,18 +144,18 @@ export interface MetricSpec {
 
 export const metricSpec: Message<MetricSpec> = message({
   name: 'autoscaling.v2.MetricSpec',
-  description: 'What the number of pods follows.',
+  description: 'A metric to scale on, with its target.',
   fields: {
     type: required(
-      text(1, 'Which of the fields below is set.', {
+      text(1, 'The type of the metric source. Set the matching field.', {
         values: ['ContainerResource', 'External', 'Object', 'Pods', 'Resource'],
       }),
     ),
-    object: nested(2, 'A metric of another object.', objectMetricSource),
-    pods: nested(3, 'A metric of each pod.', podsMetricSource),
-    resource: nested(4, 'What the pods use of a resource.', resourceMetricSource),
-    external: nested(5, 'A metric of something outside of the cluster.', externalMetricSource),
-    containerResource: nested(7, 'What one container of each pod uses of a resource.', containerResourceMetricSource),
+    object: nested(2, 'A metric that describes a single object, such as an Ingress.', objectMetricSource),
+    pods: nested(3, 'A metric that each pod reports.', podsMetricSource),
+    resource: nested(4, 'The resource usage of the pods.', resourceMetricSource),
+    external: nested(5, 'A metric from outside the cluster.', externalMetricSource),
+    containerResource: nested(7, 'The resource usage of one container in each pod.', containerResourceMetricSource),
   },
   check: checkMetric,
 });

@@ -11,11 +11,11 @@ export interface HPAScalingPolicy {
 
 const hpaScalingPolicy: Message<HPAScalingPolicy> = message({
   name: 'autoscaling.v2.HPAScalingPolicy',
-  description: 'How much may change within a time.',
+  description: 'Limits how much the replica count can change within a period.',
   fields: {
-    type: required(text(1, 'Whether value is a number of pods or a share of them.', { values: ['Percent', 'Pods'] })),
-    value: required(int32(2, 'How much.', { min: 1 })),
-    periodSeconds: required(int32(3, 'Within which time.', { min: 1, max: 1_800 })),
+    type: required(text(1, 'Whether value is a number of pods or a percentage.', { values: ['Percent', 'Pods'] })),
+    value: required(int32(2, 'The maximum change within the period.', { min: 1 })),
+    periodSeconds: required(int32(3, 'The length of the period, in seconds.', { min: 1, max: 1_800 })),
   },
 });
 
@@ -28,20 +28,20 @@ export interface HPAScalingRules {
 
 const hpaScalingRules: Message<HPAScalingRules> = message({
   name: 'autoscaling.v2.HPAScalingRules',
-  description: 'How fast the number of pods follows in one direction.',
+  description: 'The scaling behavior in one direction.',
   fields: {
-    stabilizationWindowSeconds: int32(3, 'So long the most careful advice counts.', {
+    stabilizationWindowSeconds: int32(3, 'The most conservative recommendation within this window is used.', {
       keepZero: true,
       min: 0,
       max: 3_600,
     }),
-    selectPolicy: text(1, 'Whether the policy that allows most or least counts.', {
+    selectPolicy: text(1, 'Whether to use the policy that allows the largest or smallest change, or to disable scaling.', {
       keepZero: true,
       default: 'Max',
       values: ['Disabled', 'Max', 'Min'],
     }),
-    policies: list(2, 'How much may change.', hpaScalingPolicy, { ...atomicList, keepZero: true }),
-    tolerance: quantity(4, 'By how much a metric may miss its target without a change.', { keepZero: true }),
+    policies: list(2, 'Limits on the rate of scaling.', hpaScalingPolicy, { ...atomicList, keepZero: true }),
+    tolerance: quantity(4, 'The relative deviation from the target that does not trigger scaling.', { keepZero: true }),
   },
   check({ policies = [] }, faults) {
     if (policies.length === 0) faults.required('policies', 'must specify at least one Policy');
@@ -55,10 +55,10 @@ export interface HorizontalPodAutoscalerBehavior {
 
 export const horizontalPodAutoscalerBehavior: Message<HorizontalPodAutoscalerBehavior> = message({
   name: 'autoscaling.v2.HorizontalPodAutoscalerBehavior',
-  description: 'How fast the number of pods follows.',
+  description: 'The scaling behavior in both directions.',
   fields: {
-    scaleUp: nested(1, 'When there are to be more.', hpaScalingRules),
-    scaleDown: nested(2, 'When there are to be fewer.', hpaScalingRules),
+    scaleUp: nested(1, 'The rules for scaling up.', hpaScalingRules),
+    scaleDown: nested(2, 'The rules for scaling down.', hpaScalingRules),
   },
   fill(behavior) {
     const policy = (type: string, value: number) => ({ type, value, periodSeconds: 15 });

@@ -27,22 +27,22 @@ export interface CronJobSpec {
 
 const cronJobSpec: Message<CronJobSpec> = message({
   name: 'batch.v1.CronJobSpec',
-  description: 'What is to be done at which times.',
+  description: 'The schedule and Job template of a CronJob.',
   fields: {
-    schedule: required(text(1, 'When, in the form of cron, e.g. 0 3 * * *.')),
-    startingDeadlineSeconds: int64(2, 'How late a Job may begin; later it is passed over.', { keepZero: true, min: 0 }),
-    concurrencyPolicy: text(3, 'What happens when the last Job still works.', {
+    schedule: required(text(1, 'The schedule in cron format, e.g. 0 3 * * *.')),
+    startingDeadlineSeconds: int64(2, 'A run that is more than this many seconds late is skipped.', { keepZero: true, min: 0 }),
+    concurrencyPolicy: text(3, 'What to do if the previous Job is still running.', {
       default: 'Allow',
       values: ['Allow', 'Forbid', 'Replace'],
     }),
-    suspend: flag(4, 'Whether it waits.', { keepZero: true, default: false }),
-    jobTemplate: required(nested(5, 'What the Jobs are made from.', jobTemplateSpec)),
-    successfulJobsHistoryLimit: int32(6, 'How many Jobs that succeeded are kept.', {
+    suspend: flag(4, 'Whether the creation of new Jobs is suspended.', { keepZero: true, default: false }),
+    jobTemplate: required(nested(5, 'The template for new Jobs.', jobTemplateSpec)),
+    successfulJobsHistoryLimit: int32(6, 'The number of successful Jobs to keep.', {
       keepZero: true,
       default: 3,
       min: 0,
     }),
-    failedJobsHistoryLimit: int32(7, 'How many Jobs that failed are kept.', { keepZero: true, default: 1, min: 0 }),
+    failedJobsHistoryLimit: int32(7, 'The number of failed Jobs to keep.', { keepZero: true, default: 1, min: 0 }),
     timeZone: text(8, 'The time zone of the schedule; UTC when absent.', { keepZero: true }),
   },
   check: checkCronJob,
@@ -56,11 +56,11 @@ export interface CronJobStatus {
 
 const cronJobStatus: Message<CronJobStatus> = message({
   name: 'batch.v1.CronJobStatus',
-  description: 'What has been done.',
+  description: 'The observed state of a CronJob.',
   fields: {
-    active: list(1, 'Jobs that work.', objectReference, atomicList),
-    lastScheduleTime: time(4, 'When a Job was last begun.'),
-    lastSuccessfulTime: time(5, 'When a Job last succeeded.'),
+    active: list(1, 'References to the running Jobs.', objectReference, atomicList),
+    lastScheduleTime: time(4, 'The time at which a Job was last scheduled.'),
+    lastSuccessfulTime: time(5, 'The time at which a Job last succeeded.'),
   },
 });
 
@@ -71,18 +71,18 @@ export interface CronJob extends ApiObject {
 
 const cronJobMessage: Message<CronJob> = message({
   name: 'batch.v1.CronJob',
-  description: 'Makes Jobs at certain times.',
+  description: 'Creates Jobs on a recurring schedule.',
   fields: {
     ...apiObjectFields,
-    spec: required(nested(2, 'What and when.', cronJobSpec)),
-    status: nested(3, 'What has been done.', cronJobStatus, { default: {} }),
+    spec: required(nested(2, 'The schedule and the Job template.', cronJobSpec)),
+    status: nested(3, 'The observed state of the CronJob.', cronJobStatus, { default: {} }),
   },
 });
 
-/** Written by the controller: since when the present schedule and time zone hold. */
+/** Written by the controller: the time at which the current schedule and time zone took effect. */
 export const scheduleSinceAnnotation = 'berth.dev/schedule-since';
 
-/** The name of a Job is longer by a dash and ten characters. */
+/** The name of a Job adds a dash and ten characters to the name of its CronJob. */
 const nameLengthMax = 52;
 
 export const cronJob: Kind<CronJob> = kind({
@@ -114,11 +114,11 @@ export const cronJob: Kind<CronJob> = kind({
   },
   columns: [
     nameColumn,
-    textColumn('Schedule', 'When.', ({ spec }) => spec.schedule),
+    textColumn('Schedule', 'The schedule in cron format.', ({ spec }) => spec.schedule),
     textColumn('Timezone', 'The time zone of the schedule.', ({ spec }) => spec.timeZone ?? none),
-    textColumn('Suspend', 'Whether it waits.', ({ spec }) => (spec.suspend === true ? 'True' : 'False')),
-    numberColumn('Active', 'Jobs that work.', ({ status }) => status?.active?.length ?? 0),
-    textColumn('Last Schedule', 'Time since a Job was begun.', ({ status }, nowMs) =>
+    textColumn('Suspend', 'Whether the CronJob is suspended.', ({ spec }) => (spec.suspend === true ? 'True' : 'False')),
+    numberColumn('Active', 'The number of running Jobs.', ({ status }) => status?.active?.length ?? 0),
+    textColumn('Last Schedule', 'The time since a Job was last scheduled.', ({ status }, nowMs) =>
       status?.lastScheduleTime === undefined ? none : formatAge(status.lastScheduleTime, nowMs),
     ),
     ageColumn,

@@ -1,7 +1,9 @@
-/** Both ends belong to it. */
+/** Both bounds are inclusive. */
 export type IndexRange = readonly [first: number, last: number];
 
-/** Reads a list such as `0-2,5`, which must ascend and stay below `completions`. A text is what is wrong with it. */
+/**
+ * Parses a list such as `0-2,5`, which must ascend and stay below `completions`. A string result is an error message.
+ */
 export function parseIndexRanges(list: string, completions: number): readonly IndexRange[] | string {
   const ranges: IndexRange[] = [];
   for (const part of list === '' ? [] : list.split(',')) {

@@ -20,7 +20,10 @@ const int32Max = 2_147_483_647;
 const indexesMax = 100_000;
 const indexesMaxWithManyCompletions = 10_000;
 
-/** The defaults of a Job. The template of a CronJob gets none: a later `parallelism` must not meet a stored `completions: 1`. */
+/**
+ * Sets the defaults of a Job. CronJob templates get none: a `parallelism` added later must not be combined with a
+ * defaulted `completions: 1`.
+ */
 export function fillJob({ spec }: Draft<Job>): void {
   if (spec.completions === undefined && spec.parallelism === undefined) spec.completions = 1;
   spec.parallelism ??= 1;
@@ -31,7 +34,7 @@ export function fillJob({ spec }: Draft<Job>): void {
   spec.manualSelector ??= false;
 }
 
-/** The rules that hold in Jobs and in the templates of CronJobs. */
+/** Validation shared by Jobs and the Job templates of CronJobs. */
 export function checkJobSpec(spec: JobSpec, faults: FaultList): void {
   const restartPolicy = spec.template.spec?.restartPolicy;
   if (restartPolicy !== 'Never' && restartPolicy !== 'OnFailure')
@@ -71,7 +74,7 @@ function generatedLabels({ name = '', uid = '' }: Pick<ObjectMeta, 'name' | 'uid
   return { [uidLabel]: uid, 'batch.kubernetes.io/job-name': name, 'controller-uid': uid, 'job-name': name };
 }
 
-/** Unless the user has chosen a selector, the pods of a Job are known by its uid, which nobody else can have. */
+/** Unless `manualSelector` is set, a Job selects its pods by its UID, which is unique. */
 export function generateJobSelector({ metadata, spec }: Draft<Job>): void {
   if (spec.manualSelector === true) return;
   const { template, selector } = spec;
@@ -119,7 +122,10 @@ const fixedFields = [
   'successPolicy',
 ] as const;
 
-/** The completions of an indexed Job may change together with the parallelism. A suspended Job that never ran may be placed anew. */
+/**
+ * The completions of an indexed Job can change together with the parallelism. The scheduling fields can change while a
+ * Job is suspended and has never started.
+ */
 export function checkJobUpdate({ spec }: Job, { spec: before, status }: Job, faults: FaultList): void {
   const isElastic = spec.completionMode === 'Indexed' && spec.completions === spec.parallelism;
   if (spec.completions !== before.completions && !isElastic)
@@ -135,7 +141,7 @@ export function checkJobUpdate({ spec }: Job, { spec: before, status }: Job, fau
     faults.invalid('spec.template', '', 'field is immutable');
 }
 
-/** What a queue such as Kueue may not change before it lets a Job start. */
+/** Removes the fields that a queue such as Kueue may change before it lets a Job start. */
 function withoutPlacement({ metadata, spec }: PodTemplateSpec): { readonly metadata: object; readonly spec: object } {
   return {
     metadata: { ...metadata, labels: undefined, annotations: undefined },

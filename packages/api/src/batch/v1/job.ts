@@ -31,14 +31,14 @@ export interface JobCondition {
 
 const jobCondition: Message<JobCondition> = message({
   name: 'batch.v1.JobCondition',
-  description: 'One observation about a Job.',
+  description: 'A condition of a Job.',
   fields: {
-    type: filled(text(1, 'What is observed: Complete, Failed, Suspended, SuccessCriteriaMet, FailureTarget.')),
-    status: filled(text(2, 'Whether it is so: True, False or Unknown.')),
-    lastProbeTime: time(3, 'When it was last looked at.'),
-    lastTransitionTime: time(4, 'When status last changed.'),
-    reason: text(5, 'Why, as one word.'),
-    message: text(6, 'Why, in a sentence.'),
+    type: filled(text(1, 'The type of the condition: Complete, Failed, Suspended, SuccessCriteriaMet or FailureTarget.')),
+    status: filled(text(2, 'The status of the condition: True, False or Unknown.')),
+    lastProbeTime: time(3, 'The time at which the condition was last checked.'),
+    lastTransitionTime: time(4, 'The time at which the status last changed.'),
+    reason: text(5, 'A machine-readable reason in CamelCase.'),
+    message: text(6, 'A human-readable explanation.'),
   },
 });
 
@@ -49,10 +49,10 @@ export interface UncountedTerminatedPods {
 
 const uncountedTerminatedPods: Message<UncountedTerminatedPods> = message({
   name: 'batch.v1.UncountedTerminatedPods',
-  description: 'Pods that have ended and are not in the numbers yet.',
+  description: 'Terminated pods that the status counters do not include yet.',
   fields: {
-    succeeded: texts(1, 'Uids of those that succeeded.', { listType: 'set' }),
-    failed: texts(2, 'Uids of those that failed.', { listType: 'set' }),
+    succeeded: texts(1, 'The UIDs of the pods that succeeded.', { listType: 'set' }),
+    failed: texts(2, 'The UIDs of the pods that failed.', { listType: 'set' }),
   },
 });
 
@@ -72,23 +72,23 @@ export interface JobStatus {
 
 const jobStatus: Message<JobStatus> = message({
   name: 'batch.v1.JobStatus',
-  description: 'How far a Job is.',
+  description: 'The observed state of a Job.',
   fields: {
-    conditions: list(1, 'Observations.', jobCondition, {
+    conditions: list(1, 'The current conditions.', jobCondition, {
       listType: 'atomic',
       mergeKey: 'type',
       patchStrategy: 'merge',
     }),
-    startTime: time(2, 'When it began, or went on.'),
-    completionTime: time(3, 'When it succeeded.'),
-    active: int32(4, 'Pods that work.', { min: 0 }),
-    succeeded: int32(5, 'Pods that succeeded.', { min: 0 }),
-    failed: int32(6, 'Pods that failed.', { min: 0 }),
-    completedIndexes: text(7, 'Numbers that succeeded, e.g. 0-2,5.'),
-    uncountedTerminatedPods: nested(8, 'Pods that have ended and are not in the numbers yet.', uncountedTerminatedPods),
-    ready: int32(9, 'Pods that are ready.', { keepZero: true, min: 0 }),
-    failedIndexes: text(10, 'Numbers that failed.', { keepZero: true }),
-    terminating: int32(11, 'Pods that are ending.', { keepZero: true, min: 0 }),
+    startTime: time(2, 'The time at which the Job started or was last resumed.'),
+    completionTime: time(3, 'The time at which the Job succeeded.'),
+    active: int32(4, 'The number of pending and running pods.', { min: 0 }),
+    succeeded: int32(5, 'The number of pods that succeeded.', { min: 0 }),
+    failed: int32(6, 'The number of pods that failed.', { min: 0 }),
+    completedIndexes: text(7, 'The indexes that succeeded, e.g. 0-2,5.'),
+    uncountedTerminatedPods: nested(8, 'Terminated pods that the counters do not include yet.', uncountedTerminatedPods),
+    ready: int32(9, 'The number of ready pods.', { keepZero: true, min: 0 }),
+    failedIndexes: text(10, 'The indexes that failed.', { keepZero: true }),
+    terminating: int32(11, 'The number of terminating pods.', { keepZero: true, min: 0 }),
   },
 });
 
@@ -99,11 +99,11 @@ export interface Job extends ApiObject {
 
 const jobMessage: Message<Job> = message({
   name: 'batch.v1.Job',
-  description: 'Does something until it has succeeded.',
+  description: 'Runs pods until a given number of them complete successfully.',
   fields: {
     ...apiObjectFields,
-    spec: filled(nested(2, 'What is to be done.', jobSpec)),
-    status: nested(3, 'How far it is.', jobStatus, { default: {} }),
+    spec: filled(nested(2, 'The pod template and the completion criteria.', jobSpec)),
+    status: nested(3, 'The observed state.', jobStatus, { default: {} }),
   },
   check: checkJobSelector,
 });
@@ -135,9 +135,9 @@ export const job: Kind<Job> = kind({
   warnOfCreate: warnOfPodNames,
   columns: [
     nameColumn,
-    textColumn('Status', 'How far it is.', jobState),
-    textColumn('Completions', 'Pods that succeeded, of those that must.', completions),
-    textColumn('Duration', 'How long it took, or takes.', duration),
+    textColumn('Status', 'The state of the Job.', jobState),
+    textColumn('Completions', 'Successful pods out of the required completions.', completions),
+    textColumn('Duration', 'How long the Job ran, or has been running.', duration),
     ageColumn,
     ...templateColumns,
   ],

@@ -14,11 +14,11 @@ export interface PodFailurePolicyOnExitCodesRequirement {
 
 const podFailurePolicyOnExitCodesRequirement: Message<PodFailurePolicyOnExitCodesRequirement> = message({
   name: 'batch.v1.PodFailurePolicyOnExitCodesRequirement',
-  description: 'Exit codes of containers.',
+  description: 'Matches pod failures by container exit code.',
   fields: {
-    containerName: text(1, 'Only of this container.', { keepZero: true }),
-    operator: required(text(2, 'Whether the code is one of them.', { values: ['In', 'NotIn'] })),
-    values: required(integers(3, 'The codes.', { listType: 'set', itemsMax: 255 })),
+    containerName: text(1, 'Checks only the container with this name.', { keepZero: true }),
+    operator: required(text(2, 'Whether the exit code must be in or not in values.', { values: ['In', 'NotIn'] })),
+    values: required(integers(3, 'The exit codes.', { listType: 'set', itemsMax: 255 })),
   },
 });
 
@@ -29,10 +29,10 @@ export interface PodFailurePolicyOnPodConditionsPattern {
 
 const podFailurePolicyOnPodConditionsPattern: Message<PodFailurePolicyOnPodConditionsPattern> = message({
   name: 'batch.v1.PodFailurePolicyOnPodConditionsPattern',
-  description: 'A condition of a pod.',
+  description: 'Matches pod failures by pod condition.',
   fields: {
-    type: required(text(1, 'What is observed.', { format: qualifiedName })),
-    status: filled(text(2, 'Whether it is so.', { default: 'True', values: ['False', 'True', 'Unknown'] })),
+    type: required(text(1, 'The type of the condition.', { format: qualifiedName })),
+    status: filled(text(2, 'The status of the condition.', { default: 'True', values: ['False', 'True', 'Unknown'] })),
   },
   fill(pattern) {
     if (pattern.status === '') pattern.status = 'True';
@@ -47,13 +47,13 @@ export interface PodFailurePolicyRule {
 
 const podFailurePolicyRule: Message<PodFailurePolicyRule> = message({
   name: 'batch.v1.PodFailurePolicyRule',
-  description: 'What follows from a failure of a certain kind.',
+  description: 'The action to take for matching pod failures.',
   fields: {
     action: required(
       text(1, 'Ignore, Count, FailIndex or FailJob.', { values: ['Count', 'FailIndex', 'FailJob', 'Ignore'] }),
     ),
-    onExitCodes: nested(2, 'Failures with these exit codes.', podFailurePolicyOnExitCodesRequirement),
-    onPodConditions: list(3, 'Failures of pods with one of these conditions.', podFailurePolicyOnPodConditionsPattern, {
+    onExitCodes: nested(2, 'Matches failures with these exit codes.', podFailurePolicyOnExitCodesRequirement),
+    onPodConditions: list(3, 'Matches pods with any of these conditions.', podFailurePolicyOnPodConditionsPattern, {
       ...atomicList,
       itemsMax: 20,
     }),
@@ -67,9 +67,9 @@ export interface PodFailurePolicy {
 
 export const podFailurePolicy: Message<PodFailurePolicy> = message({
   name: 'batch.v1.PodFailurePolicy',
-  description: 'What follows from failures, by their kind; the first rule that fits counts.',
+  description: 'Rules for handling pod failures. The first matching rule applies.',
   fields: {
-    rules: filled(list(1, 'The rules.', podFailurePolicyRule, { ...atomicList, itemsMax: 20 })),
+    rules: filled(list(1, 'The rules, evaluated in order.', podFailurePolicyRule, { ...atomicList, itemsMax: 20 })),
   },
 });
 

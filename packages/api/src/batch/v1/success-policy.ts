@@ -13,10 +13,10 @@ export interface SuccessPolicyRule {
 
 const successPolicyRule: Message<SuccessPolicyRule> = message({
   name: 'batch.v1.SuccessPolicyRule',
-  description: 'Successes that are enough.',
+  description: 'A set of successful indexes that is sufficient for the Job to succeed.',
   fields: {
-    succeededIndexes: text(1, 'These indexes, e.g. 0-2,5.', { keepZero: true, bytesMax: 65_536 }),
-    succeededCount: int32(2, 'So many of them.', { keepZero: true, min: 0 }),
+    succeededIndexes: text(1, 'The indexes that must succeed, e.g. 0-2,5.', { keepZero: true, bytesMax: 65_536 }),
+    succeededCount: int32(2, 'The minimum number of indexes that must succeed.', { keepZero: true, min: 0 }),
   },
 });
 
@@ -26,9 +26,9 @@ export interface SuccessPolicy {
 
 export const successPolicy: Message<SuccessPolicy> = message({
   name: 'batch.v1.SuccessPolicy',
-  description: 'When a Job has succeeded before all of it has.',
+  description: 'Rules that let a Job succeed before all indexes have succeeded.',
   fields: {
-    rules: required(list(1, 'Any of them is enough.', successPolicyRule, { ...atomicList, itemsMax: 20 })),
+    rules: required(list(1, 'The Job succeeds as soon as any rule is met.', successPolicyRule, { ...atomicList, itemsMax: 20 })),
   },
 });
 

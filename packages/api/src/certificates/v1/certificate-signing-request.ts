@@ -21,16 +21,16 @@ export interface CertificateSigningRequestSpec {
 
 const certificateSigningRequestSpec: Message<CertificateSigningRequestSpec> = message({
   name: 'certificates.v1.CertificateSigningRequestSpec',
-  description: 'What is to be certified, and who asks for it.',
+  description: 'The certificate request and the identity of the requester.',
   fields: {
-    request: required(bytes(1, 'A PKCS #10 request in PEM.')),
-    username: text(2, 'Who asks; the server writes it.'),
-    uid: text(3, 'His uid; the server writes it.'),
-    groups: texts(4, 'His groups; the server writes them.', atomicList),
-    usages: texts(5, 'What the certificate is for, e.g. client auth.', atomicList),
-    extra: textListMap(6, 'What else is known of him; the server writes it.'),
-    signerName: required(text(7, 'Who is to sign, e.g. kubernetes.io/kube-apiserver-client.')),
-    expirationSeconds: int32(8, 'How long the certificate is to be good.', {
+    request: required(bytes(1, 'A PEM-encoded PKCS #10 certificate request.')),
+    username: text(2, 'The name of the requesting user. Set by the server.'),
+    uid: text(3, 'The UID of the requesting user. Set by the server.'),
+    groups: texts(4, 'The groups of the requesting user. Set by the server.', atomicList),
+    usages: texts(5, 'The requested key usages, e.g. client auth.', atomicList),
+    extra: textListMap(6, 'Additional attributes of the requesting user. Set by the server.'),
+    signerName: required(text(7, 'The requested signer, e.g. kubernetes.io/kube-apiserver-client.')),
+    expirationSeconds: int32(8, 'The requested validity period of the certificate, in seconds.', {
       keepZero: true,
       min: 600,
       rule: 'may not specify a duration less than 600 seconds (10 minutes)',
@@ -49,14 +49,14 @@ export interface CertificateSigningRequestCondition {
 
 const certificateSigningRequestCondition: Message<CertificateSigningRequestCondition> = message({
   name: 'certificates.v1.CertificateSigningRequestCondition',
-  description: 'What was decided about a request.',
+  description: 'A condition of a CertificateSigningRequest.',
   fields: {
     type: required(text(1, 'Approved, Denied or Failed.')),
     status: required(text(6, 'Always True for Approved and Denied.', { values: ['False', 'True', 'Unknown'] })),
-    reason: text(2, 'Why, in one word.'),
-    message: text(3, 'Why, for people.'),
-    lastUpdateTime: time(4, 'When it was said last.'),
-    lastTransitionTime: time(5, 'When it changed last.'),
+    reason: text(2, 'A machine-readable reason in CamelCase.'),
+    message: text(3, 'A human-readable explanation.'),
+    lastUpdateTime: time(4, 'The time at which the condition was last updated.'),
+    lastTransitionTime: time(5, 'The time at which the status last changed.'),
   },
 });
 
@@ -67,10 +67,10 @@ export interface CertificateSigningRequestStatus {
 
 const certificateSigningRequestStatus: Message<CertificateSigningRequestStatus> = message({
   name: 'certificates.v1.CertificateSigningRequestStatus',
-  description: 'What became of a request.',
+  description: 'The approval state of a request and the issued certificate.',
   fields: {
-    conditions: list(1, 'What was decided.', certificateSigningRequestCondition, mergedBy('type')),
-    certificate: bytes(2, 'The certificate in PEM.'),
+    conditions: list(1, 'Whether the request was approved, was denied or failed.', certificateSigningRequestCondition, mergedBy('type')),
+    certificate: bytes(2, 'The issued certificate, PEM-encoded.'),
   },
 });
 
@@ -81,15 +81,15 @@ export interface CertificateSigningRequest extends ApiObject {
 
 const certificateSigningRequestMessage: Message<CertificateSigningRequest> = message({
   name: 'certificates.v1.CertificateSigningRequest',
-  description: 'Asks for a certificate; somebody has to approve it.',
+  description: 'Requests a certificate from a signer. The request must be approved first.',
   fields: {
     ...apiObjectFields,
-    spec: required(nested(2, 'What is to be certified.', certificateSigningRequestSpec)),
-    status: filled(nested(3, 'What became of it.', certificateSigningRequestStatus)),
+    spec: required(nested(2, 'The certificate request.', certificateSigningRequestSpec)),
+    status: filled(nested(3, 'The state of the request.', certificateSigningRequestStatus)),
   },
 });
 
-/** Conditions that stay for ever. */
+/** Conditions that cannot be removed once they are set. */
 const decisions: ReadonlySet<string> = new Set(['Approved', 'Denied']);
 
 export function decisionsOf({ status }: CertificateSigningRequest): readonly CertificateSigningRequestCondition[] {
@@ -133,12 +133,12 @@ export const certificateSigningRequest: Kind<CertificateSigningRequest> = kind({
   columns: [
     nameColumn,
     ageColumn,
-    textColumn('SignerName', 'Who is to sign.', ({ spec }) => spec.signerName),
-    textColumn('Requestor', 'Who asks.', ({ spec }) => orNone(spec.username)),
-    textColumn('RequestedDuration', 'How long it is to be good.', ({ spec: { expirationSeconds } }) =>
+    textColumn('SignerName', 'The name of the requested signer.', ({ spec }) => spec.signerName),
+    textColumn('Requestor', 'The requesting user.', ({ spec }) => orNone(spec.username)),
+    textColumn('RequestedDuration', 'The requested validity period.', ({ spec: { expirationSeconds } }) =>
       expirationSeconds === undefined ? none : `${expirationSeconds}s`,
     ),
-    textColumn('Condition', 'What became of it.', conditionText),
+    textColumn('Condition', 'The state of the request.', conditionText),
   ],
   selectableFields: { 'spec.signerName': ({ spec }) => spec.signerName },
 });

@@ -16,15 +16,15 @@ export interface ClusterTrustBundleSpec {
 
 const clusterTrustBundleSpec: Message<ClusterTrustBundleSpec> = message({
   name: 'certificates.v1.ClusterTrustBundleSpec',
-  description: 'Certificates, and whose they are.',
+  description: 'A set of CA certificates and their signer.',
   fields: {
-    signerName: text(1, 'The signer whose certificates they vouch for.', { format: signerName, immutable: true }),
-    trustBundle: required(text(2, 'Certificates of authorities in PEM.', { bytesMax: 1024 * 1024 })),
+    signerName: text(1, 'The signer that the CA certificates belong to.', { format: signerName, immutable: true }),
+    trustBundle: required(text(2, 'The PEM-encoded CA certificates.', { bytesMax: 1024 * 1024 })),
   },
   check: ({ trustBundle }, faults) => checkTrustBundle(trustBundle, faults),
 });
 
-/** Whether the certificates themselves are sound, the server finds out when they come. */
+/** Checks only the PEM structure. The server validates the certificates themselves during admission. */
 function checkTrustBundle(bundle: string, faults: FaultList): void {
   const blocks = pemBlocks(bundle);
   const seen = new Map<string, number>();
@@ -44,14 +44,14 @@ export interface ClusterTrustBundle extends ApiObject {
 
 const clusterTrustBundleMessage: Message<ClusterTrustBundle> = message({
   name: 'certificates.v1.ClusterTrustBundle',
-  description: 'Certificates of authorities that everybody in the cluster may read.',
+  description: 'A set of CA certificates that all users of the cluster can read.',
   fields: {
     ...apiObjectFields,
-    spec: required(nested(2, 'The certificates.', clusterTrustBundleSpec)),
+    spec: required(nested(2, 'The CA certificates.', clusterTrustBundleSpec)),
   },
 });
 
-/** What the names of all bundles of a signer begin with: no one else can make one that looks like theirs. */
+/** The required name prefix for a signer's bundles. It prevents other bundles from posing as those of the signer. */
 function namePrefix(signer: string): string {
   return `${signer.replaceAll('/', ':')}:`;
 }
@@ -84,7 +84,7 @@ export const clusterTrustBundle: Kind<ClusterTrustBundle> = kind({
   checkCreate: checkName,
   columns: [
     nameColumn,
-    textColumn('SignerName', 'Whose certificates they vouch for.', ({ spec }) => orNone(spec.signerName)),
+    textColumn('SignerName', 'The signer that the certificates belong to.', ({ spec }) => orNone(spec.signerName)),
   ],
   selectableFields: { 'spec.signerName': ({ spec }) => spec.signerName },
 });

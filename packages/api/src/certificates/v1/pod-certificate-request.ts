@@ -32,18 +32,18 @@ const requestBytesMax = 10 * 1024;
 
 const podCertificateRequestSpec: Message<PodCertificateRequestSpec> = message({
   name: 'certificates.v1.PodCertificateRequestSpec',
-  description: 'Which pod needs a certificate, and for which key.',
+  description: 'The pod that needs a certificate, and its public key.',
   fields: {
-    signerName: required(text(1, 'Who is to sign, e.g. example.com/mesh.', { format: signerName })),
-    podName: required(text(2, 'The pod.', dnsName)),
-    podUID: required(text(3, 'Its uid.', uid)),
-    serviceAccountName: required(text(4, 'Its service account.', dnsName)),
-    serviceAccountUID: required(text(5, 'The uid of the account.', uid)),
-    nodeName: required(text(6, 'The node where it runs.', dnsName)),
-    nodeUID: required(text(7, 'The uid of the node.', uid)),
-    maxExpirationSeconds: int32(8, 'How long the certificate may be good.', { keepZero: true, default: daySeconds }),
-    unverifiedUserAnnotations: textMap(11, 'What the author of the pod has to say to the signer.'),
-    stubPKCS10Request: required(bytes(12, 'A PKCS #10 request in DER, signed with the key; its names mean nothing.')),
+    signerName: required(text(1, 'The requested signer, e.g. example.com/mesh.', { format: signerName })),
+    podName: required(text(2, 'The name of the pod.', dnsName)),
+    podUID: required(text(3, 'The UID of the pod.', uid)),
+    serviceAccountName: required(text(4, "The name of the pod's ServiceAccount.", dnsName)),
+    serviceAccountUID: required(text(5, "The UID of the pod's ServiceAccount.", uid)),
+    nodeName: required(text(6, "The name of the pod's node.", dnsName)),
+    nodeUID: required(text(7, "The UID of the pod's node.", uid)),
+    maxExpirationSeconds: int32(8, 'The maximum validity period, in seconds.', { keepZero: true, default: daySeconds }),
+    unverifiedUserAnnotations: textMap(11, 'Unverified data that the author of the pod passes to the signer.'),
+    stubPKCS10Request: required(bytes(12, 'A DER-encoded PKCS #10 request, signed with the key. Its names are ignored.')),
   },
   check(spec, faults) {
     const { maxExpirationSeconds: seconds = 0, stubPKCS10Request: request } = spec;
@@ -65,15 +65,15 @@ export interface PodCertificateRequestStatus {
 
 const podCertificateRequestStatus: Message<PodCertificateRequestStatus> = message({
   name: 'certificates.v1.PodCertificateRequestStatus',
-  description: 'The answer of the signer.',
+  description: 'The response of the signer.',
   fields: {
     conditions: list(1, 'Issued, Denied or Failed.', condition, mergedBy('type')),
-    certificateChain: text(2, 'The certificate in PEM, and those between it and the authority.', {
+    certificateChain: text(2, 'The issued certificate and any intermediate certificates, PEM-encoded.', {
       bytesMax: 100 * 1024,
     }),
-    notBefore: time(4, 'From when on it is good.'),
-    beginRefreshAt: time(5, 'When the next one is to be asked for.'),
-    notAfter: time(6, 'Until when it is good.'),
+    notBefore: time(4, 'The time at which the certificate becomes valid.'),
+    beginRefreshAt: time(5, 'The time at which the node should request a new certificate.'),
+    notAfter: time(6, 'The time at which the certificate expires.'),
   },
 });
 
@@ -84,22 +84,22 @@ export interface PodCertificateRequest extends ApiObject {
 
 const podCertificateRequestMessage: Message<PodCertificateRequest> = message({
   name: 'certificates.v1.PodCertificateRequest',
-  description: 'Asks a signer for the certificate of a pod.',
+  description: 'Requests a certificate for a pod from a signer.',
   fields: {
     ...apiObjectFields,
-    spec: required(nested(2, 'What is to be certified.', podCertificateRequestSpec, { immutable: true })),
-    status: filled(nested(3, 'The answer.', podCertificateRequestStatus)),
+    spec: required(nested(2, 'The certificate request.', podCertificateRequestSpec, { immutable: true })),
+    status: filled(nested(3, 'The response of the signer.', podCertificateRequestStatus)),
   },
 });
 
 const answers = ['Issued', 'Denied', 'Failed'];
 
-/** The one condition that ends a request; absent while it waits. */
+/** Returns the type of the request's final condition, or undefined while it is pending. */
 export function podCertificateAnswer({ status }: Pick<PodCertificateRequest, 'status'>): string | undefined {
   return status?.conditions?.find((each) => answers.includes(each.type) && each.status === 'True')?.type;
 }
 
-/** There is one answer, and it is final. What a certificate says, the server compares itself. */
+/** A request gets one final condition. The server separately checks the status against the certificate's contents. */
 function checkStatus(next: PodCertificateRequest, old: PodCertificateRequest, faults: FaultList): void {
   const { conditions = [], ...rest } = next.status;
   for (const [index, { status, type }] of conditions.entries()) {
@@ -147,11 +147,11 @@ export const podCertificateRequest: Kind<PodCertificateRequest> = kind({
   checkStatusUpdate: checkStatus,
   columns: [
     nameColumn,
-    textColumn('PodName', 'The pod.', ({ spec }) => spec.podName),
-    textColumn('ServiceAccountName', 'Its service account.', ({ spec }) => spec.serviceAccountName),
-    textColumn('NodeName', 'Where it runs.', ({ spec }) => spec.nodeName),
-    textColumn('SignerName', 'Who is to sign.', ({ spec }) => spec.signerName),
-    textColumn('State', 'What became of it.', (request) => podCertificateAnswer(request) ?? 'Pending'),
+    textColumn('PodName', 'The name of the pod.', ({ spec }) => spec.podName),
+    textColumn('ServiceAccountName', 'The ServiceAccount of the pod.', ({ spec }) => spec.serviceAccountName),
+    textColumn('NodeName', 'The node of the pod.', ({ spec }) => spec.nodeName),
+    textColumn('SignerName', 'The name of the requested signer.', ({ spec }) => spec.signerName),
+    textColumn('State', 'The state of the request.', (request) => podCertificateAnswer(request) ?? 'Pending'),
   ],
   selectableFields: {
     'spec.signerName': ({ spec }) => spec.signerName,

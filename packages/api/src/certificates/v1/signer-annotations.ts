@@ -3,7 +3,10 @@ import { checkQualifiedName } from '../../text/name-format.ts';
 
 const annotationBytesMax = 256 * 1024;
 
-/** What the author of a pod says to a signer: keys have a domain, so that signers do not get into each other's way. */
+/**
+ * Validates the annotations that a pod passes to a signer. Keys need a domain prefix to avoid conflicts between
+ * signers.
+ */
 export function checkSignerAnnotations(
   field: string,
   annotations: Readonly<Record<string, string>>,

@@ -6,7 +6,7 @@ const domainMax = 253;
 /** The domain, a slash, a namespace, a dot and the name of an object. */
 const signerNameMax = domainMax + 1 + 63 + 1 + 253;
 
-/** Who signs certificates, e.g. `example.com/issuers.web`. */
+/** The name of a certificate signer, e.g. `example.com/issuers.web`. */
 export const signerName: TextFormat = { name: 'signer name', check: checkSignerName };
 
 function checkSignerName(text: string): string | undefined {
@@ -31,13 +31,13 @@ function faultOf(labels: readonly string[], check: (label: string) => string | u
 export const hourSeconds = 3600;
 export const daySeconds: number = 24 * hourSeconds;
 
-/** How long a pod's certificate may be good; those of Kubernetes' own signers live for a day at most. */
+/** The maximum validity period of a pod certificate. It is one day for the signers under `kubernetes.io`. */
 export function certificateSecondsMax(signer: string): number {
   const [domain = ''] = signer.split('/', 1);
   return domain === 'kubernetes.io' || domain.endsWith('.kubernetes.io') ? daySeconds : 91 * daySeconds;
 }
 
-/** What a pod may ask for. */
+/** Validates the validity period that a pod requests. */
 export function checkCertificateLife(signer: string, seconds: number, faults: FaultList): void {
   const max = certificateSecondsMax(signer);
   if (seconds < hourSeconds)

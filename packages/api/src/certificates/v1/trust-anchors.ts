@@ -4,7 +4,7 @@ import { labelSelectorTerms } from '../../selector/label-selector-match.ts';
 import { pemBlocks, pemText } from '../../text/pem-blocks.ts';
 import type { ClusterTrustBundle } from './cluster-trust-bundle.ts';
 
-/** Whether a volume wants this bundle. */
+/** Whether a projected volume selects this bundle. */
 export function takesBundle(
   { labelSelector, name, signerName }: ClusterTrustBundleProjection,
   { metadata, spec }: ClusterTrustBundle,
@@ -13,7 +13,7 @@ export function takesBundle(
   return spec.signerName === signerName && matchesLabels(labelSelectorTerms(labelSelector), metadata.labels);
 }
 
-/** The certificates of several bundles as one text, each once and without what stands between them. */
+/** Concatenates the certificates of several bundles, without duplicates and without text between the PEM blocks. */
 export function trustAnchors(bundles: readonly ClusterTrustBundle[]): string {
   const bodies = new Set(bundles.flatMap(({ spec }) => pemBlocks(spec.trustBundle).map(({ body }) => body)));
   return [...bodies].map((body) => pemText('CERTIFICATE', body)).join('');

@@ -18,18 +18,18 @@ export interface LeaseSpec {
 
 const leaseSpec: Message<LeaseSpec> = message({
   name: 'coordination.v1.LeaseSpec',
-  description: 'Who holds a lease, and how long.',
+  description: 'The holder and duration of a Lease.',
   fields: {
-    holderIdentity: text(1, 'Who holds it.', { keepZero: true }),
-    leaseDurationSeconds: int32(2, 'How long after renewTime it counts as held.', { keepZero: true, min: 1 }),
-    acquireTime: microTime(3, 'When it was taken.'),
-    renewTime: microTime(4, 'When it was last renewed.'),
-    leaseTransitions: int32(5, 'How often the holder changed.', { keepZero: true, min: 0 }),
-    strategy: text(6, 'How the holder is chosen.', {
+    holderIdentity: text(1, 'The identity of the current holder.', { keepZero: true }),
+    leaseDurationSeconds: int32(2, 'Seconds after renewTime at which the lease expires.', { keepZero: true, min: 1 }),
+    acquireTime: microTime(3, 'The time at which the lease was acquired.'),
+    renewTime: microTime(4, 'The time at which the lease was last renewed.'),
+    leaseTransitions: int32(5, 'The number of times that the holder has changed.', { keepZero: true, min: 0 }),
+    strategy: text(6, 'The strategy for coordinated leader election.', {
       keepZero: true,
       refused: 'coordinated leader election is not served by Berth yet',
     }),
-    preferredHolder: text(7, 'Who should take it over.', {
+    preferredHolder: text(7, 'The candidate that should take over the lease.', {
       keepZero: true,
       refused: 'coordinated leader election is not served by Berth yet',
     }),
@@ -42,10 +42,10 @@ export interface Lease extends ApiObject {
 
 const leaseMessage: Message<Lease> = message({
   name: 'coordination.v1.Lease',
-  description: 'A claim that one of several holds for a time.',
+  description: 'A time-limited lock, used for leader election and node heartbeats.',
   fields: {
     ...apiObjectFields,
-    spec: filled(nested(2, 'Who holds it, and how long.', leaseSpec)),
+    spec: filled(nested(2, 'The holder and duration of the lease.', leaseSpec)),
   },
 });
 
@@ -63,6 +63,6 @@ export const lease: Kind<Lease> = kind({
   subresources: [],
   createdByUpdate: true,
   nameFault: checkDnsSubdomain,
-  columns: [nameColumn, textColumn('Holder', 'Who holds it.', ({ spec }) => spec.holderIdentity ?? ''), ageColumn],
+  columns: [nameColumn, textColumn('Holder', 'The identity of the current holder.', ({ spec }) => spec.holderIdentity ?? ''), ageColumn],
   selectableFields: {},
 });

@@ -37,7 +37,7 @@ function checkLabelRequirement({ key, operator, values = [] }: NodeSelectorRequi
   checkKey('key', key, faults);
 }
 
-/** In a required term, a value that no label can have is a mistake. A preferred term is merely never met. */
+/** An invalid label value is an error in a required term. A preferred term with such a value just never matches. */
 export function checkNodeSelector({ nodeSelectorTerms }: NodeSelector, faults: FaultList): void {
   for (const [term, { matchExpressions = [] }] of nodeSelectorTerms.entries())
     for (const [at, { operator, values = [] }] of matchExpressions.entries()) {

@@ -6,7 +6,7 @@ export const appArmorPrefix = 'container.apparmor.security.beta.kubernetes.io/';
 
 const localPrefix = 'localhost/';
 
-/** Undefined when the pod has no such annotation for the container, or one that means nothing. */
+/** Returns undefined if the annotation for the container is absent or invalid. */
 export function annotatedAppArmorProfile({ annotations }: ObjectMeta, container: string): AppArmorProfile | undefined {
   const value = annotations?.[`${appArmorPrefix}${container}`] ?? '';
   if (value === 'unconfined') return { type: 'Unconfined' };

@@ -12,10 +12,10 @@ export interface Binding extends ApiObject {
 
 export const bindingMessage: Message<Binding> = message({
   name: 'core.v1.Binding',
-  description: 'Puts a pod on a node; posted to the sub-resource binding of a pod.',
+  description: 'Assigns a pod to a node through the binding subresource of the pod.',
   fields: {
     ...apiObjectFields,
-    target: required(nested(2, 'The node.', objectReference)),
+    target: required(nested(2, 'The node to assign the pod to.', objectReference)),
   },
   check: checkBinding,
 });

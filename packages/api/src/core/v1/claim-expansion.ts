@@ -2,7 +2,10 @@ import { compareQuantities, parseQuantity } from '../../quantity/quantity.ts';
 import type { PersistentVolume } from './persistent-volume.ts';
 import type { PersistentVolumeClaim } from './persistent-volume-claim.ts';
 
-/** The size that a resizer has given the claim's volume, while it waits for a node to do the rest. Older resizers say so by the condition alone. */
+/**
+ * Returns the size to which the controller has expanded a volume, if the expansion on the node is still pending. Older
+ * resizers report this only through the condition.
+ */
 export function pendingNodeSize({ status }: PersistentVolumeClaim, { spec }: PersistentVolume): string | undefined {
   const isNodesTurn =
     status?.allocatedResourceStatuses?.['storage']?.startsWith('NodeResize') ??

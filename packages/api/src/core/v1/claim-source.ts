@@ -2,7 +2,7 @@ import type { FaultList } from '../../errors/fault-list.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import type { PersistentVolumeClaimSpec, TypedObjectReference } from './volume-claim.ts';
 
-/** A claim says in either of two fields what it is filled from; provisioners read the one, populators the other. */
+/** Keeps `dataSource` and `dataSourceRef` in sync: provisioners read the first, volume populators the second. */
 export function withBothSources(spec: PersistentVolumeClaimSpec): PersistentVolumeClaimSpec {
   const { dataSource, dataSourceRef } = spec;
   if (dataSourceRef === undefined)

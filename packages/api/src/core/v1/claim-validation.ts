@@ -46,7 +46,9 @@ export function checkClaimSpec(spec: PersistentVolumeClaimSpec, faults: FaultLis
   checkClaimSource(spec, faults);
 }
 
-/** A claim may get its class and its volume, once; and change its size and its attributes when it has one. */
+/**
+ * The class and the volume name can be set once. The size and the attributes class can change while the claim is bound.
+ */
 export function checkClaimUpdate(
   { metadata, spec = {} }: PersistentVolumeClaim,
   old: PersistentVolumeClaim,
@@ -59,7 +61,7 @@ export function checkClaimUpdate(
     const requests = { ...resources?.requests, storage: undefined };
     return { ...rest, resources: { ...resources, requests }, volumeAttributesClassName: undefined };
   };
-  // What the server fills in later.
+  // The server sets these fields after creation.
   const { storageClassName = spec.storageClassName, volumeName = spec.volumeName } = before;
   if (!deepEqual(fixed(withBothSources(spec)), { ...fixed(withBothSources(before)), storageClassName, volumeName }))
     faults.forbidden(
@@ -71,7 +73,7 @@ export function checkClaimUpdate(
   const isMovedToField = named === undefined && spec.storageClassName === namedBefore;
   if (named !== namedBefore && !isMovedToField)
     faults.invalid(`metadata.annotations.${oldClassAnnotation}`, named, 'field is immutable');
-  // A request that the driver could not meet may be taken back, but not below what the volume has.
+  // A size request that the driver could not meet can be lowered, but not below the current capacity.
   const size = parseQuantity(spec.resources?.requests?.['storage'] ?? '0');
   const compared = (other = '0'): number => compareQuantities(size, parseQuantity(other));
   if (compared(before.resources?.requests?.['storage']) < 0 && compared(status?.capacity?.['storage']) <= 0)

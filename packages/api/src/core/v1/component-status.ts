@@ -31,7 +31,7 @@ interface ComponentStatus extends ApiObject {
 const componentStatusMessage: Message<ComponentStatus> = message({
   name: 'core.v1.ComponentStatus',
   description: 'The health of the store, the scheduler or the controllers. Deprecated: use /readyz.',
-  fields: { ...apiObjectFields, conditions: list(2, 'Its health.', componentCondition, mergedBy('type')) },
+  fields: { ...apiObjectFields, conditions: list(2, 'The health of the component.', componentCondition, mergedBy('type')) },
 });
 
 /** Not stored: computed for each request. */
@@ -51,7 +51,7 @@ export const componentStatus: Kind<ComponentStatus> = kind({
   deprecated: 'v1 ComponentStatus is deprecated in v1.19+',
   columns: [
     nameColumn,
-    textColumn('Status', 'Whether it is healthy.', ({ conditions }) =>
+    textColumn('Status', 'Whether the component is healthy.', ({ conditions }) =>
       conditions?.[0]?.status === 'True' ? 'Healthy' : 'Unhealthy',
     ),
     textColumn('Message', 'The result of the health check.', ({ conditions }) => conditions?.[0]?.message ?? ''),

@@ -15,11 +15,11 @@ export interface ConfigMap extends ApiObject {
 
 const configMapMessage: Message<ConfigMap> = message({
   name: 'core.v1.ConfigMap',
-  description: 'Configuration that pods read as files or variables.',
+  description: 'Configuration data that pods read as files or environment variables.',
   fields: {
     ...apiObjectFields,
-    data: textMap(2, 'Texts by key.'),
-    binaryData: bytesMap(3, 'Bytes by key, in base64.'),
+    data: textMap(2, 'UTF-8 values by key.'),
+    binaryData: bytesMap(3, 'Base64-encoded binary values by key.'),
     immutable: flag(4, 'Whether the data can no longer be changed.', { keepZero: true }),
   },
   check: checkConfigMap,

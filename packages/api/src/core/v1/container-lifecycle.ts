@@ -19,9 +19,9 @@ export interface SleepAction {
 
 const sleepAction: Message<SleepAction> = message({
   name: 'core.v1.SleepAction',
-  description: 'A pause.',
+  description: 'Pauses for a fixed time.',
   fields: {
-    seconds: required(int64(1, 'How long, at most the grace period of the pod.')),
+    seconds: required(int64(1, 'The duration in seconds. Must not exceed the grace period of the pod.')),
   },
 });
 
@@ -34,12 +34,12 @@ export interface LifecycleHandler {
 
 const lifecycleHandler: Message<LifecycleHandler> = message({
   name: 'core.v1.LifecycleHandler',
-  description: 'What a hook does; exactly one must be set.',
+  description: 'The action of a lifecycle hook. Exactly one field must be set.',
   fields: {
-    exec: nested(1, 'Run a command in the container.', execAction),
-    httpGet: nested(2, 'Ask over HTTP.', httpGetAction),
-    tcpSocket: nested(3, 'Open a connection.', tcpSocketAction),
-    sleep: nested(4, 'Wait.', sleepAction),
+    exec: nested(1, 'Runs a command in the container.', execAction),
+    httpGet: nested(2, 'Sends an HTTP GET request.', httpGetAction),
+    tcpSocket: nested(3, 'Opens a TCP connection.', tcpSocketAction),
+    sleep: nested(4, 'Pauses for a fixed time.', sleepAction),
   },
 });
 
@@ -51,15 +51,15 @@ export interface Lifecycle {
 
 export const lifecycle: Message<Lifecycle> = message({
   name: 'core.v1.Lifecycle',
-  description: "What is done right after a container's start and right before its end.",
+  description: 'Hooks that run after a container starts and before it is stopped.',
   fields: {
     postStart: nested(
       1,
-      "Runs after the start, next to the container's program; when it fails the container is ended.",
+      'Runs after the container starts, in parallel with its entrypoint. If it fails, the container is killed.',
       lifecycleHandler,
     ),
-    preStop: nested(2, 'Runs before the stop signal; its time counts into the grace period.', lifecycleHandler),
-    stopSignal: text(3, 'The signal that ends the container.', {
+    preStop: nested(2, 'Runs before the stop signal is sent. Its duration counts toward the grace period.', lifecycleHandler),
+    stopSignal: text(3, 'The signal that stops the container.', {
       keepZero: true,
       format: signalName,
     }),

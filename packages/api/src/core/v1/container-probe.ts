@@ -11,9 +11,9 @@ export interface ExecAction {
 
 export const execAction: Message<ExecAction> = message({
   name: 'core.v1.ExecAction',
-  description: 'A command run inside the container; exit code 0 is success.',
+  description: 'Runs a command in the container. Exit code 0 means success.',
   fields: {
-    command: texts(1, 'Program and arguments; no shell is involved unless named here.', atomicList),
+    command: texts(1, 'The command and its arguments. It is not run in a shell.', atomicList),
   },
 });
 
@@ -24,7 +24,7 @@ export interface HTTPHeader {
 
 const httpHeader: Message<HTTPHeader> = message({
   name: 'core.v1.HTTPHeader',
-  description: 'One header of a request.',
+  description: 'An HTTP request header.',
   fields: {
     name: required(text(1, "The header's name.")),
     value: required(text(2, "The header's value.", { mayBeEmpty: true })),
@@ -41,12 +41,12 @@ export interface HTTPGetAction {
 
 export const httpGetAction: Message<HTTPGetAction> = message({
   name: 'core.v1.HTTPGetAction',
-  description: 'An HTTP GET; a code from 200 to 399 is success.',
+  description: 'Sends an HTTP GET request. A status code from 200 to 399 means success.',
   fields: {
     path: text(1, 'Path of the request.', { default: '/' }),
     port: required(intOrString(2, "Number or name of the container's port.")),
-    host: text(3, "Where to connect to instead of the pod's address."),
-    scheme: text(4, 'Plain or over TLS (certificates are not verified).', {
+    host: text(3, 'The host to connect to. Defaults to the pod IP.'),
+    scheme: text(4, 'HTTP or HTTPS. Certificates are not verified.', {
       default: 'HTTP',
       values: ['HTTP', 'HTTPS'],
     }),
@@ -61,10 +61,10 @@ export interface TCPSocketAction {
 
 export const tcpSocketAction: Message<TCPSocketAction> = message({
   name: 'core.v1.TCPSocketAction',
-  description: 'A TCP connection; its opening is success.',
+  description: 'Opens a TCP connection. An established connection means success.',
   fields: {
     port: required(intOrString(1, "Number or name of the container's port.")),
-    host: text(2, "Where to connect to instead of the pod's address."),
+    host: text(2, 'The host to connect to. Defaults to the pod IP.'),
   },
 });
 
@@ -75,10 +75,10 @@ export interface GRPCAction {
 
 const grpcAction: Message<GRPCAction> = message({
   name: 'core.v1.GRPCAction',
-  description: 'A call of the gRPC health service.',
+  description: 'Calls the gRPC health checking service.',
   fields: {
-    port: required(int32(1, 'The port.', { min: 1, max: 65535 })),
-    service: text(2, 'The service asked for; empty means the server as a whole.', { keepZero: true, default: '' }),
+    port: required(int32(1, 'The port number.', { min: 1, max: 65535 })),
+    service: text(2, 'The service to check. Empty checks the whole server.', { keepZero: true, default: '' }),
   },
 });
 
@@ -91,12 +91,12 @@ export interface ProbeHandler {
 
 const probeHandler: Message<ProbeHandler> = message({
   name: 'core.v1.ProbeHandler',
-  description: 'What a probe does; exactly one must be set.',
+  description: 'The action of a probe. Exactly one field must be set.',
   fields: {
-    exec: nested(1, 'Run a command.', execAction),
-    httpGet: nested(2, 'Ask over HTTP.', httpGetAction),
-    tcpSocket: nested(3, 'Open a connection.', tcpSocketAction),
-    grpc: nested(4, 'Ask over gRPC.', grpcAction),
+    exec: nested(1, 'Runs a command in the container.', execAction),
+    httpGet: nested(2, 'Sends an HTTP GET request.', httpGetAction),
+    tcpSocket: nested(3, 'Opens a TCP connection.', tcpSocketAction),
+    grpc: nested(4, 'Calls the gRPC health checking service.', grpcAction),
   },
 });
 
@@ -111,19 +111,19 @@ export interface Probe extends ProbeHandler {
 
 export const probe: Message<Probe> = message({
   name: 'core.v1.Probe',
-  description: 'A check that the node repeats while a container runs.',
+  description: 'A health check that the node runs periodically against a container.',
   fields: {
     ...embedded(1, probeHandler),
-    initialDelaySeconds: int32(2, "Time after the container's start before the first check.", { min: 0 }),
-    timeoutSeconds: int32(3, 'After this time a check counts as failed.', { default: 1, min: 0 }),
-    periodSeconds: int32(4, 'Time between checks.', { default: 10, min: 0 }),
+    initialDelaySeconds: int32(2, 'Seconds after the container starts before the first check.', { min: 0 }),
+    timeoutSeconds: int32(3, 'Seconds after which a check times out.', { default: 1, min: 0 }),
+    periodSeconds: int32(4, 'Seconds between checks.', { default: 10, min: 0 }),
     successThreshold: int32(
       5,
-      'Successes in a row before the probe counts as good again; 1 for liveness and startup.',
+      'Consecutive successes needed to pass after a failure. Must be 1 for liveness and startup probes.',
       { default: 1, min: 0 },
     ),
-    failureThreshold: int32(6, 'Failures in a row before the probe counts as failed.', { default: 3, min: 0 }),
-    terminationGracePeriodSeconds: int64(7, "Grace for a container that this probe ends; otherwise the pod's.", {
+    failureThreshold: int32(6, 'Consecutive failures after which the probe fails.', { default: 3, min: 0 }),
+    terminationGracePeriodSeconds: int64(7, "The grace period when this probe stops the container. Defaults to the pod's.", {
       keepZero: true,
     }),
   },

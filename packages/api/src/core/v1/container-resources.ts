@@ -12,7 +12,7 @@ export interface ResourceClaim {
 
 const resourceClaim: Message<ResourceClaim> = message({
   name: 'core.v1.ResourceClaim',
-  description: 'A claim of the pod that a container uses.',
+  description: 'A reference to a resource claim of the pod.',
   fields: {
     name: required(text(1, "Name of an entry of the pod's resourceClaims.")),
     request: text(2, 'The request within the claim; empty means all.'),
@@ -27,11 +27,11 @@ export interface ResourceRequirements {
 
 export const resourceRequirements: Message<ResourceRequirements> = message({
   name: 'core.v1.ResourceRequirements',
-  description: 'What a container needs and what it may use at most.',
+  description: 'The resource requests and limits of a container.',
   fields: {
-    limits: quantityMap(1, 'The most a container may use, by resource, e.g. cpu: 500m, memory: 256Mi.'),
-    requests: quantityMap(2, 'What is set aside for the container on its node; where absent, the limit counts.'),
-    claims: list(3, 'Devices claimed for the container.', resourceClaim, {
+    limits: quantityMap(1, 'The maximum amount of each resource, e.g. cpu: 500m, memory: 256Mi.'),
+    requests: quantityMap(2, 'The amount of each resource that is reserved on the node. Defaults to the limit.'),
+    claims: list(3, 'The resource claims that the container uses.', resourceClaim, {
       listType: 'map',
       mapKeys: ['name'],
       refused: notServed('resource claims'),
@@ -49,11 +49,11 @@ export interface ContainerResizePolicy {
 
 export const containerResizePolicy: Message<ContainerResizePolicy> = message({
   name: 'core.v1.ContainerResizePolicy',
-  description: 'What a change of a resource in place means for the container.',
+  description: 'How an in-place resize of a resource affects the container.',
   fields: {
-    resourceName: required(text(1, 'The resource.', { values: ['cpu', 'memory'] })),
+    resourceName: required(text(1, 'The name of the resource.', { values: ['cpu', 'memory'] })),
     restartPolicy: required(
-      text(2, 'Whether the container is restarted.', { values: ['NotRequired', 'RestartContainer'] }),
+      text(2, 'Whether a resize restarts the container.', { values: ['NotRequired', 'RestartContainer'] }),
     ),
   },
 });

@@ -12,10 +12,10 @@ export interface ContainerStateWaiting {
 
 const containerStateWaiting: Message<ContainerStateWaiting> = message({
   name: 'core.v1.ContainerStateWaiting',
-  description: 'The container is not running yet, or not again.',
+  description: 'The container is waiting to start or restart.',
   fields: {
-    reason: text(1, 'Why, as one word, e.g. CrashLoopBackOff.'),
-    message: text(2, 'Why, in a sentence.'),
+    reason: text(1, 'A machine-readable reason, e.g. CrashLoopBackOff.'),
+    message: text(2, 'A human-readable explanation.'),
   },
 });
 
@@ -27,7 +27,7 @@ const containerStateRunning: Message<ContainerStateRunning> = message({
   name: 'core.v1.ContainerStateRunning',
   description: 'The container is running.',
   fields: {
-    startedAt: time(1, 'Since when.'),
+    startedAt: time(1, 'The time at which the container started.'),
   },
 });
 
@@ -43,15 +43,15 @@ export interface ContainerStateTerminated {
 
 const containerStateTerminated: Message<ContainerStateTerminated> = message({
   name: 'core.v1.ContainerStateTerminated',
-  description: 'The container has ended.',
+  description: 'The container has terminated.',
   fields: {
-    exitCode: filled(int32(1, 'Exit code of its program.')),
-    signal: int32(2, 'Signal that ended it.'),
-    reason: text(3, 'Why, as one word, e.g. Completed or OOMKilled.'),
-    message: text(4, 'What it left in its termination message file.'),
-    startedAt: time(5, 'When it was started.'),
-    finishedAt: time(6, 'When it ended.'),
-    containerID: text(7, "The engine's id of it, e.g. docker://...."),
+    exitCode: filled(int32(1, 'The exit code of the main process.')),
+    signal: int32(2, 'The signal that terminated the container.'),
+    reason: text(3, 'A machine-readable reason, e.g. Completed or OOMKilled.'),
+    message: text(4, 'The termination message of the container.'),
+    startedAt: time(5, 'The time at which the container started.'),
+    finishedAt: time(6, 'The time at which the container terminated.'),
+    containerID: text(7, 'The ID of the container, in the form docker://ID.'),
   },
 });
 
@@ -63,11 +63,11 @@ export interface ContainerState {
 
 const containerState: Message<ContainerState> = message({
   name: 'core.v1.ContainerState',
-  description: 'What a container is doing; one is set, none means waiting.',
+  description: 'The state of a container. At most one field is set; none means waiting.',
   fields: {
-    waiting: nested(1, 'Not running yet.', containerStateWaiting),
-    running: nested(2, 'Running.', containerStateRunning),
-    terminated: nested(3, 'Ended.', containerStateTerminated),
+    waiting: nested(1, 'Set while the container is waiting to start.', containerStateWaiting),
+    running: nested(2, 'Set while the container is running.', containerStateRunning),
+    terminated: nested(3, 'Set after the container has terminated.', containerStateTerminated),
   },
 });
 
@@ -80,12 +80,12 @@ export interface VolumeMountStatus {
 
 const volumeMountStatus: Message<VolumeMountStatus> = message({
   name: 'core.v1.VolumeMountStatus',
-  description: 'How a volume was mounted.',
+  description: 'The status of a volume mount.',
   fields: {
     name: filled(text(1, 'Name of the volume.')),
     mountPath: filled(text(2, 'Path in the container.')),
-    readOnly: flag(3, 'Whether it cannot be written.'),
-    recursiveReadOnly: text(4, 'Whether mounts below are read-only too.', { keepZero: true }),
+    readOnly: flag(3, 'Whether the volume is mounted read-only.'),
+    recursiveReadOnly: text(4, 'Whether nested mounts are also read-only.', { keepZero: true }),
   },
 });
 
@@ -99,9 +99,9 @@ const linuxContainerUser: Message<LinuxContainerUser> = message({
   name: 'core.v1.LinuxContainerUser',
   description: 'User and groups of the first process in a container.',
   fields: {
-    uid: filled(int64(1, 'User id.')),
-    gid: filled(int64(2, 'Group id.')),
-    supplementalGroups: integers(3, 'Further groups.', atomicList),
+    uid: filled(int64(1, 'The user ID.')),
+    gid: filled(int64(2, 'The primary group ID.')),
+    supplementalGroups: integers(3, 'The supplementary group IDs.', atomicList),
   },
 });
 
@@ -111,9 +111,9 @@ export interface ContainerUser {
 
 const containerUser: Message<ContainerUser> = message({
   name: 'core.v1.ContainerUser',
-  description: 'Who the first process of a container runs as.',
+  description: 'The user identity of the first process in a container.',
   fields: {
-    linux: nested(1, 'On Linux.', linuxContainerUser),
+    linux: nested(1, 'The user and groups on Linux.', linuxContainerUser),
   },
 });
 
@@ -126,7 +126,7 @@ const resourceHealth: Message<ResourceHealth> = message({
   name: 'core.v1.ResourceHealth',
   description: 'The health of one device.',
   fields: {
-    resourceID: filled(text(1, 'Id of the device.')),
+    resourceID: filled(text(1, 'The ID of the device.')),
     health: text(2, 'Healthy, Unhealthy or Unknown.'),
   },
 });
@@ -140,8 +140,8 @@ const resourceStatus: Message<ResourceStatus> = message({
   name: 'core.v1.ResourceStatus',
   description: 'The health of the devices of one resource.',
   fields: {
-    name: filled(text(1, 'The resource.')),
-    resources: list(2, 'Its devices.', resourceHealth, { listType: 'map', mapKeys: ['resourceID'] }),
+    name: filled(text(1, 'The name of the resource.')),
+    resources: list(2, 'The health of each device.', resourceHealth, { listType: 'map', mapKeys: ['resourceID'] }),
   },
 });
 
@@ -165,22 +165,22 @@ export interface ContainerStatus {
 
 export const containerStatus: Message<ContainerStatus> = message({
   name: 'core.v1.ContainerStatus',
-  description: 'What became of a container.',
+  description: 'The observed state of a container.',
   fields: {
     name: filled(text(1, 'Name of the container.')),
-    state: nested(2, 'What it is doing.', containerState, { default: {} }),
-    lastState: nested(3, 'How the run before ended.', containerState, { default: {} }),
-    ready: filled(flag(4, 'Whether its readiness probe says yes (or there is none and it runs).')),
-    restartCount: filled(int32(5, 'How often it was restarted.')),
-    image: filled(text(6, 'The image as named in the pod or by the engine.')),
-    imageID: filled(text(7, "The image's digest or id.")),
-    containerID: text(8, "The engine's id, e.g. docker://...."),
-    started: flag(9, 'Whether its startup probe has succeeded.', { keepZero: true }),
-    allocatedResources: quantityMap(10, 'Resources set aside for it.'),
-    resources: nested(11, 'Resources in force.', resourceRequirements),
-    volumeMounts: list(12, 'How its volumes were mounted.', volumeMountStatus, mergedBy('mountPath')),
-    user: nested(13, 'Who its first process runs as.', containerUser),
-    allocatedResourcesStatus: list(14, 'The health of its devices.', resourceStatus, mergedBy('name')),
-    stopSignal: text(15, 'The signal that would end it.', { keepZero: true }),
+    state: nested(2, 'The current state of the container.', containerState, { default: {} }),
+    lastState: nested(3, 'The last termination state of the container.', containerState, { default: {} }),
+    ready: filled(flag(4, 'Whether the container is running and passes its readiness probe, if it has one.')),
+    restartCount: filled(int32(5, 'The number of times that the container was restarted.')),
+    image: filled(text(6, 'The image, as named by the pod or the container runtime.')),
+    imageID: filled(text(7, 'The digest or ID of the image.')),
+    containerID: text(8, 'The ID of the container, in the form docker://ID.'),
+    started: flag(9, 'Whether the container has passed its startup probe.', { keepZero: true }),
+    allocatedResources: quantityMap(10, 'The resources that the node has allocated to the container.'),
+    resources: nested(11, 'The requests and limits currently applied.', resourceRequirements),
+    volumeMounts: list(12, 'The status of the volume mounts.', volumeMountStatus, mergedBy('mountPath')),
+    user: nested(13, 'The user identity of the first process.', containerUser),
+    allocatedResourcesStatus: list(14, 'The health of the allocated devices.', resourceStatus, mergedBy('name')),
+    stopSignal: text(15, 'The effective stop signal of the container.', { keepZero: true }),
   },
 });

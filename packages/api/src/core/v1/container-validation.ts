@@ -1,7 +1,7 @@
 import type { FaultList } from '../../errors/fault-list.ts';
 import type { Container, ContainerPort } from './container.ts';
 
-/** Rules within one container; those that need the pod are in pod-spec-validation.ts. */
+/** Validates a single container. Rules that need the whole pod are in pod-spec-validation.ts. */
 export function checkContainer(container: Container, faults: FaultList): void {
   if (container.image === undefined) faults.required('image');
   checkPorts(container.ports ?? [], faults);
@@ -29,7 +29,7 @@ function checkProbeUse(container: Container, faults: FaultList): void {
   }
 }
 
-/** Mounts that travel back to the node are for those who may do anything there. */
+/** Only privileged containers may propagate mounts back to the node. */
 function checkPropagation({ volumeMounts = [], securityContext }: Container, faults: FaultList): void {
   volumeMounts.forEach(({ mountPropagation }, index) => {
     if (mountPropagation === 'Bidirectional' && securityContext?.privileged !== true) {

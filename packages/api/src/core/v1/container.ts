@@ -29,11 +29,11 @@ export interface ContainerPort {
 const containerPort: Message<ContainerPort> = message({
   name: 'core.v1.ContainerPort',
   description:
-    'A port on which a container listens. It documents, names, and with hostPort opens the port on the node.',
+    'A port on which a container listens. It is only informational unless it has a name or a hostPort.',
   fields: {
     name: text(1, 'Name by which services and probes may refer to the port.', { format: portName }),
-    hostPort: int32(2, 'Port of the node that leads to this one.', { min: 1, max: 65535 }),
-    containerPort: required(int32(3, "The port, on the pod's address.", { min: 1, max: 65535 })),
+    hostPort: int32(2, 'The port on the node that is forwarded to this port.', { min: 1, max: 65535 }),
+    containerPort: required(int32(3, "The port number on the pod's IP address.", { min: 1, max: 65535 })),
     protocol: text(4, 'Transport protocol.', { default: 'TCP', values: ['SCTP', 'TCP', 'UDP'] }),
     hostIP: text(5, 'Address of the node to bind hostPort to; empty means all.', { format: ipAddress }),
   },
@@ -68,17 +68,17 @@ export interface Container {
 
 export const container: Message<Container> = message({
   name: 'core.v1.Container',
-  description: 'One container of a pod.',
+  description: 'A container that runs in a pod.',
   fields: {
-    name: required(text(1, 'Names the container within the pod.', { format: dnsLabel })),
+    name: required(text(1, 'The name of the container, unique within the pod.', { format: dnsLabel })),
     image: text(2, 'The image to run, e.g. nginx:1.27.'),
-    command: texts(3, "Replaces the image's entrypoint. $(NAME) is replaced by variables.", atomicList),
+    command: texts(3, "Overrides the image's entrypoint. $(NAME) expands to an environment variable.", atomicList),
     args: texts(
       4,
-      "Arguments of the command, or of the image's entrypoint. $(NAME) is replaced by variables.",
+      "Arguments for the command or the image's entrypoint. $(NAME) expands to an environment variable.",
       atomicList,
     ),
-    workingDir: text(5, "Directory in which the program starts; otherwise the image's."),
+    workingDir: text(5, 'The working directory. Defaults to that of the image.'),
     ports: list(6, 'Ports on which the container listens.', containerPort, {
       listType: 'map',
       mapKeys: ['containerPort', 'protocol'],
@@ -86,40 +86,40 @@ export const container: Message<Container> = message({
       mergeKey: 'containerPort',
     }),
     env: list(7, 'Environment variables.', envVar, mergedBy('name')),
-    resources: nested(8, 'What the container needs and may use.', resourceRequirements, { default: {} }),
-    volumeMounts: list(9, 'Volumes that the container sees.', volumeMount, mergedBy('mountPath')),
-    livenessProbe: nested(10, 'When it fails, the container is restarted.', probe),
-    readinessProbe: nested(11, 'While it fails, services send nothing here.', probe),
-    lifecycle: nested(12, 'What is done after the start and before the end.', lifecycle),
-    terminationMessagePath: text(13, 'File whose end becomes the message of the terminated state.', {
+    resources: nested(8, 'The resource requests and limits.', resourceRequirements, { default: {} }),
+    volumeMounts: list(9, 'The volumes to mount in the container.', volumeMount, mergedBy('mountPath')),
+    livenessProbe: nested(10, 'If this probe fails, the container is restarted.', probe),
+    readinessProbe: nested(11, 'While this probe fails, Services send no traffic to the pod.', probe),
+    lifecycle: nested(12, 'The postStart and preStop hooks.', lifecycle),
+    terminationMessagePath: text(13, 'The file from which the termination message is read.', {
       default: '/dev/termination-log',
     }),
-    imagePullPolicy: text(14, 'When the image is pulled. Absent: Always for the tag latest, otherwise IfNotPresent.', {
+    imagePullPolicy: text(14, 'When to pull the image. Defaults to Always for the tag latest, otherwise IfNotPresent.', {
       values: ['Always', 'IfNotPresent', 'Never'],
     }),
-    securityContext: nested(15, 'Rights of the container.', securityContext),
+    securityContext: nested(15, 'The security settings of the container.', securityContext),
     stdin: flag(16, 'Whether standard input stays open.'),
-    stdinOnce: flag(17, 'Whether standard input closes after the first client has left.'),
-    tty: flag(18, 'Whether the container gets a terminal; needs stdin.'),
-    envFrom: list(19, 'Sources of many variables; env goes before them.', envFromSource, atomicList),
+    stdinOnce: flag(17, 'Whether standard input closes after the first attached client disconnects.'),
+    tty: flag(18, 'Whether to allocate a TTY. Requires stdin.'),
+    envFrom: list(19, 'ConfigMaps and Secrets to import as variables. env takes precedence.', envFromSource, atomicList),
     terminationMessagePolicy: text(
       20,
-      'Where the message of a terminated container comes from when the file is empty.',
+      'Whether to use the end of the log as the termination message if the container fails and the file is empty.',
       { default: 'File', values: ['FallbackToLogsOnError', 'File'] },
     ),
-    volumeDevices: list(21, 'Block devices that the container sees.', volumeDevice, mergedBy('devicePath')),
+    volumeDevices: list(21, 'The block devices to map into the container.', volumeDevice, mergedBy('devicePath')),
     startupProbe: nested(
       22,
-      'Until it succeeds, no other probe runs; when it fails, the container is restarted.',
+      'Other probes wait until this one succeeds. If it fails, the container is restarted.',
       probe,
     ),
     resizePolicy: list(
       23,
-      'Whether a change of resources in place restarts the container; where absent it does not.',
+      'Whether an in-place resize restarts the container. By default it does not.',
       containerResizePolicy,
       atomicList,
     ),
-    restartPolicy: text(24, 'For init containers: Always makes one that keeps running (a sidecar).', {
+    restartPolicy: text(24, 'For init containers: Always makes the container a sidecar that keeps running.', {
       keepZero: true,
       values: ['Always'],
     }),

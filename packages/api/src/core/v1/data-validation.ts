@@ -4,7 +4,7 @@ import { deepEqual } from '../../schema/deep-equal.ts';
 import { utf8Length } from '../../schema/field-validation.ts';
 import { checkDataKey } from '../../text/name-format.ts';
 
-/** Data of one ConfigMap or Secret together. */
+/** The maximum total size of the data in a ConfigMap or Secret. */
 const dataBytesMax = 1024 * 1024;
 
 type Data = Readonly<Record<string, string>> | undefined;
@@ -23,7 +23,7 @@ export function checkDataSize(texts: Data, base64Texts: Data, faults: FaultList,
   if (bytes > dataBytesMax) faults.tooLong(field, dataBytesMax);
 }
 
-/** Once `immutable` is set, it stays and the fields stay as they are. */
+/** Once `immutable` is true, neither it nor the given fields can change. */
 export function checkImmutableData<T extends { readonly immutable?: boolean }>(
   next: T,
   old: T,
@@ -37,7 +37,10 @@ export function checkImmutableData<T extends { readonly immutable?: boolean }>(
   }
 }
 
-/** Earlier versions stored base64 as it was sent. Unchanged bytes keep that text, or workloads that follow the data would restart. */
+/**
+ * Earlier versions stored base64 as it was sent. Unchanged bytes keep their stored encoding; otherwise workloads that
+ * watch the data would restart.
+ */
 export function keepSpelling(data: Record<string, string> | undefined, old: Data): void {
   for (const [key, stored] of Object.entries(old ?? {}))
     if (data !== undefined && data[key] !== stored && data[key] === canonicalBase64(stored)) data[key] = stored;

@@ -3,7 +3,7 @@ import type { SpecPart } from '../../kind/kind.ts';
 import { deepEqual } from '../../schema/deep-equal.ts';
 import type { Pod } from './pod.ts';
 
-/** Fields that make no sense in a container that nothing waits for and that never runs again. */
+/** Fields that an ephemeral container cannot have: nothing depends on it and it is never restarted. */
 const forbidden = [
   'lifecycle',
   'livenessProbe',
@@ -14,7 +14,7 @@ const forbidden = [
   'startupProbe',
 ] as const;
 
-/** `pods/ephemeralcontainers`: containers are added to a pod that runs, and then stay as they are. */
+/** `pods/ephemeralcontainers`: containers can be added to a running pod, but not changed or removed. */
 export const debugContainers: SpecPart<Pod> = {
   merged(old, { spec: { ephemeralContainers } }) {
     const { ephemeralContainers: _before, ...spec } = old.spec;

@@ -1,7 +1,8 @@
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 import { dependencyName, type PodDependency, readableDependencies } from './pod-dependencies.ts';
 
-// These are annotations of their own because servers of the first release refuse a pod whose `berth.dev/depends-on` has any other syntax.
+// These are separate annotations because servers of the first release reject any other syntax in
+// `berth.dev/depends-on`.
 /** `deployment/db=started, job/cache=ready`. */
 const conditionsAnnotation = 'berth.dev/depends-on-conditions';
 /** `deployment/metrics`. */

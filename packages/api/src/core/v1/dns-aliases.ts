@@ -5,7 +5,7 @@ export const dnsAliasesAnnotation = 'berth.dev/dns-aliases';
 
 /** Every node holds the aliases of all Services. */
 const aliasesMax = 32;
-/** Leaves room for the namespace and the cluster's domain. */
+/** Leaves space for the namespace and the cluster domain. */
 const aliasLengthMax = 160;
 
 export function isDnsAlias(name: string): boolean {

@@ -1,11 +1,14 @@
 import type { Pod } from './pod.ts';
 
-/** Key of the annotation that says of one container of a pod which is always restarted: once it has ended well it is done, and counts as ready. */
+/**
+ * The key of the annotation that overrides `restartPolicy: Always` for one container: after exit code 0 it is complete
+ * and counts as ready.
+ */
 export function endsWhenDoneKey(container: string): string {
   return `restart.berth.dev/${container}`;
 }
 
-/** In Kubernetes' word for whole pods. */
+/** The annotation's value, named after the pod-level restart policy. */
 export const endsWhenDone = 'OnFailure';
 
 export function isDoneOnSuccess({ metadata }: Pick<Pod, 'metadata'>, container: string): boolean {

@@ -58,7 +58,7 @@ export function checkFieldPath(
   faults.invalidIf(field, fieldPath, fault);
 }
 
-/** In volumes the container must be named: there is none that the file belongs to. */
+/** In a volume, `containerName` is required, because the file does not belong to any one container. */
 export function checkResourceField(
   field: string,
   { resource, divisor, containerName }: ResourceFieldSelector,

@@ -19,11 +19,11 @@ export interface EndpointAddress {
 
 const endpointAddress: Message<EndpointAddress> = message({
   name: 'core.v1.EndpointAddress',
-  description: 'An address behind a service.',
+  description: 'The address of a Service backend.',
   atomic: true,
   fields: {
-    ip: required(text(1, 'The address.', { format: ipAddress })),
-    targetRef: nested(2, 'The pod that has it.', objectReference),
+    ip: required(text(1, 'The IP address.', { format: ipAddress })),
+    targetRef: nested(2, 'The pod that has this address.', objectReference),
     hostname: text(3, 'Host name of the pod.', { format: dnsLabel }),
     nodeName: text(4, 'Node of the pod.', { keepZero: true, format: dnsSubdomain }),
   },
@@ -38,11 +38,11 @@ export interface EndpointPort {
 
 const endpointPort: Message<EndpointPort> = message({
   name: 'core.v1.EndpointPort',
-  description: 'A port behind a service.',
+  description: 'A port of a Service backend.',
   atomic: true,
   fields: {
     name: text(1, "Name of the service's port.", { format: dnsLabel }),
-    port: required(int32(2, 'The port.', { min: 1, max: 65535 })),
+    port: required(int32(2, 'The port number.', { min: 1, max: 65535 })),
     protocol: text(3, 'Transport protocol.', { default: 'TCP', values: ['SCTP', 'TCP', 'UDP'] }),
     appProtocol: text(4, 'Application protocol.', { keepZero: true, format: qualifiedName }),
   },
@@ -59,7 +59,7 @@ const endpointSubset: Message<EndpointSubset> = message({
   description: 'Addresses that share the same ports.',
   fields: {
     addresses: list(1, 'Addresses that are ready.', endpointAddress, atomicList),
-    notReadyAddresses: list(2, 'Addresses that are not.', endpointAddress, atomicList),
+    notReadyAddresses: list(2, 'Addresses that are not ready.', endpointAddress, atomicList),
     ports: list(3, 'The ports.', endpointPort, atomicList),
   },
   check: checkEndpointSubset,
@@ -71,7 +71,7 @@ export interface Endpoints extends ApiObject {
 
 const endpointsMessage: Message<Endpoints> = message({
   name: 'core.v1.Endpoints',
-  description: 'Addresses behind a service, in the old form; EndpointSlice is the new one.',
+  description: 'The backend addresses of a Service. Deprecated in favor of EndpointSlice.',
   fields: {
     ...apiObjectFields,
     subsets: list(2, 'The addresses and ports.', endpointSubset, atomicList),

@@ -1,23 +1,23 @@
 import { isAbsolutePath, isFields, isListOf, isText, jsonAnnotation } from './json-annotation.ts';
 import type { Pod } from './pod.ts';
 
-/** Limits of the processes of a container, as `setrlimit` has them; -1 is none. */
+/** A `setrlimit` limit for the processes of a container. -1 means unlimited. */
 export interface ProcessLimit {
   readonly soft: number;
   readonly hard: number;
 }
 
-/** What the container engine offers and Kubernetes has no field for: an annotation of the pod says it for one container. */
+/** Container engine options that Kubernetes has no field for. A pod annotation sets them for one container. */
 export interface EngineSettings {
-  /** A small init process in front of the program reaps what ended. */
+  /** Runs a small init process that reaps zombie processes. */
   readonly init?: boolean;
   /** By name, e.g. `nofile`. */
   readonly ulimits?: Readonly<Record<string, ProcessLimit>>;
-  /** Mount paths whose volume gets the files that the image has there, as long as the volume is empty. */
+  /** Mount paths whose volume, if empty, is populated with the files that the image has at that path. */
   readonly fill?: readonly string[];
   /** Mount paths of `hostPath` volumes that are devices: the container may use them. */
   readonly devices?: readonly string[];
-  /** By volume name: what fills the volume as long as it is empty. */
+  /** The initial contents of empty volumes, by volume name. */
   readonly seeds?: Readonly<Record<string, VolumeSeed>>;
   /** Names that are looked up in the image. They replace its `USER`, so `runAsUser` and `runAsGroup` take precedence. */
   readonly user?: string;
@@ -48,7 +48,7 @@ export function engineSettingsKey(container: string): string {
 
 const limitName = /^[a-z]{1,20}$/;
 
-/** Throws a sentence when the annotation is not what it should be. */
+/** Throws if the annotation is invalid. */
 export function engineSettingsOf({ metadata }: Pick<Pod, 'metadata'>, container: string): EngineSettings {
   const key = engineSettingsKey(container);
   const text = metadata.annotations?.[key];
@@ -59,7 +59,7 @@ export function engineSettingsOf({ metadata }: Pick<Pod, 'metadata'>, container:
 }
 
 const expected =
-  'must be {"init": true, "ulimits": {"nofile": {"soft": 1024, "hard": 4096}}, "fill": ["/data"], "devices": ["/dev/dri"], "user": "app", "group": "app", "groups": ["video"], "seeds": {"VOLUME": {"image": "IMAGE", "path": "/files"}}} or a part of it';
+  'must be {"init": true, "ulimits": {"nofile": {"soft": 1024, "hard": 4096}}, "fill": ["/data"], "devices": ["/dev/dri"], "user": "app", "group": "app", "groups": ["video"], "seeds": {"VOLUME": {"image": "IMAGE", "path": "/files"}}} or a subset of these keys';
 
 export function engineSettingsFault(text: string): string | undefined {
   return parseEngineSettings(text) === undefined ? expected : undefined;

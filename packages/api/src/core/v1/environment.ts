@@ -12,14 +12,14 @@ export interface ObjectFieldSelector {
 
 export const objectFieldSelector: Message<ObjectFieldSelector> = message({
   name: 'core.v1.ObjectFieldSelector',
-  description: 'A field of the pod itself.',
+  description: 'Selects a field of the pod.',
   atomic: true,
   fields: {
-    apiVersion: text(1, 'Version in which the path is written.', { default: 'v1' }),
+    apiVersion: text(1, 'The API version that fieldPath refers to.', { default: 'v1' }),
     fieldPath: required(text(2, "Path of the field, e.g. metadata.name, metadata.labels['app'], status.podIP.")),
   },
   fill(selector) {
-    // Agents know only the present name of this field.
+    // Agents know only the current name of this field.
     if (selector.fieldPath === 'spec.host') selector.fieldPath = 'spec.nodeName';
   },
 });
@@ -35,11 +35,11 @@ export const resourceFieldSelector: Message<ResourceFieldSelector> = message({
   description: 'A request or limit of a container.',
   atomic: true,
   fields: {
-    containerName: text(1, 'The container; needed in volumes, otherwise the container itself.'),
+    containerName: text(1, 'The name of the container. Required in volumes; defaults to this container in env.'),
     resource: required(
-      text(2, 'What to read: limits or requests of cpu, memory or ephemeral-storage, e.g. limits.cpu.'),
+      text(2, 'The request or limit of cpu, memory or ephemeral-storage to expose, e.g. limits.cpu.'),
     ),
-    divisor: quantity(3, 'The unit of the answer, e.g. 1Mi; rounded up.', { default: '0' }),
+    divisor: quantity(3, 'The unit of the value, e.g. 1Mi. The result is rounded up.', { default: '0' }),
   },
 });
 
@@ -50,12 +50,12 @@ export interface ConfigMapKeySelector extends LocalObjectReference {
 
 const configMapKeySelector: Message<ConfigMapKeySelector> = message({
   name: 'core.v1.ConfigMapKeySelector',
-  description: "One key of a ConfigMap of the pod's namespace.",
+  description: "Selects a key of a ConfigMap in the pod's namespace.",
   atomic: true,
   fields: {
     ...embedded(1, localObjectReference),
-    key: required(text(2, 'The key.')),
-    optional: flag(3, 'Whether the container starts without it when the ConfigMap or the key is missing.', {
+    key: required(text(2, 'The key to select.')),
+    optional: flag(3, 'Whether the container can start if the ConfigMap or the key is missing.', {
       keepZero: true,
     }),
   },
@@ -68,12 +68,12 @@ export interface SecretKeySelector extends LocalObjectReference {
 
 const secretKeySelector: Message<SecretKeySelector> = message({
   name: 'core.v1.SecretKeySelector',
-  description: "One key of a Secret of the pod's namespace.",
+  description: "Selects a key of a Secret in the pod's namespace.",
   atomic: true,
   fields: {
     ...embedded(1, localObjectReference),
-    key: required(text(2, 'The key.')),
-    optional: flag(3, 'Whether the container starts without it when the Secret or the key is missing.', {
+    key: required(text(2, 'The key to select.')),
+    optional: flag(3, 'Whether the container can start if the Secret or the key is missing.', {
       keepZero: true,
     }),
   },
@@ -88,7 +88,7 @@ export interface EnvVarSource {
 
 const envVarSource: Message<EnvVarSource> = message({
   name: 'core.v1.EnvVarSource',
-  description: 'Where the value of a variable comes from; exactly one must be set.',
+  description: "The source of a variable's value. Exactly one field must be set.",
   fields: {
     fieldRef: nested(1, 'A field of the pod.', objectFieldSelector),
     resourceFieldRef: nested(2, 'A request or limit of a container.', resourceFieldSelector),
@@ -108,8 +108,8 @@ export const envVar: Message<EnvVar> = message({
   description: 'One environment variable of a container.',
   fields: {
     name: required(text(1, "The variable's name.")),
-    value: text(2, 'The value; $(NAME) is replaced by a variable defined earlier, $$ stands for $.'),
-    valueFrom: nested(3, 'Where the value comes from; not together with value.', envVarSource),
+    value: text(2, 'The value. $(NAME) expands to a variable defined earlier; $$ is a literal $.'),
+    valueFrom: nested(3, 'The source of the value. Cannot be combined with value.', envVarSource),
   },
   check: checkEnvVar,
 });
@@ -120,10 +120,10 @@ export interface ConfigMapEnvSource extends LocalObjectReference {
 
 const configMapEnvSource: Message<ConfigMapEnvSource> = message({
   name: 'core.v1.ConfigMapEnvSource',
-  description: 'All keys of a ConfigMap as variables.',
+  description: 'Imports all keys of a ConfigMap as environment variables.',
   fields: {
     ...embedded(1, localObjectReference),
-    optional: flag(2, 'Whether the container starts without it when the ConfigMap is missing.', { keepZero: true }),
+    optional: flag(2, 'Whether the container can start if the ConfigMap is missing.', { keepZero: true }),
   },
 });
 
@@ -133,10 +133,10 @@ export interface SecretEnvSource extends LocalObjectReference {
 
 const secretEnvSource: Message<SecretEnvSource> = message({
   name: 'core.v1.SecretEnvSource',
-  description: 'All keys of a Secret as variables.',
+  description: 'Imports all keys of a Secret as environment variables.',
   fields: {
     ...embedded(1, localObjectReference),
-    optional: flag(2, 'Whether the container starts without it when the Secret is missing.', { keepZero: true }),
+    optional: flag(2, 'Whether the container can start if the Secret is missing.', { keepZero: true }),
   },
 });
 
@@ -148,11 +148,11 @@ export interface EnvFromSource {
 
 export const envFromSource: Message<EnvFromSource> = message({
   name: 'core.v1.EnvFromSource',
-  description: 'A source of many variables; exactly one of configMapRef and secretRef must be set.',
+  description: 'A source of environment variables. Exactly one of configMapRef and secretRef must be set.',
   fields: {
-    prefix: text(1, 'Put before every name.', { format: environmentName }),
-    configMapRef: nested(2, 'The ConfigMap to take from.', configMapEnvSource),
-    secretRef: nested(3, 'The Secret to take from.', secretEnvSource),
+    prefix: text(1, 'A prefix for every variable name.', { format: environmentName }),
+    configMapRef: nested(2, 'The ConfigMap to import.', configMapEnvSource),
+    secretRef: nested(3, 'The Secret to import.', secretEnvSource),
   },
   check: checkEnvFromSource,
 });

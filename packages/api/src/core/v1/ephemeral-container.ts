@@ -13,7 +13,7 @@ export const ephemeralContainer: Message<EphemeralContainer> = message({
   description: 'A container added to a running pod for debugging.',
   fields: {
     ...embedded(1, container),
-    targetContainerName: text(2, 'The container whose processes it sees.'),
+    targetContainerName: text(2, 'The container whose process namespace this container shares.'),
   },
   fill: fillContainer,
   check: checkContainer,

@@ -5,15 +5,15 @@ import type { Event } from './event.ts';
 export const eventColumns: readonly Column<Event>[] = [
   textColumn('Last Seen', 'Time since the event was last seen.', lastSeen),
   textColumn('Type', 'Normal or Warning.', ({ type }) => type ?? ''),
-  textColumn('Reason', 'What happened, as one word.', ({ reason }) => reason ?? ''),
-  textColumn('Object', 'What it happened to.', objectText),
+  textColumn('Reason', 'A machine-readable reason in CamelCase.', ({ reason }) => reason ?? ''),
+  textColumn('Object', 'The object that the event is about.', objectText),
   wide(
-    textColumn('Subobject', 'The part of it that is meant.', ({ involvedObject }) => involvedObject.fieldPath ?? ''),
+    textColumn('Subobject', 'The part of the object concerned.', ({ involvedObject }) => involvedObject.fieldPath ?? ''),
   ),
-  wide(textColumn('Source', 'Who reports it.', sourceText)),
-  textColumn('Message', 'What happened, in a sentence.', ({ message }) => message?.trim() ?? ''),
+  wide(textColumn('Source', 'The component that reported the event.', sourceText)),
+  textColumn('Message', 'A human-readable description of the event.', ({ message }) => message?.trim() ?? ''),
   wide(textColumn('First Seen', 'Time since the event was first seen.', firstSeen)),
-  wide(numberColumn('Count', 'How often it was seen.', ({ series, count }) => series?.count ?? (count || 1))),
+  wide(numberColumn('Count', 'The number of times that the event occurred.', ({ series, count }) => series?.count ?? (count || 1))),
   wide({ ...nameColumn }),
 ];
 

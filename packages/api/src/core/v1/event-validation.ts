@@ -4,8 +4,8 @@ import { checkQualifiedName } from '../../text/name-format.ts';
 import type { Event } from './event.ts';
 
 /**
- * An event lives in the namespace of what it is about; those about cluster-scoped objects live in `default`. An event with
- * `eventTime` is one of `events.k8s.io`: it may live anywhere, and must say more.
+ * An event must be in the namespace of its object, or in `default` if the object is cluster-scoped. An event with
+ * `eventTime` follows the rules of `events.k8s.io`: its namespace can differ, and more fields are required.
  */
 export function checkEvent(event: Event, faults: FaultList): void {
   const [about, lives] = [event.involvedObject.namespace ?? '', event.metadata.namespace ?? ''];

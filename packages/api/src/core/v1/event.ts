@@ -15,10 +15,10 @@ export interface EventSource {
 
 export const eventSource: Message<EventSource> = message({
   name: 'core.v1.EventSource',
-  description: 'Who reports an event.',
+  description: 'The component that reported an event.',
   fields: {
     component: text(1, 'The component, e.g. scheduler.'),
-    host: text(2, 'The node it runs on.'),
+    host: text(2, 'The node on which the component runs.'),
   },
 });
 
@@ -29,10 +29,10 @@ export interface EventSeries {
 
 const eventSeries: Message<EventSeries> = message({
   name: 'core.v1.EventSeries',
-  description: 'How often an event came back.',
+  description: 'A series of repeated occurrences of an event.',
   fields: {
-    count: int32(1, 'How often.'),
-    lastObservedTime: microTime(2, 'When last.'),
+    count: int32(1, 'The number of occurrences.'),
+    lastObservedTime: microTime(2, 'The time of the latest occurrence.'),
   },
 });
 
@@ -55,23 +55,23 @@ export interface Event extends ApiObject {
 
 const eventMessage: Message<Event> = message({
   name: 'core.v1.Event',
-  description: 'Something that happened to an object; kept for an hour.',
+  description: 'A report of something that happened to an object. Events are kept for one hour.',
   fields: {
     ...apiObjectFields,
-    involvedObject: required(nested(2, 'The object.', objectReference)),
-    reason: text(3, 'What happened, as one word.'),
-    message: text(4, 'What happened, in a sentence.'),
-    source: nested(5, 'Who reports it.', eventSource, { default: {} }),
-    firstTimestamp: time(6, 'When it was first seen.'),
-    lastTimestamp: time(7, 'When it was last seen.'),
-    count: int32(8, 'How often it was seen.'),
+    involvedObject: required(nested(2, 'The object that the event is about.', objectReference)),
+    reason: text(3, 'A machine-readable reason in CamelCase.'),
+    message: text(4, 'A human-readable description of the event.'),
+    source: nested(5, 'The component that reported the event.', eventSource, { default: {} }),
+    firstTimestamp: time(6, 'The time of the first occurrence.'),
+    lastTimestamp: time(7, 'The time of the latest occurrence.'),
+    count: int32(8, 'The number of times that the event occurred.'),
     type: text(9, 'Normal or Warning.'),
-    eventTime: microTime(10, 'When it was first seen, to the microsecond.'),
-    series: nested(11, 'How often it came back.', eventSeries),
-    action: text(12, 'What was done.'),
-    related: nested(13, 'Another object that has to do with it.', objectReference),
+    eventTime: microTime(10, 'The time of the first occurrence, with microsecond precision.'),
+    series: nested(11, 'Set if the event occurred repeatedly.', eventSeries),
+    action: text(12, 'The action that was taken or that failed.'),
+    related: nested(13, 'A second object that is involved in the event.', objectReference),
     reportingComponent: text(14, 'Name of the reporting controller.', { keepZero: true, default: '' }),
-    reportingInstance: text(15, 'Name of its instance.', { keepZero: true, default: '' }),
+    reportingInstance: text(15, 'Name of the controller instance.', { keepZero: true, default: '' }),
   },
   check: checkEvent,
 });

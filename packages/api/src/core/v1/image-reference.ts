@@ -1,4 +1,6 @@
-/** The tag of an image's name; `latest` when it has neither tag nor digest, undefined when it has a digest alone. */
+/**
+ * Returns the tag of an image reference: `latest` if it has neither tag nor digest, undefined if it has only a digest.
+ */
 export function imageTag(image: string): string | undefined {
   const [name = '', digest] = image.split('@');
   const lastPart = name.slice(name.lastIndexOf('/') + 1);

@@ -17,7 +17,7 @@ export function isListOf<T>(value: unknown, isItem: (item: unknown) => item is T
   return Array.isArray(value) && value.length <= itemsMax && value.every(isItem);
 }
 
-/** Of a list in an annotation. */
+/** The maximum length of a list in an annotation. */
 const itemsMax = 100;
 
 export function isText(value: unknown): value is string {

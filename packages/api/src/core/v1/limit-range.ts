@@ -22,14 +22,14 @@ export interface LimitRangeItem {
 
 const limitRangeItem: Message<LimitRangeItem> = message({
   name: 'core.v1.LimitRangeItem',
-  description: 'Bounds for one type of objects.',
+  description: 'Resource constraints for one type of object.',
   fields: {
     type: required(text(1, 'Container, Pod or PersistentVolumeClaim.')),
-    max: quantityMap(2, 'The most of each resource.'),
-    min: quantityMap(3, 'The least of each resource.'),
-    default: quantityMap(4, 'The limit of what names none.'),
-    defaultRequest: quantityMap(5, 'The request of what names none.'),
-    maxLimitRequestRatio: quantityMap(6, 'How many times its request a limit may be.'),
+    max: quantityMap(2, 'The maximum amount of each resource.'),
+    min: quantityMap(3, 'The minimum amount of each resource.'),
+    default: quantityMap(4, 'The default limits for containers that set none.'),
+    defaultRequest: quantityMap(5, 'The default requests for containers that set none.'),
+    maxLimitRequestRatio: quantityMap(6, 'The maximum ratio of limit to request for each resource.'),
   },
   check: checkLimits,
 });
@@ -40,7 +40,7 @@ export interface LimitRangeSpec {
 
 const limitRangeSpec: Message<LimitRangeSpec> = message({
   name: 'core.v1.LimitRangeSpec',
-  description: 'Bounds for the objects of a namespace.',
+  description: 'Resource constraints for the objects in a namespace.',
   fields: {
     limits: filled(list(1, 'One entry for each type.', limitRangeItem, { ...atomicList, unique: 'type' })),
   },
@@ -52,14 +52,14 @@ export interface LimitRange extends ApiObject {
 
 const limitRangeMessage: Message<LimitRange> = message({
   name: 'core.v1.LimitRange',
-  description: 'Bounds and defaults for what single objects of a namespace ask for.',
+  description: 'Sets resource constraints and defaults for individual objects in a namespace.',
   fields: {
     ...apiObjectFields,
-    spec: nested(2, 'The bounds.', limitRangeSpec, { default: { limits: [] } }),
+    spec: nested(2, 'The constraints and defaults.', limitRangeSpec, { default: { limits: [] } }),
   },
 });
 
-/** What a container is given that names nothing follows from the bounds, where it is not said. */
+/** Derives missing default limits and requests from `max` and `min`. */
 function fillDefaults(item: Draft<LimitRangeItem>): void {
   item.default = { ...item.max, ...item.default };
   item.defaultRequest = { ...item.min, ...item.default, ...item.defaultRequest };
@@ -146,7 +146,7 @@ export const limitRange: Kind<LimitRange> = kind({
   subresources: [],
   nameFault: checkDnsSubdomain,
   prepareForCreate: ({ metadata }) => {
-    // Kubernetes names one without a name itself.
+    // As in Kubernetes, a LimitRange without a name gets a generated one.
     if (metadata.uid !== undefined) metadata.name ??= metadata.uid;
   },
   fill: ({ spec }) => {

@@ -39,10 +39,10 @@ export function ownerTagPrefix(namespace: string, uid = ''): string {
   return `${host}/${namespace}:${uid}`;
 }
 
-/** A node as far as users who load images need to know it. */
+/** The node information that users need in order to load images. */
 export interface ImageNode {
   readonly name: string;
-  /** Tells a client whether the node is on its own machine. */
+  /** Lets a client detect whether the node is on its own machine. */
   readonly address: string;
   readonly ready: boolean;
   readonly schedulable: boolean;
@@ -82,7 +82,7 @@ export interface ImageHealthcheck {
   readonly retries: number;
 }
 
-/** The answer of `nodeimages/inspect`. */
+/** The response of `nodeimages/inspect`. */
 export interface InspectedImage {
   readonly id: string;
   /** Its digests in registries, as `sha256:…`. */

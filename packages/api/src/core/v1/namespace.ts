@@ -20,13 +20,13 @@ export interface NamespaceCondition {
 
 const namespaceCondition: Message<NamespaceCondition> = message({
   name: 'core.v1.NamespaceCondition',
-  description: 'What holds up a deletion.',
+  description: 'A condition of a Namespace, such as a reason why its deletion is blocked.',
   fields: {
-    type: filled(text(1, 'What is observed.')),
-    status: filled(text(2, 'Whether it is so: True, False or Unknown.')),
-    lastTransitionTime: time(4, 'When status last changed.'),
-    reason: text(5, 'Why, as one word.'),
-    message: text(6, 'Why, in a sentence.'),
+    type: filled(text(1, 'The type of the condition.')),
+    status: filled(text(2, 'The status of the condition: True, False or Unknown.')),
+    lastTransitionTime: time(4, 'The time at which the status last changed.'),
+    reason: text(5, 'A machine-readable reason in CamelCase.'),
+    message: text(6, 'A human-readable explanation.'),
   },
 });
 
@@ -36,9 +36,9 @@ export interface NamespaceSpec {
 
 const namespaceSpec: Message<NamespaceSpec> = message({
   name: 'core.v1.NamespaceSpec',
-  description: 'What keeps a namespace from going.',
+  description: 'The finalizers of a Namespace.',
   fields: {
-    finalizers: texts(1, 'Those who must do something before the namespace goes.', {
+    finalizers: texts(1, 'Finalizers that must be removed before the namespace is deleted.', {
       ...atomicList,
       each: { format: qualifiedName },
     }),
@@ -53,13 +53,13 @@ export interface NamespaceStatus {
 
 const namespaceStatus: Message<NamespaceStatus> = message({
   name: 'core.v1.NamespaceStatus',
-  description: 'Whether a namespace can be used.',
+  description: 'The observed state of a Namespace.',
   fields: {
-    phase: text(1, 'Terminating once its deletion was asked for.', {
+    phase: text(1, 'Active, or Terminating after deletion was requested.', {
       default: 'Active',
       values: ['Active', 'Terminating'],
     }),
-    conditions: list(2, 'What holds up a deletion.', namespaceCondition, mergedBy('type')),
+    conditions: list(2, 'Conditions that explain why deletion is blocked.', namespaceCondition, mergedBy('type')),
   },
 });
 
@@ -70,18 +70,18 @@ export interface Namespace extends ApiObject {
 
 const namespaceMessage: Message<Namespace> = message({
   name: 'core.v1.Namespace',
-  description: 'A room for the names of objects.',
+  description: 'A scope for object names.',
   fields: {
     ...apiObjectFields,
-    spec: filled(nested(2, 'What keeps it from going.', namespaceSpec)),
-    status: nested(3, 'Whether it can be used.', namespaceStatus, { default: {} }),
+    spec: filled(nested(2, 'The finalizers of the namespace.', namespaceSpec)),
+    status: nested(3, 'The observed state of the namespace.', namespaceStatus, { default: {} }),
   },
 });
 
-/** By this label selectors of namespaces can name one. Kept by the server. */
+/** The server maintains this label so that namespace selectors can match by name. */
 const nameLabel = 'kubernetes.io/metadata.name';
 
-/** Stands for the content of a namespace: taken away once all objects in it are gone. */
+/** Removed once all objects in the namespace have been deleted. */
 export const namespaceFinalizer = 'kubernetes';
 
 function setNameLabel({ metadata }: Draft<Namespace>): void {
@@ -124,7 +124,7 @@ export const namespace: Kind<Namespace> = kind({
     object.spec = { ...old.spec } as Draft<NamespaceSpec>;
   },
   checkStatusUpdate: checkPhase,
-  // A namespace goes when it is empty: deleting it only marks it, and shuts it for new objects.
+  // Deletion only marks a namespace as terminating, which blocks new objects. It is removed once it is empty.
   ending: {
     mark: (object) => {
       object.status = { ...object.status, phase: 'Terminating' };
@@ -133,7 +133,7 @@ export const namespace: Kind<Namespace> = kind({
   },
   columns: [
     nameColumn,
-    textColumn('Status', 'Whether the namespace can be used.', ({ status }) => status?.phase ?? ''),
+    textColumn('Status', 'The phase of the namespace.', ({ status }) => status?.phase ?? ''),
     ageColumn,
   ],
   selectableFields: { 'status.phase': ({ status }) => status?.phase },

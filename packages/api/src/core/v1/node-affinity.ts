@@ -13,13 +13,13 @@ export interface NodeSelectorRequirement {
 
 const nodeSelectorRequirement: Message<NodeSelectorRequirement> = message({
   name: 'core.v1.NodeSelectorRequirement',
-  description: 'One condition on one label or field of a node.',
+  description: 'A requirement on one label or field of a node.',
   fields: {
-    key: required(text(1, "The label's key, or the field.")),
+    key: required(text(1, 'The label key or field name.')),
     operator: required(
-      text(2, 'How it relates to the values.', { values: ['DoesNotExist', 'Exists', 'Gt', 'In', 'Lt', 'NotIn'] }),
+      text(2, 'How the key relates to the values.', { values: ['DoesNotExist', 'Exists', 'Gt', 'In', 'Lt', 'NotIn'] }),
     ),
-    values: texts(3, 'For In and NotIn at least one, for Gt and Lt one whole number, otherwise none.', atomicList),
+    values: texts(3, 'One or more values for In and NotIn, one integer for Gt and Lt, otherwise empty.', atomicList),
   },
 });
 
@@ -30,11 +30,11 @@ export interface NodeSelectorTerm {
 
 const nodeSelectorTerm: Message<NodeSelectorTerm> = message({
   name: 'core.v1.NodeSelectorTerm',
-  description: 'Conditions that must all hold. An empty term selects no node.',
+  description: 'Requirements that a node must all meet. An empty term matches no node.',
   atomic: true,
   fields: {
-    matchExpressions: list(1, 'Conditions on labels.', nodeSelectorRequirement, atomicList),
-    matchFields: list(2, 'Conditions on fields; metadata.name is the only one.', nodeSelectorRequirement, atomicList),
+    matchExpressions: list(1, 'Requirements on node labels.', nodeSelectorRequirement, atomicList),
+    matchFields: list(2, 'Requirements on node fields. Only metadata.name is supported.', nodeSelectorRequirement, atomicList),
   },
   check: checkNodeSelectorTerm,
   warn: warnOfNodeSelectorTerm,
@@ -46,10 +46,10 @@ export interface NodeSelector {
 
 export const nodeSelector: Message<NodeSelector> = message({
   name: 'core.v1.NodeSelector',
-  description: 'Nodes that fit at least one of the terms.',
+  description: 'Selects the nodes that match at least one term.',
   atomic: true,
   fields: {
-    nodeSelectorTerms: required(list(1, 'The terms.', nodeSelectorTerm, atomicList)),
+    nodeSelectorTerms: required(list(1, 'The terms. A node must match at least one.', nodeSelectorTerm, atomicList)),
   },
   check: checkNodeSelector,
 });
@@ -61,10 +61,10 @@ export interface PreferredSchedulingTerm {
 
 const preferredSchedulingTerm: Message<PreferredSchedulingTerm> = message({
   name: 'core.v1.PreferredSchedulingTerm',
-  description: 'A wish for certain nodes.',
+  description: 'A weighted preference for certain nodes.',
   fields: {
-    weight: required(int32(1, 'How much it counts.', schedulingWeight)),
-    preference: required(nested(2, 'The nodes.', nodeSelectorTerm)),
+    weight: required(int32(1, 'The weight of the term, from 1 to 100.', schedulingWeight)),
+    preference: required(nested(2, 'Selects the preferred nodes.', nodeSelectorTerm)),
   },
 });
 
@@ -75,12 +75,12 @@ export interface NodeAffinity {
 
 export const nodeAffinity: Message<NodeAffinity> = message({
   name: 'core.v1.NodeAffinity',
-  description: 'On which nodes a pod may or should run.',
+  description: 'Rules for the nodes on which a pod must or should run.',
   fields: {
-    requiredDuringSchedulingIgnoredDuringExecution: nested(1, 'Nodes that come into question at all.', nodeSelector),
+    requiredDuringSchedulingIgnoredDuringExecution: nested(1, 'The pod is scheduled only on matching nodes.', nodeSelector),
     preferredDuringSchedulingIgnoredDuringExecution: list(
       2,
-      'Nodes to prefer among those.',
+      'Weighted preferences among the eligible nodes.',
       preferredSchedulingTerm,
       atomicList,
     ),

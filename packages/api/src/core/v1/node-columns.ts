@@ -6,12 +6,12 @@ const oldRoleLabel = 'kubernetes.io/role';
 
 export const nodeColumns: readonly Column<Node>[] = [
   nameColumn,
-  textColumn('Status', 'Whether the node is ready, and whether it takes new pods.', nodeStatusText),
-  textColumn('Roles', 'Roles given by labels.', nodeRoles),
+  textColumn('Status', 'Whether the node is ready and schedulable.', nodeStatusText),
+  textColumn('Roles', "Roles from the node's labels.", nodeRoles),
   ageColumn,
   textColumn('Version', 'Version of the node agent.', ({ status }) => status?.nodeInfo?.kubeletVersion ?? ''),
-  wide(textColumn('Internal-IP', 'Address within the cluster.', (node) => address(node, 'InternalIP'))),
-  wide(textColumn('External-IP', 'Address from outside.', (node) => address(node, 'ExternalIP'))),
+  wide(textColumn('Internal-IP', 'Internal IP address of the node.', (node) => address(node, 'InternalIP'))),
+  wide(textColumn('External-IP', 'External IP address of the node.', (node) => address(node, 'ExternalIP'))),
   wide(textColumn('OS-Image', 'Distribution of the node.', ({ status }) => orUnknown(status?.nodeInfo?.osImage))),
   wide(textColumn('Kernel-Version', 'Kernel of the node.', ({ status }) => orUnknown(status?.nodeInfo?.kernelVersion))),
   wide(

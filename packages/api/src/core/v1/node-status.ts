@@ -16,14 +16,14 @@ export interface NodeCondition {
 
 const nodeCondition: Message<NodeCondition> = message({
   name: 'core.v1.NodeCondition',
-  description: 'One observation about a node.',
+  description: 'A condition of a Node.',
   fields: {
-    type: filled(text(1, 'What is observed: Ready, MemoryPressure, DiskPressure, PIDPressure, NetworkUnavailable.')),
-    status: filled(text(2, 'Whether it is so: True, False or Unknown.')),
-    lastHeartbeatTime: time(3, 'When it was last confirmed.'),
-    lastTransitionTime: time(4, 'When status last changed.'),
-    reason: text(5, 'Why, as one word.'),
-    message: text(6, 'Why, in a sentence.'),
+    type: filled(text(1, 'The type: Ready, MemoryPressure, DiskPressure, PIDPressure or NetworkUnavailable.')),
+    status: filled(text(2, 'The status of the condition: True, False or Unknown.')),
+    lastHeartbeatTime: time(3, 'The time at which the node last reported the condition.'),
+    lastTransitionTime: time(4, 'The time at which the status last changed.'),
+    reason: text(5, 'A machine-readable reason in CamelCase.'),
+    message: text(6, 'A human-readable explanation.'),
   },
 });
 
@@ -36,8 +36,8 @@ const nodeAddress: Message<NodeAddress> = message({
   name: 'core.v1.NodeAddress',
   description: 'An address of a node.',
   fields: {
-    type: filled(text(1, 'What kind of address: Hostname, InternalIP, ExternalIP, InternalDNS or ExternalDNS.')),
-    address: filled(text(2, 'The address.')),
+    type: filled(text(1, 'The address type: Hostname, InternalIP, ExternalIP, InternalDNS or ExternalDNS.')),
+    address: filled(text(2, 'The IP address or host name.')),
   },
 });
 
@@ -49,7 +49,7 @@ const daemonEndpoint: Message<DaemonEndpoint> = message({
   name: 'core.v1.DaemonEndpoint',
   description: 'A port on a node.',
   fields: {
-    Port: filled(int32(1, 'The port.')),
+    Port: filled(int32(1, 'The port number.')),
   },
 });
 
@@ -59,7 +59,7 @@ export interface NodeDaemonEndpoints {
 
 const nodeDaemonEndpoints: Message<NodeDaemonEndpoints> = message({
   name: 'core.v1.NodeDaemonEndpoints',
-  description: "Ports of the node's own programs.",
+  description: 'The ports of the daemons that run on a node.',
   fields: {
     kubeletEndpoint: nested(1, 'Port of the node agent.', daemonEndpoint, { default: { Port: 0 } }),
   },
@@ -73,7 +73,7 @@ const nodeSwapStatus: Message<NodeSwapStatus> = message({
   name: 'core.v1.NodeSwapStatus',
   description: 'Swap space of a node.',
   fields: {
-    capacity: int64(1, 'Its size in bytes.', { keepZero: true }),
+    capacity: int64(1, 'The total swap space, in bytes.', { keepZero: true }),
   },
 });
 
@@ -93,18 +93,18 @@ export interface NodeSystemInfo {
 
 const nodeSystemInfo: Message<NodeSystemInfo> = message({
   name: 'core.v1.NodeSystemInfo',
-  description: 'What a node consists of.',
+  description: 'The identifiers and software versions of a node.',
   fields: {
-    machineID: filled(text(1, 'Id of the machine, from /etc/machine-id.')),
-    systemUUID: filled(text(2, 'Id of the hardware.')),
-    bootID: filled(text(3, 'Id of the last start.')),
+    machineID: filled(text(1, 'The machine ID from /etc/machine-id.')),
+    systemUUID: filled(text(2, 'The UUID of the hardware.')),
+    bootID: filled(text(3, 'The ID of the current boot.')),
     kernelVersion: filled(text(4, 'Version of the kernel.')),
     osImage: filled(text(5, 'Name and version of the distribution.')),
     containerRuntimeVersion: filled(text(6, 'Name and version of the container engine, e.g. docker://20.10.24.')),
     kubeletVersion: filled(text(7, 'Version of the node agent.')),
-    kubeProxyVersion: filled(text(8, 'Not used any more.')),
+    kubeProxyVersion: filled(text(8, 'Deprecated and unused.')),
     operatingSystem: filled(text(9, 'The operating system, e.g. linux.')),
-    architecture: filled(text(10, 'The processor architecture, e.g. amd64.')),
+    architecture: filled(text(10, 'The CPU architecture, e.g. amd64.')),
     swap: nested(11, 'Swap space.', nodeSwapStatus),
   },
 });
@@ -118,8 +118,8 @@ const containerImage: Message<ContainerImage> = message({
   name: 'core.v1.ContainerImage',
   description: 'An image on a node.',
   fields: {
-    names: texts(1, 'Its names and digests.', atomicList),
-    sizeBytes: int64(2, 'Its size.'),
+    names: texts(1, 'The names and digests of the image.', atomicList),
+    sizeBytes: int64(2, 'The size of the image, in bytes.'),
   },
 });
 
@@ -133,7 +133,7 @@ const attachedVolume: Message<AttachedVolume> = message({
   description: 'A volume attached to a node.',
   fields: {
     name: filled(text(1, 'Name of the volume.')),
-    devicePath: filled(text(2, 'Path of its device.')),
+    devicePath: filled(text(2, 'The device path of the volume.')),
   },
 });
 
@@ -147,13 +147,13 @@ export interface ConfigMapNodeConfigSource {
 
 const configMapNodeConfigSource: Message<ConfigMapNodeConfigSource> = message({
   name: 'core.v1.ConfigMapNodeConfigSource',
-  description: 'A ConfigMap with settings of a node; not used any more.',
+  description: 'A ConfigMap with node configuration. Deprecated and unused.',
   fields: {
-    namespace: required(text(1, 'Its namespace.')),
-    name: required(text(2, 'Its name.')),
-    uid: text(3, 'Its uid.'),
-    resourceVersion: text(4, 'Its version.'),
-    kubeletConfigKey: required(text(5, 'The key.')),
+    namespace: required(text(1, 'The namespace of the object.')),
+    name: required(text(2, 'The name of the object.')),
+    uid: text(3, 'The UID of the ConfigMap.'),
+    resourceVersion: text(4, 'The resource version of the ConfigMap.'),
+    kubeletConfigKey: required(text(5, 'The key that holds the configuration.')),
   },
 });
 
@@ -163,7 +163,7 @@ export interface NodeConfigSource {
 
 export const nodeConfigSource: Message<NodeConfigSource> = message({
   name: 'core.v1.NodeConfigSource',
-  description: 'Where settings of a node come from; not used any more.',
+  description: 'A source of node configuration. Deprecated and unused.',
   fields: {
     configMap: nested(2, 'A ConfigMap.', configMapNodeConfigSource),
   },
@@ -178,12 +178,12 @@ export interface NodeConfigStatus {
 
 const nodeConfigStatus: Message<NodeConfigStatus> = message({
   name: 'core.v1.NodeConfigStatus',
-  description: 'Which settings a node uses; not used any more.',
+  description: 'The state of dynamic node configuration. Deprecated and unused.',
   fields: {
-    assigned: nested(1, 'Those it is to use.', nodeConfigSource),
-    active: nested(2, 'Those it uses.', nodeConfigSource),
-    lastKnownGood: nested(3, 'Those that last worked.', nodeConfigSource),
-    error: text(4, 'What went wrong.'),
+    assigned: nested(1, 'The assigned configuration.', nodeConfigSource),
+    active: nested(2, 'The active configuration.', nodeConfigSource),
+    lastKnownGood: nested(3, 'The last configuration that worked.', nodeConfigSource),
+    error: text(4, 'The error from applying the configuration.'),
   },
 });
 
@@ -194,10 +194,10 @@ export interface NodeRuntimeHandlerFeatures {
 
 const nodeRuntimeHandlerFeatures: Message<NodeRuntimeHandlerFeatures> = message({
   name: 'core.v1.NodeRuntimeHandlerFeatures',
-  description: 'What an engine can do.',
+  description: 'The features of a runtime handler.',
   fields: {
-    recursiveReadOnlyMounts: flag(1, 'Whether it can make mounts below read-only.', { keepZero: true }),
-    userNamespaces: flag(2, 'Whether it can give pods user ids of their own.', { keepZero: true }),
+    recursiveReadOnlyMounts: flag(1, 'Whether recursive read-only mounts are supported.', { keepZero: true }),
+    userNamespaces: flag(2, 'Whether user namespaces are supported.', { keepZero: true }),
   },
 });
 
@@ -208,10 +208,10 @@ export interface NodeRuntimeHandler {
 
 const nodeRuntimeHandler: Message<NodeRuntimeHandler> = message({
   name: 'core.v1.NodeRuntimeHandler',
-  description: 'An engine of a node.',
+  description: 'A container runtime handler on a node.',
   fields: {
-    name: text(1, 'Its name; empty is the default one.', { keepZero: true }),
-    features: nested(2, 'What it can do.', nodeRuntimeHandlerFeatures),
+    name: text(1, 'The name of the handler. Empty for the default handler.', { keepZero: true }),
+    features: nested(2, 'The supported features.', nodeRuntimeHandlerFeatures),
   },
 });
 
@@ -221,9 +221,9 @@ export interface NodeFeatures {
 
 const nodeFeatures: Message<NodeFeatures> = message({
   name: 'core.v1.NodeFeatures',
-  description: 'What a node can do.',
+  description: 'The features that a node supports.',
   fields: {
-    supplementalGroupsPolicy: flag(1, 'Whether supplementalGroupsPolicy is honoured.', { keepZero: true }),
+    supplementalGroupsPolicy: flag(1, 'Whether supplementalGroupsPolicy is supported.', { keepZero: true }),
   },
 });
 
@@ -245,21 +245,21 @@ export interface NodeStatus {
 
 export const nodeStatus: Message<NodeStatus> = message({
   name: 'core.v1.NodeStatus',
-  description: 'What a node has and how it is.',
+  description: 'The capacity, health and system information of a node.',
   fields: {
-    capacity: quantityMap(1, 'All resources of the node.'),
-    allocatable: quantityMap(2, 'Resources for pods; otherwise the capacity.'),
-    phase: text(3, 'Not used any more.'),
-    conditions: list(4, 'Observations about the node.', nodeCondition, mergedBy('type')),
-    addresses: list(5, 'How to reach the node.', nodeAddress, mergedBy('type')),
-    daemonEndpoints: nested(6, 'Ports of its programs.', nodeDaemonEndpoints, { default: {} }),
-    nodeInfo: nested(7, 'What it consists of.', nodeSystemInfo, { default: {} as NodeSystemInfo }),
-    images: list(8, 'Images that are there.', containerImage, atomicList),
-    volumesInUse: texts(9, 'Volumes in use.', atomicList),
-    volumesAttached: list(10, 'Volumes attached.', attachedVolume, atomicList),
-    config: nested(11, 'Not used any more.', nodeConfigStatus),
-    runtimeHandlers: list(12, 'Its engines.', nodeRuntimeHandler, atomicList),
-    features: nested(13, 'What it can do.', nodeFeatures),
+    capacity: quantityMap(1, 'The total resources of the node.'),
+    allocatable: quantityMap(2, 'The resources available to pods. Defaults to the capacity.'),
+    phase: text(3, 'Deprecated and unused.'),
+    conditions: list(4, 'The current conditions of the node.', nodeCondition, mergedBy('type')),
+    addresses: list(5, 'The addresses of the node.', nodeAddress, mergedBy('type')),
+    daemonEndpoints: nested(6, 'The ports of the daemons on the node.', nodeDaemonEndpoints, { default: {} }),
+    nodeInfo: nested(7, 'Identifiers and software versions.', nodeSystemInfo, { default: {} as NodeSystemInfo }),
+    images: list(8, 'The container images on the node.', containerImage, atomicList),
+    volumesInUse: texts(9, 'The attachable volumes that the node is using.', atomicList),
+    volumesAttached: list(10, 'The volumes that are attached to the node.', attachedVolume, atomicList),
+    config: nested(11, 'Deprecated and unused.', nodeConfigStatus),
+    runtimeHandlers: list(12, 'The available runtime handlers.', nodeRuntimeHandler, atomicList),
+    features: nested(13, 'The features that the node supports.', nodeFeatures),
   },
   fill: fillNodeStatus,
 });

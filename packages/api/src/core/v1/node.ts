@@ -26,17 +26,17 @@ export interface NodeSpec {
 
 const nodeSpec: Message<NodeSpec> = message({
   name: 'core.v1.NodeSpec',
-  description: 'What a node is to be.',
+  description: 'The configuration of a Node.',
   fields: {
-    podCIDR: text(1, 'Addresses of its pods; given by the server.', { format: addressText }),
-    externalID: text(2, 'Not used any more.'),
-    providerID: text(3, 'Id of the machine at its provider.'),
-    unschedulable: flag(4, 'Whether no new pods are placed here (cordoned).'),
-    taints: list(5, 'What keeps pods away.', taint, atomicList),
-    configSource: nested(6, 'Not used any more.', nodeConfigSource, {
+    podCIDR: text(1, 'The IP range for pods on this node. Assigned by the server.', { format: addressText }),
+    externalID: text(2, 'Deprecated and unused.'),
+    providerID: text(3, 'The ID of the machine at its cloud provider.'),
+    unschedulable: flag(4, 'Whether the node is cordoned, so that no new pods are scheduled on it.'),
+    taints: list(5, 'Taints that repel pods without a matching toleration.', taint, atomicList),
+    configSource: nested(6, 'Deprecated and unused.', nodeConfigSource, {
       refused: 'configuring nodes through the API is not served by Berth yet',
     }),
-    podCIDRs: texts(7, 'All address ranges of its pods; the first is podCIDR.', {
+    podCIDRs: texts(7, 'All IP ranges for pods on this node. The first equals podCIDR.', {
       listType: 'set',
       each: { format: addressText },
       patchStrategy: 'merge',
@@ -57,12 +57,12 @@ const nodeMessage: Message<Node> = message({
   description: 'A machine that runs pods.',
   fields: {
     ...apiObjectFields,
-    spec: filled(nested(2, 'What it is to be.', nodeSpec)),
-    status: nested(3, 'What it has and how it is.', nodeStatus, { default: {} }),
+    spec: filled(nested(2, 'The configuration of the node.', nodeSpec)),
+    status: nested(3, 'The observed state of the node.', nodeStatus, { default: {} }),
   },
 });
 
-/** Pods have addresses out of it: a node keeps the range that it was given. */
+/** A node's pod CIDR cannot change once it is assigned, because its pods have addresses from it. */
 function checkUpdate({ spec }: Node, old: Node, faults: FaultList): void {
   const given = old.spec.podCIDRs ?? [];
   if (given.length > 0 && !deepEqual(spec.podCIDRs ?? [], given)) {

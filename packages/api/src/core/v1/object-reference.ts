@@ -13,16 +13,16 @@ export interface ObjectReference {
 
 export const objectReference: Message<ObjectReference> = message({
   name: 'core.v1.ObjectReference',
-  description: 'Names another object, or a part of it.',
+  description: 'A reference to another object, or to a part of it.',
   atomic: true,
   fields: {
     kind: text(1, 'Kind of the object.'),
     namespace: text(2, 'Namespace of the object; empty for cluster-scoped kinds.'),
     name: text(3, 'Name of the object.'),
-    uid: text(4, 'Uid of the object.'),
+    uid: text(4, 'UID of the object.'),
     apiVersion: text(5, 'Group and version of the object.'),
-    resourceVersion: text(6, 'The version of the object that is meant.'),
-    fieldPath: text(7, 'The part of the object that is meant, e.g. spec.containers{web}.'),
+    resourceVersion: text(6, 'Resource version of the object.'),
+    fieldPath: text(7, 'The referenced part of the object, e.g. spec.containers{web}.'),
   },
 });
 
@@ -32,7 +32,7 @@ export interface LocalObjectReference {
 
 export const localObjectReference: Message<LocalObjectReference> = message({
   name: 'core.v1.LocalObjectReference',
-  description: 'Names an object of the same namespace.',
+  description: 'A reference to an object in the same namespace.',
   atomic: true,
   fields: {
     name: text(1, 'Name of the object.'),

@@ -29,14 +29,14 @@ export interface PersistentVolumeClaimCondition {
 
 const persistentVolumeClaimCondition: Message<PersistentVolumeClaimCondition> = message({
   name: 'core.v1.PersistentVolumeClaimCondition',
-  description: 'One observation about a claim.',
+  description: 'A condition of a PersistentVolumeClaim.',
   fields: {
-    type: filled(text(1, 'What is observed, e.g. Resizing.')),
-    status: filled(text(2, 'Whether it is so: True, False or Unknown.')),
-    lastProbeTime: time(3, 'When it was last looked at.'),
-    lastTransitionTime: time(4, 'When status last changed.'),
-    reason: text(5, 'Why, as one word.'),
-    message: text(6, 'Why, in a sentence.'),
+    type: filled(text(1, 'The type of the condition, e.g. Resizing.')),
+    status: filled(text(2, 'The status of the condition: True, False or Unknown.')),
+    lastProbeTime: time(3, 'The time at which the condition was last checked.'),
+    lastTransitionTime: time(4, 'The time at which the status last changed.'),
+    reason: text(5, 'A machine-readable reason in CamelCase.'),
+    message: text(6, 'A human-readable explanation.'),
   },
 });
 
@@ -47,9 +47,9 @@ export interface ModifyVolumeStatus {
 
 const modifyVolumeStatus: Message<ModifyVolumeStatus> = message({
   name: 'core.v1.ModifyVolumeStatus',
-  description: "A change of a volume's attributes that is under way.",
+  description: "The status of an ongoing change of a volume's attributes.",
   fields: {
-    targetVolumeAttributesClassName: text(1, 'The class that it is to have.'),
+    targetVolumeAttributesClassName: text(1, 'The VolumeAttributesClass that is being applied.'),
     status: filled(text(2, 'Pending, InProgress or Infeasible.')),
   },
 });
@@ -67,16 +67,16 @@ export interface PersistentVolumeClaimStatus {
 
 const persistentVolumeClaimStatus: Message<PersistentVolumeClaimStatus> = message({
   name: 'core.v1.PersistentVolumeClaimStatus',
-  description: 'What has become of a claim.',
+  description: 'The observed state of a PersistentVolumeClaim.',
   fields: {
     phase: text(1, 'Pending, Bound or Lost.'),
-    accessModes: texts(2, 'How the volume can be mounted.', atomicList),
-    capacity: quantityMap(3, 'How large the volume is.'),
-    conditions: list(4, 'Observations.', persistentVolumeClaimCondition, mergedBy('type')),
-    allocatedResources: quantityMap(5, 'What is asked for while it grows.'),
-    allocatedResourceStatuses: textMap(7, 'How far growing is, by resource.'),
-    currentVolumeAttributesClassName: text(8, 'The class of attributes that is in force.', { keepZero: true }),
-    modifyVolumeStatus: nested(9, 'A change of attributes that is under way.', modifyVolumeStatus),
+    accessModes: texts(2, 'The access modes of the bound volume.', atomicList),
+    capacity: quantityMap(3, 'The capacity of the bound volume.'),
+    conditions: list(4, 'The current conditions.', persistentVolumeClaimCondition, mergedBy('type')),
+    allocatedResources: quantityMap(5, 'The capacity allocated to the claim, including a pending expansion.'),
+    allocatedResourceStatuses: textMap(7, 'The state of an expansion, by resource.'),
+    currentVolumeAttributesClassName: text(8, 'The VolumeAttributesClass currently applied.', { keepZero: true }),
+    modifyVolumeStatus: nested(9, 'The status of an ongoing change of attributes.', modifyVolumeStatus),
   },
 });
 
@@ -87,15 +87,15 @@ export interface PersistentVolumeClaim extends ApiObject {
 
 export const persistentVolumeClaimMessage: Message<PersistentVolumeClaim> = message({
   name: 'core.v1.PersistentVolumeClaim',
-  description: 'Asks for a piece of storage.',
+  description: 'A request for persistent storage.',
   fields: {
     ...apiObjectFields,
-    spec: nested(2, 'What is asked for.', persistentVolumeClaimSpec, { default: {} }),
-    status: nested(3, 'What has become of it.', persistentVolumeClaimStatus, { default: {} }),
+    spec: nested(2, 'The requested storage.', persistentVolumeClaimSpec, { default: {} }),
+    status: nested(3, 'The observed state of the claim.', persistentVolumeClaimStatus, { default: {} }),
   },
 });
 
-/** Keeps a claim while pods use it. */
+/** Blocks the deletion of a claim while pods use it. */
 export const claimFinalizer = 'kubernetes.io/pvc-protection';
 
 export const persistentVolumeClaim: Kind<PersistentVolumeClaim> = kind({
@@ -138,24 +138,24 @@ export const persistentVolumeClaim: Kind<PersistentVolumeClaim> = kind({
   checkUpdate: checkClaimUpdate,
   columns: [
     nameColumn,
-    textColumn('Status', 'What has become of it.', ({ metadata, status }) =>
+    textColumn('Status', 'The phase of the claim.', ({ metadata, status }) =>
       metadata.deletionTimestamp === undefined ? (status?.phase ?? '') : 'Terminating',
     ),
-    textColumn('Volume', 'The volume that it is bound to.', ({ spec }) => spec?.volumeName ?? ''),
+    textColumn('Volume', 'The bound PersistentVolume.', ({ spec }) => spec?.volumeName ?? ''),
     textColumn(
       'Capacity',
-      'How large the volume is.',
+      'The capacity of the bound volume.',
       ({ spec, status }) => status?.capacity?.['storage'] ?? (spec?.volumeName === undefined ? '' : '0'),
     ),
-    textColumn('Access Modes', 'How it can be mounted.', ({ status }) => shortAccessModes(status?.accessModes)),
-    textColumn('StorageClass', 'The class that makes it.', (claim) => namedStorageClass(claim) ?? ''),
+    textColumn('Access Modes', 'The access modes of the volume.', ({ status }) => shortAccessModes(status?.accessModes)),
+    textColumn('StorageClass', 'The StorageClass of the claim.', (claim) => namedStorageClass(claim) ?? ''),
     textColumn(
       'VolumeAttributesClass',
-      'The class of its attributes.',
+      'The name of the VolumeAttributesClass.',
       ({ spec }) => spec?.volumeAttributesClassName ?? '<unset>',
     ),
     ageColumn,
-    wide(textColumn('VolumeMode', 'File system or block device.', ({ spec }) => spec?.volumeMode ?? '<unset>')),
+    wide(textColumn('VolumeMode', 'Whether the volume is a file system or a raw block device.', ({ spec }) => spec?.volumeMode ?? '<unset>')),
   ],
   selectableFields: {},
 });

@@ -14,12 +14,12 @@ export interface GlusterfsPersistentVolumeSource {
 
 export const glusterfsPersistentVolumeSource: Message<GlusterfsPersistentVolumeSource> = message({
   name: 'core.v1.GlusterfsPersistentVolumeSource',
-  description: 'A volume of GlusterFS.',
+  description: 'A GlusterFS volume.',
   fields: {
-    endpoints: required(text(1, 'The Endpoints that name its servers.')),
-    path: required(text(2, 'The volume.')),
-    readOnly: flag(3, 'Whether it cannot be written.'),
-    endpointsNamespace: text(4, 'Where the Endpoints are.', { keepZero: true }),
+    endpoints: required(text(1, 'The name of the Endpoints object that lists the GlusterFS servers.')),
+    path: required(text(2, 'The name of the volume.')),
+    readOnly: flag(3, 'Whether the volume is mounted read-only.'),
+    endpointsNamespace: text(4, 'The namespace of the Endpoints object.', { keepZero: true }),
   },
 });
 
@@ -36,16 +36,16 @@ export interface RBDPersistentVolumeSource {
 
 export const rbdPersistentVolumeSource: Message<RBDPersistentVolumeSource> = message({
   name: 'core.v1.RBDPersistentVolumeSource',
-  description: 'A block device of Ceph.',
+  description: 'A Ceph RBD block device.',
   fields: {
-    monitors: required(texts(1, 'Addresses of the monitors.', atomicList)),
-    image: required(text(2, 'The image.')),
-    fsType: text(3, 'Its file system.'),
-    pool: text(4, 'The pool.', { default: 'rbd' }),
-    user: text(5, 'The user.', { default: 'admin' }),
-    keyring: text(6, 'The file with the key.', { default: '/etc/ceph/keyring' }),
-    secretRef: nested(7, 'The Secret with the key.', secretReference),
-    readOnly: flag(8, 'Whether it cannot be written.'),
+    monitors: required(texts(1, 'The addresses of the Ceph monitors.', atomicList)),
+    image: required(text(2, 'The name of the RBD image.')),
+    fsType: text(3, 'The file system type, e.g. ext4.'),
+    pool: text(4, 'The name of the storage pool.', { default: 'rbd' }),
+    user: text(5, 'The user name for authentication.', { default: 'admin' }),
+    keyring: text(6, 'The path of the key file.', { default: '/etc/ceph/keyring' }),
+    secretRef: nested(7, 'The Secret that holds the authentication key.', secretReference),
+    readOnly: flag(8, 'Whether the volume is mounted read-only.'),
   },
 });
 
@@ -60,14 +60,14 @@ export interface CephFSPersistentVolumeSource {
 
 export const cephFSPersistentVolumeSource: Message<CephFSPersistentVolumeSource> = message({
   name: 'core.v1.CephFSPersistentVolumeSource',
-  description: 'A file system of Ceph.',
+  description: 'A CephFS file system.',
   fields: {
-    monitors: required(texts(1, 'Addresses of the monitors.', atomicList)),
-    path: text(2, 'The folder that is mounted.'),
-    user: text(3, 'The user.'),
-    secretFile: text(4, 'The file with the key.'),
-    secretRef: nested(5, 'The Secret with the key.', secretReference),
-    readOnly: flag(6, 'Whether it cannot be written.'),
+    monitors: required(texts(1, 'The addresses of the Ceph monitors.', atomicList)),
+    path: text(2, 'The directory to mount.'),
+    user: text(3, 'The user name for authentication.'),
+    secretFile: text(4, 'The path of the key file.'),
+    secretRef: nested(5, 'The Secret that holds the authentication key.', secretReference),
+    readOnly: flag(6, 'Whether the volume is mounted read-only.'),
   },
 });
 
@@ -80,12 +80,12 @@ export interface CinderPersistentVolumeSource {
 
 export const cinderPersistentVolumeSource: Message<CinderPersistentVolumeSource> = message({
   name: 'core.v1.CinderPersistentVolumeSource',
-  description: 'A disk of OpenStack.',
+  description: 'An OpenStack Cinder volume.',
   fields: {
-    volumeID: required(text(1, 'Id of the disk.')),
-    fsType: text(2, 'Its file system.'),
-    readOnly: flag(3, 'Whether it cannot be written.'),
-    secretRef: nested(4, 'How to reach OpenStack.', secretReference),
+    volumeID: required(text(1, 'The ID of the disk.')),
+    fsType: text(2, 'The file system type, e.g. ext4.'),
+    readOnly: flag(3, 'Whether the volume is mounted read-only.'),
+    secretRef: nested(4, 'The Secret that holds the OpenStack credentials.', secretReference),
   },
 });
 
@@ -99,13 +99,13 @@ export interface FlexPersistentVolumeSource {
 
 export const flexPersistentVolumeSource: Message<FlexPersistentVolumeSource> = message({
   name: 'core.v1.FlexPersistentVolumeSource',
-  description: 'A volume of a driver that is a program.',
+  description: 'A volume provided by a FlexVolume driver.',
   fields: {
-    driver: required(text(1, 'The driver.')),
-    fsType: text(2, 'Its file system.'),
-    secretRef: nested(3, 'What the driver is told in secret.', secretReference),
-    readOnly: flag(4, 'Whether it cannot be written.'),
-    options: textMap(5, 'What the driver is told.'),
+    driver: required(text(1, 'The name of the driver.')),
+    fsType: text(2, 'The file system type, e.g. ext4.'),
+    secretRef: nested(3, 'The Secret that is passed to the driver.', secretReference),
+    readOnly: flag(4, 'Whether the volume is mounted read-only.'),
+    options: textMap(5, 'Options that are passed to the driver.'),
   },
 });
 
@@ -118,12 +118,12 @@ export interface AzureFilePersistentVolumeSource {
 
 export const azureFilePersistentVolumeSource: Message<AzureFilePersistentVolumeSource> = message({
   name: 'core.v1.AzureFilePersistentVolumeSource',
-  description: "A share of Microsoft's cloud.",
+  description: 'An Azure Files share.',
   fields: {
-    secretName: required(text(1, 'The Secret with the account.')),
-    shareName: required(text(2, 'The share.')),
-    readOnly: flag(3, 'Whether it cannot be written.'),
-    secretNamespace: text(4, 'Where the Secret is.', { keepZero: true }),
+    secretName: required(text(1, 'The Secret that holds the storage account name and key.')),
+    shareName: required(text(2, 'The name of the share.')),
+    readOnly: flag(3, 'Whether the volume is mounted read-only.'),
+    secretNamespace: text(4, 'The namespace of the Secret.', { keepZero: true }),
   },
 });
 
@@ -142,18 +142,18 @@ export interface ScaleIOPersistentVolumeSource {
 
 export const scaleIOPersistentVolumeSource: Message<ScaleIOPersistentVolumeSource> = message({
   name: 'core.v1.ScaleIOPersistentVolumeSource',
-  description: 'A volume of ScaleIO.',
+  description: 'A ScaleIO volume.',
   fields: {
     gateway: required(text(1, 'Address of the gateway.')),
     system: required(text(2, 'The storage system.')),
-    secretRef: required(nested(3, 'How to log in.', secretReference)),
-    sslEnabled: flag(4, 'Whether the gateway is asked over TLS.'),
+    secretRef: required(nested(3, 'The Secret that holds the credentials.', secretReference)),
+    sslEnabled: flag(4, 'Whether to connect to the gateway over TLS.'),
     protectionDomain: text(5, 'The protection domain.'),
-    storagePool: text(6, 'The pool.'),
-    storageMode: text(7, 'Thick or thin.', { default: 'ThinProvisioned' }),
-    volumeName: text(8, 'The volume.'),
-    fsType: text(9, 'Its file system.', { default: 'xfs' }),
-    readOnly: flag(10, 'Whether it cannot be written.'),
+    storagePool: text(6, 'The name of the storage pool.'),
+    storageMode: text(7, 'ThickProvisioned or ThinProvisioned.', { default: 'ThinProvisioned' }),
+    volumeName: text(8, 'The name of the volume.'),
+    fsType: text(9, 'The file system type, e.g. ext4.', { default: 'xfs' }),
+    readOnly: flag(10, 'Whether the volume is mounted read-only.'),
   },
 });
 
@@ -167,12 +167,12 @@ export interface StorageOSPersistentVolumeSource {
 
 export const storageOSPersistentVolumeSource: Message<StorageOSPersistentVolumeSource> = message({
   name: 'core.v1.StorageOSPersistentVolumeSource',
-  description: 'A volume of StorageOS.',
+  description: 'A StorageOS volume.',
   fields: {
-    volumeName: text(1, 'The volume.'),
-    volumeNamespace: text(2, 'Its namespace there.'),
-    fsType: text(3, 'Its file system.'),
-    readOnly: flag(4, 'Whether it cannot be written.'),
-    secretRef: nested(5, 'How to log in.', objectReference),
+    volumeName: text(1, 'The name of the volume.'),
+    volumeNamespace: text(2, 'The StorageOS namespace of the volume.'),
+    fsType: text(3, 'The file system type, e.g. ext4.'),
+    readOnly: flag(4, 'Whether the volume is mounted read-only.'),
+    secretRef: nested(5, 'The Secret that holds the credentials.', objectReference),
   },
 });

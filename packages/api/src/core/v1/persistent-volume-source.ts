@@ -13,10 +13,10 @@ export interface LocalVolumeSource {
 
 export const localVolumeSource: Message<LocalVolumeSource> = message({
   name: 'core.v1.LocalVolumeSource',
-  description: 'A folder or disk of one node.',
+  description: 'A directory or disk on one node.',
   fields: {
-    path: required(text(1, 'Where it is.', { format: pathWithoutStepUp })),
-    fsType: text(2, 'Its file system, when it is a disk.', { keepZero: true }),
+    path: required(text(1, 'The path of the directory or disk on the node.', { format: pathWithoutStepUp })),
+    fsType: text(2, 'The file system type, if the path is a block device.', { keepZero: true }),
   },
 });
 
@@ -35,18 +35,18 @@ export interface CSIPersistentVolumeSource {
 
 export const csiPersistentVolumeSource: Message<CSIPersistentVolumeSource> = message({
   name: 'core.v1.CSIPersistentVolumeSource',
-  description: 'A volume of a storage driver.',
+  description: 'A volume provided by a CSI driver.',
   fields: {
-    driver: required(text(1, 'The driver.', { format: driverName })),
-    volumeHandle: required(text(2, 'How the driver calls the volume.')),
-    readOnly: flag(3, 'Whether it cannot be written.'),
-    fsType: text(4, 'Its file system.'),
-    volumeAttributes: textMap(5, 'What the driver said when it made the volume.'),
-    controllerPublishSecretRef: nested(6, 'Secret for attaching it.', secretReference),
-    nodeStageSecretRef: nested(7, 'Secret for preparing it on a node.', secretReference),
-    nodePublishSecretRef: nested(8, 'Secret for mounting it.', secretReference),
-    controllerExpandSecretRef: nested(9, 'Secret for making it larger.', secretReference),
-    nodeExpandSecretRef: nested(10, 'Secret for making its file system larger.', secretReference),
+    driver: required(text(1, 'The name of the driver.', { format: driverName })),
+    volumeHandle: required(text(2, 'The ID by which the driver identifies the volume.')),
+    readOnly: flag(3, 'Whether the volume is mounted read-only.'),
+    fsType: text(4, 'The file system type, e.g. ext4.'),
+    volumeAttributes: textMap(5, 'Driver-specific attributes of the volume.'),
+    controllerPublishSecretRef: nested(6, 'The Secret for attaching the volume.', secretReference),
+    nodeStageSecretRef: nested(7, 'The Secret for staging the volume on a node.', secretReference),
+    nodePublishSecretRef: nested(8, 'The Secret for mounting the volume.', secretReference),
+    controllerExpandSecretRef: nested(9, 'The Secret for expanding the volume.', secretReference),
+    nodeExpandSecretRef: nested(10, 'The Secret for expanding the file system on a node.', secretReference),
   },
   check(source, faults) {
     for (const field of [
@@ -82,18 +82,18 @@ export interface ISCSIPersistentVolumeSource {
 
 export const iscsiPersistentVolumeSource: Message<ISCSIPersistentVolumeSource> = message({
   name: 'core.v1.ISCSIPersistentVolumeSource',
-  description: 'A disk over iSCSI.',
+  description: 'An iSCSI disk.',
   fields: {
-    targetPortal: required(text(1, 'Address of the target.')),
-    iqn: required(text(2, 'Name of the target.')),
-    lun: required(int32(3, 'Number of the disk at the target.')),
-    iscsiInterface: text(4, 'Interface that is used.', { default: 'default' }),
-    fsType: text(5, 'Its file system.'),
-    readOnly: flag(6, 'Whether it cannot be written.'),
-    portals: texts(7, 'Further addresses of the target.', atomicList),
-    chapAuthDiscovery: flag(8, 'Whether the search for targets needs a password.'),
-    chapAuthSession: flag(11, 'Whether the session needs a password.'),
-    secretRef: nested(10, 'The password.', secretReference),
-    initiatorName: text(12, 'The name of the node for the target.', { keepZero: true }),
+    targetPortal: required(text(1, 'The address of the iSCSI target portal.')),
+    iqn: required(text(2, 'The iSCSI qualified name of the target.')),
+    lun: required(int32(3, 'The logical unit number (LUN) on the target.')),
+    iscsiInterface: text(4, 'The name of the iSCSI interface.', { default: 'default' }),
+    fsType: text(5, 'The file system type, e.g. ext4.'),
+    readOnly: flag(6, 'Whether the volume is mounted read-only.'),
+    portals: texts(7, 'Additional target portals.', atomicList),
+    chapAuthDiscovery: flag(8, 'Whether target discovery uses CHAP authentication.'),
+    chapAuthSession: flag(11, 'Whether the session uses CHAP authentication.'),
+    secretRef: nested(10, 'The Secret that holds the CHAP credentials.', secretReference),
+    initiatorName: text(12, 'A custom iSCSI initiator name.', { keepZero: true }),
   },
 });

@@ -64,9 +64,9 @@ export interface VolumeNodeAffinity {
 
 const volumeNodeAffinity: Message<VolumeNodeAffinity> = message({
   name: 'core.v1.VolumeNodeAffinity',
-  description: 'The nodes that can reach a volume.',
+  description: 'Restricts the nodes that can access a volume.',
   fields: {
-    required: nested(1, 'Conditions on the nodes.', nodeSelector),
+    required: nested(1, 'Selects the nodes that can access the volume.', nodeSelector),
   },
   check(affinity, faults) {
     if (affinity.required === undefined) faults.required('required', 'must specify required node constraints');
@@ -100,30 +100,30 @@ export interface PersistentVolumeSource {
 
 const persistentVolumeSource: Message<PersistentVolumeSource> = message({
   name: 'core.v1.PersistentVolumeSource',
-  description: 'Where a volume is; one of them.',
+  description: 'The storage that backs a volume. Exactly one field must be set.',
   fields: {
-    gcePersistentDisk: nested(1, "A disk of Google's cloud.", gcePersistentDiskVolumeSource),
-    awsElasticBlockStore: nested(2, "A disk of Amazon's cloud.", awsElasticBlockStoreVolumeSource),
-    hostPath: nested(3, 'A folder of the node, for tries on a single node.', hostPathVolumeSource),
-    glusterfs: nested(4, 'A volume of GlusterFS.', glusterfsPersistentVolumeSource),
-    nfs: nested(5, 'A folder of an NFS server.', nfsVolumeSource),
-    rbd: nested(6, 'A block device of Ceph.', rbdPersistentVolumeSource),
-    iscsi: nested(7, 'A disk over iSCSI.', iscsiPersistentVolumeSource),
-    cinder: nested(8, 'A disk of OpenStack.', cinderPersistentVolumeSource),
-    cephfs: nested(9, 'A file system of Ceph.', cephFSPersistentVolumeSource),
-    fc: nested(10, 'A disk over Fibre Channel.', fcVolumeSource),
-    flocker: nested(11, 'A volume of Flocker.', flockerVolumeSource),
-    flexVolume: nested(12, 'A volume of a driver that is a program.', flexPersistentVolumeSource),
-    azureFile: nested(13, "A share of Microsoft's cloud.", azureFilePersistentVolumeSource),
-    vsphereVolume: nested(14, 'A disk of vSphere.', vsphereVirtualDiskVolumeSource),
-    quobyte: nested(15, 'A volume of Quobyte.', quobyteVolumeSource),
-    azureDisk: nested(16, "A disk of Microsoft's cloud.", azureDiskVolumeSource),
-    photonPersistentDisk: nested(17, 'A disk of Photon.', photonPersistentDiskVolumeSource),
-    portworxVolume: nested(18, 'A volume of Portworx.', portworxVolumeSource),
-    scaleIO: nested(19, 'A volume of ScaleIO.', scaleIOPersistentVolumeSource),
-    local: nested(20, 'A folder or disk of one node.', localVolumeSource),
-    storageos: nested(21, 'A volume of StorageOS.', storageOSPersistentVolumeSource),
-    csi: nested(22, 'A volume of a storage driver.', csiPersistentVolumeSource),
+    gcePersistentDisk: nested(1, 'A Google Compute Engine persistent disk.', gcePersistentDiskVolumeSource),
+    awsElasticBlockStore: nested(2, 'An AWS Elastic Block Store volume.', awsElasticBlockStoreVolumeSource),
+    hostPath: nested(3, 'A directory on the node. Only for testing on a single node.', hostPathVolumeSource),
+    glusterfs: nested(4, 'A GlusterFS volume.', glusterfsPersistentVolumeSource),
+    nfs: nested(5, 'A directory exported by an NFS server.', nfsVolumeSource),
+    rbd: nested(6, 'A Ceph RBD block device.', rbdPersistentVolumeSource),
+    iscsi: nested(7, 'An iSCSI disk.', iscsiPersistentVolumeSource),
+    cinder: nested(8, 'An OpenStack Cinder volume.', cinderPersistentVolumeSource),
+    cephfs: nested(9, 'A CephFS file system.', cephFSPersistentVolumeSource),
+    fc: nested(10, 'A Fibre Channel disk.', fcVolumeSource),
+    flocker: nested(11, 'A Flocker volume.', flockerVolumeSource),
+    flexVolume: nested(12, 'A volume provided by a FlexVolume driver.', flexPersistentVolumeSource),
+    azureFile: nested(13, 'An Azure Files share.', azureFilePersistentVolumeSource),
+    vsphereVolume: nested(14, 'A vSphere virtual disk.', vsphereVirtualDiskVolumeSource),
+    quobyte: nested(15, 'A Quobyte volume.', quobyteVolumeSource),
+    azureDisk: nested(16, 'An Azure data disk.', azureDiskVolumeSource),
+    photonPersistentDisk: nested(17, 'A Photon Controller persistent disk.', photonPersistentDiskVolumeSource),
+    portworxVolume: nested(18, 'A Portworx volume.', portworxVolumeSource),
+    scaleIO: nested(19, 'A ScaleIO volume.', scaleIOPersistentVolumeSource),
+    local: nested(20, 'A directory or disk on one node.', localVolumeSource),
+    storageos: nested(21, 'A StorageOS volume.', storageOSPersistentVolumeSource),
+    csi: nested(22, 'A volume provided by a CSI driver.', csiPersistentVolumeSource),
   },
 });
 
@@ -141,38 +141,38 @@ export interface PersistentVolumeSpec extends PersistentVolumeSource {
 
 export const persistentVolumeSpec: Message<PersistentVolumeSpec> = message({
   name: 'core.v1.PersistentVolumeSpec',
-  description: 'A volume, and who may use it.',
+  description: 'The storage, capacity and binding of a PersistentVolume.',
   fields: {
-    capacity: quantityMap(1, 'How large it is.'),
+    capacity: quantityMap(1, 'The capacity of the volume.'),
     ...embedded(2, persistentVolumeSource),
-    accessModes: texts(3, 'How it can be mounted.', atomicList),
-    claimRef: nested(4, 'The claim that it is bound to.', objectReference),
-    persistentVolumeReclaimPolicy: text(5, 'What becomes of it when its claim is gone.', {
+    accessModes: texts(3, 'The access modes of the volume.', atomicList),
+    claimRef: nested(4, 'The PersistentVolumeClaim that the volume is bound to.', objectReference),
+    persistentVolumeReclaimPolicy: text(5, 'What happens to the volume after its claim is deleted.', {
       default: 'Retain',
       values: ['Delete', 'Recycle', 'Retain'],
     }),
-    storageClassName: text(6, 'The class that claims must name to get it.'),
-    mountOptions: texts(7, 'Options for mounting it.', atomicList),
-    volumeMode: text(8, 'File system or block device.', {
+    storageClassName: text(6, 'The StorageClass. Only claims of this class can bind the volume.'),
+    mountOptions: texts(7, 'The mount options of the volume.', atomicList),
+    volumeMode: text(8, 'Whether the volume is a file system or a raw block device.', {
       keepZero: true,
       default: 'Filesystem',
       values: ['Block', 'Filesystem'],
       immutable: true,
     }),
-    nodeAffinity: nested(9, 'The nodes that can reach it.', volumeNodeAffinity),
-    volumeAttributesClassName: text(10, 'The class of its changeable attributes.', { keepZero: true }),
+    nodeAffinity: nested(9, 'The nodes that can access the volume.', volumeNodeAffinity),
+    volumeAttributesClassName: text(10, 'The name of the VolumeAttributesClass.', { keepZero: true }),
   },
   check: checkSource,
   warn: warnOfSource,
 });
 
-/** Where a volume is, without all else that its specification says. */
+/** Returns only the volume source fields of a spec. */
 export function volumeSourceOf(spec: PersistentVolumeSpec): object {
   const names = Object.keys(persistentVolumeSource.fields);
   return Object.fromEntries(Object.entries(spec).filter(([name]) => names.includes(name)));
 }
 
-/** The order in which Kubernetes looks at them. */
+/** In the order in which Kubernetes validates them. */
 const sourceOrder = (
   'hostPath gcePersistentDisk awsElasticBlockStore glusterfs flocker nfs rbd quobyte cephfs iscsi cinder fc flexVolume azureFile ' +
   'vsphereVolume photonPersistentDisk portworxVolume azureDisk scaleIO local storageos csi'

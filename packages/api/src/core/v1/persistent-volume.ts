@@ -26,12 +26,12 @@ export interface PersistentVolumeStatus {
 
 const persistentVolumeStatus: Message<PersistentVolumeStatus> = message({
   name: 'core.v1.PersistentVolumeStatus',
-  description: 'Whether a volume is in use.',
+  description: 'The observed state of a PersistentVolume.',
   fields: {
     phase: text(1, 'Available, Bound, Released, Failed or Pending.', { default: 'Pending' }),
-    message: text(2, 'Why, in a sentence.'),
-    reason: text(3, 'Why, as one word.'),
-    lastPhaseTransitionTime: time(4, 'When phase last changed.', { keepZero: true }),
+    message: text(2, 'A human-readable explanation.'),
+    reason: text(3, 'A machine-readable reason in CamelCase.'),
+    lastPhaseTransitionTime: time(4, 'The time at which the phase last changed.', { keepZero: true }),
   },
 });
 
@@ -42,20 +42,20 @@ export interface PersistentVolume extends ApiObject {
 
 const persistentVolumeMessage: Message<PersistentVolume> = message({
   name: 'core.v1.PersistentVolume',
-  description: 'A piece of storage of the cluster.',
+  description: 'A storage volume in the cluster. Pods use it through a PersistentVolumeClaim.',
   fields: {
     ...apiObjectFields,
-    spec: nested(2, 'Where and how large it is.', persistentVolumeSpec, { default: {} }),
-    status: nested(3, 'Whether it is in use.', persistentVolumeStatus, { default: {} }),
+    spec: nested(2, 'The storage and its capacity.', persistentVolumeSpec, { default: {} }),
+    status: nested(3, 'The observed state of the volume.', persistentVolumeStatus, { default: {} }),
   },
   check: checkPersistentVolume,
   warn: warnOfClassAnnotation,
 });
 
-/** Keeps a volume while it is bound to a claim. */
+/** Blocks the deletion of a volume while it is bound to a claim. */
 export const volumeFinalizer = 'kubernetes.io/pv-protection';
 
-/** A new object is kept from its first moment. */
+/** Adds a protection finalizer, so that a new object is protected from the moment it is created. */
 export function protectedBy(finalizer: string, finalizers: readonly string[] = []): string[] {
   return finalizers.includes(finalizer) ? [...finalizers] : [...finalizers, finalizer];
 }
@@ -87,7 +87,7 @@ export const persistentVolume: Kind<PersistentVolume> = kind({
     });
   },
   checkUpdate: ({ spec = {} }, { spec: before = {} }, faults) => {
-    // A volume may get the Secret for resizing later, when its driver has learned that.
+    // The Secret for expansion can be added later, for example after the driver gains support for it.
     const secret = before.csi?.controllerExpandSecretRef ?? spec.csi?.controllerExpandSecretRef;
     const old = {
       ...volumeSourceOf(before),
@@ -100,24 +100,24 @@ export const persistentVolume: Kind<PersistentVolume> = kind({
   },
   columns: [
     nameColumn,
-    textColumn('Capacity', 'How large it is.', ({ spec }) => spec?.capacity?.['storage'] ?? ''),
-    textColumn('Access Modes', 'How it can be mounted.', ({ spec }) => shortAccessModes(spec?.accessModes)),
-    textColumn('Reclaim Policy', 'What becomes of it.', ({ spec }) => spec?.persistentVolumeReclaimPolicy ?? ''),
-    textColumn('Status', 'Whether it is in use.', ({ metadata, status }) =>
+    textColumn('Capacity', 'The capacity of the volume.', ({ spec }) => spec?.capacity?.['storage'] ?? ''),
+    textColumn('Access Modes', 'The access modes of the volume.', ({ spec }) => shortAccessModes(spec?.accessModes)),
+    textColumn('Reclaim Policy', 'The reclaim policy.', ({ spec }) => spec?.persistentVolumeReclaimPolicy ?? ''),
+    textColumn('Status', 'The phase of the volume.', ({ metadata, status }) =>
       metadata.deletionTimestamp === undefined ? (status?.phase ?? '') : 'Terminating',
     ),
-    textColumn('Claim', 'The claim that it is bound to.', ({ spec }) =>
+    textColumn('Claim', 'The PersistentVolumeClaim that the volume is bound to.', ({ spec }) =>
       spec?.claimRef === undefined ? '' : `${spec.claimRef.namespace ?? ''}/${spec.claimRef.name ?? ''}`,
     ),
-    textColumn('StorageClass', 'Its class.', (volume) => namedStorageClass(volume) ?? ''),
+    textColumn('StorageClass', 'The StorageClass of the volume.', (volume) => namedStorageClass(volume) ?? ''),
     textColumn(
       'VolumeAttributesClass',
-      'The class of its attributes.',
+      'The name of the VolumeAttributesClass.',
       ({ spec }) => spec?.volumeAttributesClassName ?? '<unset>',
     ),
-    textColumn('Reason', 'Why it is in that status.', ({ status }) => status?.reason ?? ''),
+    textColumn('Reason', 'The reason for the phase.', ({ status }) => status?.reason ?? ''),
     ageColumn,
-    wide(textColumn('VolumeMode', 'File system or block device.', ({ spec }) => spec?.volumeMode ?? '<unset>')),
+    wide(textColumn('VolumeMode', 'Whether the volume is a file system or a raw block device.', ({ spec }) => spec?.volumeMode ?? '<unset>')),
   ],
   selectableFields: {},
 });

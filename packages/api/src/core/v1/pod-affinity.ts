@@ -18,14 +18,14 @@ export interface PodAffinityTerm {
 
 const podAffinityTerm: Message<PodAffinityTerm> = message({
   name: 'core.v1.PodAffinityTerm',
-  description: 'Selects pods, and what counts as the same place.',
+  description: 'Selects a set of pods and the topology domain for affinity or anti-affinity.',
   fields: {
-    labelSelector: nested(1, 'The pods meant; absent means none.', labelSelector),
-    namespaces: texts(2, "Namespaces in which to look; with namespaceSelector absent too, the pod's own.", atomicList),
-    topologyKey: required(text(3, 'Nodes with the same value of this label are one place.')),
-    namespaceSelector: nested(4, 'Namespaces in which to look, by label; empty means all.', labelSelector),
-    matchLabelKeys: texts(5, 'Labels of the new pod whose values the others must share.', atomicList),
-    mismatchLabelKeys: texts(6, 'Labels of the new pod whose values the others must not share.', atomicList),
+    labelSelector: nested(1, 'Selects the pods. If absent, no pods match.', labelSelector),
+    namespaces: texts(2, "The namespaces of the pods. If this and namespaceSelector are absent, the pod's own.", atomicList),
+    topologyKey: required(text(3, 'Nodes with the same value of this label form one topology domain.')),
+    namespaceSelector: nested(4, 'Selects the namespaces by label. An empty selector matches all.', labelSelector),
+    matchLabelKeys: texts(5, 'Label keys whose values must equal those of the new pod.', atomicList),
+    mismatchLabelKeys: texts(6, 'Label keys whose values must differ from those of the new pod.', atomicList),
   },
   check: checkPodAffinityTerm,
   warn: warnOfTopology,
@@ -38,10 +38,10 @@ export interface WeightedPodAffinityTerm {
 
 const weightedPodAffinityTerm: Message<WeightedPodAffinityTerm> = message({
   name: 'core.v1.WeightedPodAffinityTerm',
-  description: 'A wish about the neighbourhood of certain pods.',
+  description: 'A pod affinity term with a weight.',
   fields: {
-    weight: required(int32(1, 'How much it counts.', schedulingWeight)),
-    podAffinityTerm: required(nested(2, 'The pods and the place.', podAffinityTerm)),
+    weight: required(int32(1, 'The weight of the term, from 1 to 100.', schedulingWeight)),
+    podAffinityTerm: required(nested(2, 'The pods and the topology domain.', podAffinityTerm)),
   },
 });
 
@@ -52,17 +52,17 @@ export interface PodAffinity {
 
 const podAffinity: Message<PodAffinity> = message({
   name: 'core.v1.PodAffinity',
-  description: 'Pods that this one must or should be near to.',
+  description: 'Schedules a pod in the same topology domain as other pods.',
   fields: {
     requiredDuringSchedulingIgnoredDuringExecution: list(
       1,
-      'Must all hold when the pod is placed.',
+      'Terms that must all be satisfied when the pod is scheduled.',
       podAffinityTerm,
       atomicList,
     ),
     preferredDuringSchedulingIgnoredDuringExecution: list(
       2,
-      'The more hold, the better.',
+      'Weighted terms that the scheduler tries to satisfy.',
       weightedPodAffinityTerm,
       atomicList,
     ),
@@ -76,17 +76,17 @@ export interface PodAntiAffinity {
 
 const podAntiAffinity: Message<PodAntiAffinity> = message({
   name: 'core.v1.PodAntiAffinity',
-  description: 'Pods that this one must or should be away from.',
+  description: 'Keeps a pod out of the topology domains of other pods.',
   fields: {
     requiredDuringSchedulingIgnoredDuringExecution: list(
       1,
-      'Must all hold when the pod is placed.',
+      'Terms that must all be satisfied when the pod is scheduled.',
       podAffinityTerm,
       atomicList,
     ),
     preferredDuringSchedulingIgnoredDuringExecution: list(
       2,
-      'The more hold, the better.',
+      'Weighted terms that the scheduler tries to satisfy.',
       weightedPodAffinityTerm,
       atomicList,
     ),
@@ -101,10 +101,10 @@ export interface Affinity {
 
 export const affinity: Message<Affinity> = message({
   name: 'core.v1.Affinity',
-  description: 'Where a pod may or should run, relative to nodes and to other pods.',
+  description: 'Scheduling rules relative to nodes and other pods.',
   fields: {
-    nodeAffinity: nested(1, 'Rules about nodes.', nodeAffinity),
-    podAffinity: nested(2, 'Pods to be near to.', podAffinity),
-    podAntiAffinity: nested(3, 'Pods to be away from.', podAntiAffinity),
+    nodeAffinity: nested(1, 'Rules for selecting nodes.', nodeAffinity),
+    podAffinity: nested(2, 'Rules for co-locating the pod with other pods.', podAffinity),
+    podAntiAffinity: nested(3, 'Rules for separating the pod from other pods.', podAntiAffinity),
   },
 });

@@ -11,8 +11,8 @@ import type { PodSpec } from './pod-spec.ts';
 export type Amounts = ReadonlyMap<string, Quantity>;
 
 /**
- * The most that a pod asks for, or may take, at any time of its life: all containers and sidecars at once, or an init
- * container beside the sidecars started before it, whichever is more; and the pod's overhead.
+ * Computes the effective requests or limits of a pod: the sum of all containers and sidecars, or an init container plus
+ * the sidecars started before it, whichever is larger, plus the pod overhead.
  */
 export function podAmounts(spec: Partial<PodSpec>, part: 'limits' | 'requests'): Amounts {
   const amountsOf = ({ resources }: Container): Amounts => parsed(resources?.[part]);
@@ -49,7 +49,7 @@ export function sumOf(left: Amounts, right: Amounts): Amounts {
   return sum;
 }
 
-/** Of each resource the larger amount. */
+/** Returns the larger amount of each resource. */
 export function largest(left: Amounts, right: Amounts): Amounts {
   if (left.size === 0) return right;
   const result = new Map(left);

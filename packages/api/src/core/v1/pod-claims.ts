@@ -1,13 +1,13 @@
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 import type { PodSpec } from './pod-spec.ts';
 
-/** A volume of a pod that lies behind a claim. */
+/** A pod volume that is backed by a PersistentVolumeClaim. */
 export interface PodClaim {
-  /** As the pod calls it. */
+  /** The name of the volume in the pod. */
   readonly volume: string;
-  /** Of the claim, in the pod's namespace. */
+  /** The name of the claim, in the pod's namespace. */
   readonly name: string;
-  /** The claim is made for this pod alone, and goes with it. */
+  /** The claim is created for this pod and deleted with it. */
   readonly isEphemeral: boolean;
   readonly readOnly: boolean;
 }
@@ -26,5 +26,5 @@ export function podClaims(pod: { readonly metadata: ObjectMeta; readonly spec: P
 
 const noClaims: readonly PodClaim[] = [];
 
-/** Condition of a pod that has ended: its node has unmounted its volumes, so they may be detached. */
+/** Condition of a terminated pod: its node has unmounted its volumes, so they can be detached. */
 export const volumesUnmountedCondition = 'berth.dev/VolumesUnmounted';

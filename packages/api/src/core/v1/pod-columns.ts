@@ -4,23 +4,23 @@ import { podSummary, restartsText } from './pod-summary.ts';
 
 export const podColumns: readonly Column<Pod>[] = [
   nameColumn,
-  textColumn('Ready', 'Containers that are ready, of all.', (pod) => {
+  textColumn('Ready', 'Ready containers out of all containers.', (pod) => {
     const { ready, total } = podSummary(pod);
     return `${ready}/${total}`;
   }),
-  textColumn('Status', 'What the pod is doing, in a word.', (pod) => podSummary(pod).status),
-  textColumn('Restarts', 'How often containers were restarted, and when last.', (pod, nowMs) =>
+  textColumn('Status', 'A summary of the state of the pod.', (pod) => podSummary(pod).status),
+  textColumn('Restarts', 'The number of container restarts and the time of the last one.', (pod, nowMs) =>
     restartsText(podSummary(pod), nowMs),
   ),
   ageColumn,
   wide(textColumn('IP', 'Address of the pod.', ({ status }) => orNone(status?.podIPs?.[0]?.ip))),
   wide(textColumn('Node', 'Node of the pod.', ({ spec }) => orNone(spec.nodeName))),
   wide(
-    textColumn('Nominated Node', 'Node on which room is being made for the pod.', ({ status }) =>
+    textColumn('Nominated Node', 'The node on which pods are being preempted for this pod.', ({ status }) =>
       orNone(status?.nominatedNodeName),
     ),
   ),
-  wide(textColumn('Readiness Gates', 'Further conditions that are true, of all.', gatesText)),
+  wide(textColumn('Readiness Gates', 'Satisfied readiness gates out of all gates.', gatesText)),
 ];
 
 function gatesText({ spec, status }: Pod): string {

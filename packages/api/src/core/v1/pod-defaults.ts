@@ -7,7 +7,7 @@ import type { PodSpec } from './pod-spec.ts';
 import type { PodStatus } from './pod-status.ts';
 import type { Volume } from './volume.ts';
 
-/** `serviceAccount` is the old name of `serviceAccountName`; both are shown, the new one wins. */
+/** `serviceAccount` is the old name of `serviceAccountName`. Both are returned; the new one takes precedence. */
 export function fillPodSpec(spec: Draft<PodSpec>): void {
   const account = spec.serviceAccountName ?? spec.serviceAccount;
   if (account === undefined) return;
@@ -15,7 +15,7 @@ export function fillPodSpec(spec: Draft<PodSpec>): void {
   spec.serviceAccount = account;
 }
 
-/** What a pod is given and a template is not, so that templates stay as they were written. */
+/** Defaults that apply to pods but not to templates, so that templates stay as they were written. */
 export function fillPod({ spec }: Draft<Pod>): void {
   spec.enableServiceLinks ??= true;
   for (const container of [...(spec.initContainers ?? []), ...(spec.containers ?? [])]) {
@@ -41,7 +41,10 @@ export function withClaimDefaults(volume: Volume): Volume {
   };
 }
 
-/** `matchLabelKeys` and `mismatchLabelKeys` become requirements of the selector, with the labels of the new pod. Done twice, it changes nothing more. */
+/**
+ * Turns `matchLabelKeys` and `mismatchLabelKeys` into selector requirements, using the labels of the new pod.
+ * Idempotent.
+ */
 export function mergeLabelKeys({ metadata: { labels = {} }, spec: { affinity } }: Draft<Pod>): void {
   const terms = [affinity?.podAffinity, affinity?.podAntiAffinity].flatMap((rules) => [
     ...(rules?.requiredDuringSchedulingIgnoredDuringExecution ?? []),
@@ -59,14 +62,14 @@ export function mergeLabelKeys({ metadata: { labels = {} }, spec: { affinity } }
   }
 }
 
-/** `podIP` is the first of `podIPs`. Clients may send either; where they disagree, `podIP` counts. */
+/** `podIP` is the first of `podIPs`. Clients may send either; if they differ, `podIP` takes precedence. */
 export function fillPodStatus(status: Draft<PodStatus>): void {
   const first = status.podIPs?.[0]?.ip;
   if (status.podIP !== undefined && status.podIP !== first) status.podIPs = [{ ip: status.podIP }];
   else if (first !== undefined) status.podIP = first;
 }
 
-/** A limit without a request is requested too. */
+/** A missing request defaults to the limit. */
 function fillRequests({ resources }: Draft<Container>): void {
   if (resources?.limits === undefined) return;
   resources.requests = { ...resources.limits, ...resources.requests };

@@ -5,12 +5,12 @@ import { checkDnsSubdomain } from '../../text/name-format.ts';
 import type { Pod } from './pod.ts';
 import type { PodCondition } from './pod-status.ts';
 
-/** On pods, and so in the templates of workloads: what has to work before they start. */
+/** Annotation on pods and pod templates: the workloads that must be available before the pod starts. */
 const dependsOnAnnotation = 'berth.dev/depends-on';
-/** Keeps a pod from its node until everything that it depends on works. */
+/** The scheduling gate that holds a pod until its dependencies are available. */
 export const dependencyGate = 'berth.dev/depends-on';
 
-/** What a pod that may not be placed yet shows: `kubectl get pods` reads it. */
+/** The condition of a pod with scheduling gates. `kubectl get pods` reads it. */
 export const schedulingGated: PodCondition = {
   type: 'PodScheduled',
   status: 'False',
@@ -19,7 +19,7 @@ export const schedulingGated: PodCondition = {
   observedGeneration: 1,
 };
 
-/** Until everything works that it depends on. */
+/** Whether the pod is still waiting for its dependencies. */
 export function waitsForWorkloads({ spec }: Pick<Pod, 'spec'>): boolean {
   return spec.schedulingGates?.some(({ name }) => name === dependencyGate) === true;
 }
@@ -39,11 +39,14 @@ export function dependenciesFault(text: string): string | undefined {
     return undefined;
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    return `no pod can be made: ${error.message.replace(`metadata.annotations[${dependsOnAnnotation}]: `, '')}`;
+    return `pods cannot be created: ${error.message.replace(`metadata.annotations[${dependsOnAnnotation}]: `, '')}`;
   }
 }
 
-/** `deployment/db, job/migrate`. Throws a `BadRequest` that says what is wrong; empty without the annotation. */
+/**
+ * Parses a value such as `deployment/db, job/migrate`. Throws a `BadRequest` if it is invalid; returns an empty list if
+ * it is absent.
+ */
 export function podDependencies({ annotations }: ObjectMeta): readonly PodDependency[] {
   const text = annotations?.[dependsOnAnnotation] ?? '';
   if (text.trim() === '') return [];
@@ -55,7 +58,7 @@ export function podDependencies({ annotations }: ObjectMeta): readonly PodDepend
   return parts.map(dependencyOf);
 }
 
-/** The annotation may have been changed since it was checked: what cannot be read keeps nobody waiting. */
+/** The annotation may have changed since it was validated. An invalid value counts as no dependencies. */
 export function readableDependencies({ metadata = {} }: { readonly metadata?: ObjectMeta }): readonly PodDependency[] {
   try {
     return podDependencies(metadata);
@@ -70,7 +73,7 @@ export function dependencyName({ kind, name }: PodDependency): string {
   return `${kind.toLowerCase()}/${name}`;
 }
 
-/** What a pod is found by: `NAMESPACE/deployment/db` for each workload that it depends on, and `NAMESPACE` while it waits for them. */
+/** Index keys of a pod: `NAMESPACE/deployment/db` for each dependency, and `NAMESPACE` while the pod is waiting. */
 export function dependentKeys(pod: Pod): readonly string[] {
   const { annotations, namespace = '' } = pod.metadata;
   const waits = waitsForWorkloads(pod) ? [namespace] : [];

@@ -11,10 +11,10 @@ export interface PodDNSConfigOption {
 
 const podDNSConfigOption: Message<PodDNSConfigOption> = message({
   name: 'core.v1.PodDNSConfigOption',
-  description: 'One resolver option.',
+  description: 'A DNS resolver option.',
   fields: {
     name: text(1, 'The option, e.g. ndots.'),
-    value: text(2, 'Its value.', { keepZero: true }),
+    value: text(2, 'The value of the option.', { keepZero: true }),
   },
 });
 
@@ -26,10 +26,10 @@ export interface PodDNSConfig {
 
 export const podDNSConfig: Message<PodDNSConfig> = message({
   name: 'core.v1.PodDNSConfig',
-  description: 'What is added to the resolver settings that dnsPolicy gives.',
+  description: 'DNS settings that are merged with those from dnsPolicy.',
   fields: {
     nameservers: texts(1, 'Addresses of name servers.', { ...atomicList, each: { format: ipAddress } }),
-    searches: texts(2, 'Domains that are tried for short names.', atomicList),
+    searches: texts(2, 'The DNS search domains.', atomicList),
     options: list(3, 'Resolver options.', podDNSConfigOption, atomicList),
   },
 });
@@ -41,9 +41,9 @@ export interface HostAlias {
 
 export const hostAlias: Message<HostAlias> = message({
   name: 'core.v1.HostAlias',
-  description: "A line of the pod's hosts file.",
+  description: "An entry in the pod's /etc/hosts file.",
   fields: {
-    ip: required(text(1, 'The address.', { format: ipAddress })),
-    hostnames: texts(2, 'Names of the address.', { ...atomicList, each: { format: dnsSubdomain } }),
+    ip: required(text(1, 'The IP address.', { format: ipAddress })),
+    hostnames: texts(2, 'The host names for the address.', { ...atomicList, each: { format: dnsSubdomain } }),
   },
 });

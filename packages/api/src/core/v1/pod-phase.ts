@@ -1,4 +1,4 @@
-/** Whether a pod in this phase has ended: its containers are over, none will start again, and the phase stays. */
+/** Whether the phase is terminal: the containers have stopped and will not restart, and the phase cannot change. */
 export function isFinalPhase(phase: string | undefined): boolean {
   return phase === 'Succeeded' || phase === 'Failed';
 }

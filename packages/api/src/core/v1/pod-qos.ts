@@ -8,14 +8,11 @@ type Sized = Pick<Container, 'resources'>;
 
 const resources = ['cpu', 'memory'] as const;
 
-/**
- * How firmly the resources of a pod are promised: all limited to what they request, some requested, none. Follows from the spec
- * of a defaulted pod and never changes.
- */
+/** Computes the quality of service class from the spec of a defaulted pod. The class of a pod never changes. */
 export function qosClass(spec: Partial<Pick<PodSpec, 'containers' | 'initContainers' | 'resources'>>): QosClass {
-  // A pod without containers is refused, but only after it was prepared.
+  // A pod without containers is rejected, but validation runs after this function.
   const single = [...(spec.containers ?? []), ...(spec.initContainers ?? [])];
-  // What the pod says of itself as a whole counts alone.
+  // Pod-level resources take precedence over those of the containers.
   const containers = saysSomething(spec) ? [spec] : single;
   if (containers.every(asksForNothing)) return 'BestEffort';
   return containers.every(isGuaranteed) ? 'Guaranteed' : 'Burstable';

@@ -8,7 +8,7 @@ import type { Volume } from './volume.ts';
 import type { ClusterTrustBundleProjection } from './volume-certificates.ts';
 import type { VolumeProjection } from './volume-projected.ts';
 
-/** Kinds that an agent is given because a pod of its node refers to them, by itself or by way of a claim. */
+/** Kinds that an agent receives because a pod on its node refers to them, directly or through a claim. */
 export type ConfigKind =
   | 'ClusterTrustBundle'
   | 'ConfigMap'
@@ -24,7 +24,7 @@ export type ConfigKind =
 
 export interface ConfigReference {
   readonly kind: ConfigKind;
-  /** Empty for kinds without. */
+  /** Empty for cluster-scoped kinds. */
   readonly namespace: string;
   readonly name: string;
 }
@@ -35,9 +35,9 @@ export function configKey(reference: ConfigReference): string {
 }
 
 /**
- * Everything that a pod refers to by name, each once. This is also the limit of what its node may see: an agent gets no other object of these
- * kinds, but for the volumes of these claims, the trust bundles that its volumes select, and its own requests for certificates. Without `withOptional`, what the pod
- * starts without is left out.
+ * Lists the objects that a pod refers to by name, without duplicates. This also limits what its node may read: an agent
+ * gets no other objects of these kinds, except the volumes of these claims, the trust bundles that its volumes select,
+ * and its own certificate requests. If `withOptional` is false, optional references are omitted.
  */
 export function podReferences(
   pod: Pod,
@@ -62,12 +62,12 @@ export function podReferences(
   for (const { name } of bundleProjections(pod)) if (name !== undefined) addHere(found, 'ClusterTrustBundle', name);
   for (const { csi } of spec.volumes ?? []) if (csi !== undefined) addHere(found, 'CSIDriver', csi.driver);
   if ((spec.runtimeClassName ?? '') !== '') addHere(found, 'RuntimeClass', spec.runtimeClassName ?? '');
-  // The agent tells the images of this namespace from those of an earlier one by its uid.
+  // The agent uses the UID to distinguish this namespace's images from those of an earlier one with the same name.
   if (usesNamespaceImages(pod)) addHere(found, 'Namespace', namespace);
   return [...found.values()];
 }
 
-/** As the image of a container or volume, or in an annotation that seeds a volume or hands one over. */
+/** Whether a namespace image is used by a container, a volume, or a volume seed or handover annotation. */
 function usesNamespaceImages(pod: Pod): boolean {
   const images = [
     ...containersOf(pod).map(({ image }) => image),
@@ -92,7 +92,7 @@ function projectionsOf({ volumes = [] }: PodSpec): readonly VolumeProjection[] {
   return volumes.flatMap(({ projected }) => projected?.sources ?? []);
 }
 
-/** Whether the pod's files may change with this object, which it names or may have selected. */
+/** Whether a change to this object can affect the pod's files, because the pod names it or may select it. */
 export function mayConcern(pod: Pod, reference: ConfigReference): boolean {
   const { kind, name, namespace } = reference;
   if (namespace !== '' && pod.metadata.namespace !== namespace) return false;
@@ -102,7 +102,7 @@ export function mayConcern(pod: Pod, reference: ConfigReference): boolean {
   return podReferences(pod).some((known) => known.kind === kind && known.name === name);
 }
 
-/** What has no namespace. */
+/** Adds a reference to a cluster-scoped object. */
 function addHere(found: Map<string, ConfigReference>, kind: ConfigKind, name: string): void {
   const reference: ConfigReference = { kind, namespace: '', name };
   found.set(configKey(reference), reference);

@@ -10,7 +10,7 @@ import { podSizes, withSizes } from './pod-sizes.ts';
 const fixed = 'only cpu and memory resources are mutable';
 const sizes: ReadonlySet<string> = new Set(['cpu', 'memory']);
 
-/** `pods/resize`: CPU and memory of a pod that runs. Whatever else is sent is passed over. */
+/** `pods/resize`: changes the CPU and memory of a running pod. All other changes in the request are ignored. */
 export const podResize: SpecPart<Pod> = {
   merged: (old, sent) => ({ ...old, spec: withSizes(old.spec, podSizes(sent.spec)) }),
   checkUpdate({ spec, status }, old, faults) {
@@ -27,13 +27,13 @@ export const podResize: SpecPart<Pod> = {
         );
       });
     if (old.spec.resources === undefined && spec.resources !== undefined)
-      faults.forbidden('spec.resources', 'cannot be added to a pod that was made without');
+      faults.forbidden('spec.resources', 'cannot be added to a pod that was created without pod-level resources');
     else if (!deepEqual(spec.resources, old.spec.resources))
       faults.within('spec', () => checkSize(spec.resources, old.spec.resources, faults));
   },
 };
 
-/** An agent that knows how says which generation it has seen. */
+/** An agent that supports in-place resize reports `status.observedGeneration`. */
 function canResize({ status }: Pod): boolean {
   const runs = status?.containerStatuses?.some(({ state }) => state?.running !== undefined) === true;
   return !runs || status?.observedGeneration !== undefined;
@@ -41,7 +41,7 @@ function canResize({ status }: Pod): boolean {
 
 function checkContainer(now: Container, before: Container, field: string, faults: FaultList): void {
   if (field === 'initContainers' && now.restartPolicy !== 'Always')
-    faults.forbidden('resources', 'resources of init containers that do not keep running are immutable');
+    faults.forbidden('resources', 'resources of non-sidecar init containers are immutable');
   else checkSize(now.resources, before.resources, faults);
 }
 

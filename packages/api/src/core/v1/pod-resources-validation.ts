@@ -4,12 +4,12 @@ import type { Draft } from '../../schema/message.ts';
 import { podAmounts, printed } from './pod-amounts.ts';
 import type { PodSpec } from './pod-spec.ts';
 
-/** What a pod can ask for as a whole. */
+/** The resources that can be set at pod level. */
 const supported = ['cpu', 'memory'];
 
 /**
- * Requests of the pod as a whole that are not said follow from its containers, where they ask for something, and otherwise from its limits. What it says
- * nothing of stays open.
+ * A missing pod-level request defaults to the sum of the container requests or, if there are none, to the pod-level
+ * limit. Otherwise it stays unset.
  */
 export function fillPodResources(spec: Draft<PodSpec>): void {
   const { resources } = spec;
@@ -21,7 +21,7 @@ export function fillPodResources(spec: Draft<PodSpec>): void {
   if (known.length > 0) resources.requests = Object.fromEntries(known);
 }
 
-/** Containers share what the pod has as a whole: together they may not ask for more, and none may use more. */
+/** Containers share the pod-level resources: their total requests and each of their limits must fit within them. */
 export function checkPodResources(spec: PodSpec, faults: FaultList): void {
   const { resources, containers = [] } = spec;
   if (resources === undefined) return;

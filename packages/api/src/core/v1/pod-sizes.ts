@@ -7,11 +7,11 @@ import { type Amounts, largest, parsed, printed } from './pod-amounts.ts';
 import type { PodSpec } from './pod-spec.ts';
 import type { PodStatus } from './pod-status.ts';
 
-/** How large a pod is: what can change while it runs. */
+/** The resource requirements of a pod, which can be resized in place. */
 export interface PodSizes {
-  /** Of the pod as a whole, where it says so. */
+  /** The pod-level resources, if set. */
   readonly whole: ResourceRequirements | undefined;
-  /** By name of the container, init containers too. */
+  /** By container name, including init containers. */
   readonly containers: Readonly<Record<string, ResourceRequirements>>;
 }
 
@@ -24,7 +24,7 @@ export function sameSizes(one: PodSizes, other: PodSizes): boolean {
   return deepEqual(one, other);
 }
 
-/** The specification with other sizes; a container that they do not name keeps its own. */
+/** Returns the spec with new resources. Containers that are not named keep theirs. */
 export function withSizes(spec: PodSpec, { containers, whole }: PodSizes): PodSpec {
   const sized = (container: Container): Container => {
     const resources = containers[container.name];
@@ -38,7 +38,7 @@ export function withSizes(spec: PodSpec, { containers, whole }: PodSizes): PodSp
   };
 }
 
-/** What the pod has of its node, as its status tells; what is not told there yet is as the specification says. */
+/** The resources currently applied to the pod according to its status. Values not reported yet come from the spec. */
 export function sizesInForce({ spec, status = {} }: Pod): PodSizes {
   const { containers, whole } = podSizes(spec);
   const told = Object.entries(containers).map(([name, resources]) => [
@@ -49,8 +49,8 @@ export function sizesInForce({ spec, status = {} }: Pod): PodSizes {
 }
 
 /**
- * The specification with the requests that count on the pod's node: while a change of its size is under way the larger of what it wants and what it
- * still has, and what it has alone when the node can never grant the change.
+ * Returns the spec with the requests to account for on the pod's node. During a resize these are the larger of the
+ * desired and the allocated amounts, or only the allocated amounts if the resize is infeasible.
  */
 export function countedSpec(pod: Pod): PodSpec {
   const { metadata, spec, status } = pod;
@@ -76,7 +76,7 @@ export function countedSpec(pod: Pod): PodSpec {
   });
 }
 
-/** Its node has not seen the newest specification, or has not done all that it asks for. */
+/** Whether the node has not yet observed the latest spec, or has not finished applying it. */
 function isChanging({ metadata, status }: Pod): boolean {
   if (status?.observedGeneration !== metadata.generation) return true;
   return status?.conditions?.some(({ type }) => type === 'PodResizePending' || type === 'PodResizeInProgress') === true;

@@ -8,7 +8,7 @@ import { checkPodResources } from './pod-resources-validation.ts';
 import type { PodSpec } from './pod-spec.ts';
 import { checkOverhead } from './resource-validation.ts';
 
-/** Rules of a pod as a whole, in pods and in templates alike. */
+/** Pod-level validation, shared by pods and templates. */
 export function checkPodSpec(spec: PodSpec, faults: FaultList): void {
   checkContainerNames(spec, faults);
   checkInitContainers(spec.initContainers ?? [], faults);
@@ -50,7 +50,7 @@ function checkContainerNames({ initContainers = [], containers = [] }: PodSpec, 
   }
 }
 
-/** An init container ends before anybody could ask it, unless it is one that keeps running. */
+/** Only sidecars can have probes and hooks: other init containers run to completion. */
 function checkInitContainers(containers: readonly Container[], faults: FaultList): void {
   containers.forEach((container, index) => {
     if (container.restartPolicy === 'Always') return;
@@ -100,7 +100,7 @@ function checkDevices({ volumeDevices = [], volumeMounts = [] }: Container, spec
   });
 }
 
-/** A pause beyond the grace period would be cut off. */
+/** A sleep longer than the grace period would be cut short. */
 function checkPauses(
   { lifecycle }: Container,
   { terminationGracePeriodSeconds: grace = 0 }: PodSpec,
@@ -155,7 +155,7 @@ function checkHostNamespaces(spec: PodSpec, faults: FaultList): void {
   if (spec.hostUsers === false) faults.forbidden('hostUsers', notServed('user namespaces'));
 }
 
-/** In a namespace of the node, a kernel parameter would change the node. */
+/** In a host namespace, a sysctl would affect the whole node. */
 function checkHostSysctls({ securityContext, hostNetwork, hostIPC }: PodSpec, faults: FaultList): void {
   securityContext?.sysctls?.forEach(({ name }, index) => {
     const [isShared, flag] = /^net[./]/.test(name) ? [hostNetwork, 'hostNetwork'] : [hostIPC, 'hostIPC'];

@@ -36,9 +36,9 @@ export interface PodSchedulingGate {
 
 const podSchedulingGate: Message<PodSchedulingGate> = message({
   name: 'core.v1.PodSchedulingGate',
-  description: 'While there is one, the pod is not scheduled.',
+  description: 'A gate that blocks the scheduling of a pod until it is removed.',
   fields: {
-    name: required(text(1, 'Names the gate.', { format: qualifiedName })),
+    name: required(text(1, 'The name of the gate.', { format: qualifiedName })),
   },
 });
 
@@ -50,7 +50,7 @@ const podOS: Message<PodOS> = message({
   name: 'core.v1.PodOS',
   description: 'The operating system of a pod.',
   fields: {
-    name: required(text(1, 'Its name.', { values: ['linux', 'windows'] })),
+    name: required(text(1, 'The name of the operating system.', { values: ['linux', 'windows'] })),
   },
 });
 
@@ -62,11 +62,11 @@ export interface PodResourceClaim {
 
 const podResourceClaim: Message<PodResourceClaim> = message({
   name: 'core.v1.PodResourceClaim',
-  description: 'A claim on devices.',
+  description: 'A reference to a ResourceClaim for devices.',
   fields: {
-    name: required(text(1, 'Names the claim within the pod.', { format: dnsLabel })),
-    resourceClaimName: text(3, 'An existing claim.', { keepZero: true }),
-    resourceClaimTemplateName: text(4, 'A template from which a claim is made.', { keepZero: true }),
+    name: required(text(1, 'The name of the claim within the pod.', { format: dnsLabel })),
+    resourceClaimName: text(3, 'The name of an existing ResourceClaim.', { keepZero: true }),
+    resourceClaimTemplateName: text(4, 'The name of the ResourceClaimTemplate from which a claim is created.', { keepZero: true }),
   },
 });
 
@@ -115,103 +115,103 @@ export interface PodSpec {
 
 export const podSpec: Message<PodSpec> = message({
   name: 'core.v1.PodSpec',
-  description: 'What a pod is to be.',
+  description: 'The desired state of a pod.',
   fields: {
-    volumes: list(1, 'Directories that containers can mount.', volume, {
+    volumes: list(1, 'The volumes that containers can mount.', volume, {
       ...mergedBy('name'),
       patchStrategy: 'merge,retainKeys',
       unique: 'name',
     }),
-    containers: required(list(2, 'Containers that run side by side; at least one.', container, mergedBy('name'))),
-    restartPolicy: text(3, 'Whether containers that ended are started again.', {
+    containers: required(list(2, 'The containers of the pod. At least one is required.', container, mergedBy('name'))),
+    restartPolicy: text(3, 'Whether containers are restarted after they exit.', {
       default: 'Always',
       values: ['Always', 'OnFailure', 'Never'],
     }),
-    terminationGracePeriodSeconds: int64(4, 'Time between the stop signal and the kill signal.', {
+    terminationGracePeriodSeconds: int64(4, 'Seconds between the stop signal and SIGKILL.', {
       keepZero: true,
       default: 30,
     }),
-    activeDeadlineSeconds: int64(5, 'Time after which a pod that still runs is ended as failed.', {
+    activeDeadlineSeconds: int64(5, 'Seconds after its start at which a pod that is still running is stopped and fails.', {
       keepZero: true,
       min: 1,
       max: 2147483647,
     }),
-    dnsPolicy: text(6, 'How names are resolved.', {
+    dnsPolicy: text(6, 'The DNS policy of the pod.', {
       default: 'ClusterFirst',
       values: ['ClusterFirstWithHostNet', 'ClusterFirst', 'Default', 'None'],
     }),
     nodeSelector: textMap(7, 'Labels that the node must have.', { atomic: true }),
-    serviceAccountName: text(8, 'The identity of the pod within the cluster.', { format: dnsSubdomain }),
-    serviceAccount: text(9, 'Old name of serviceAccountName.'),
-    nodeName: text(10, 'The node the pod runs on; set by the scheduler, or by hand to go past it.', {
+    serviceAccountName: text(8, 'The ServiceAccount that the pod runs as.', { format: dnsSubdomain }),
+    serviceAccount: text(9, 'Deprecated alias of serviceAccountName.'),
+    nodeName: text(10, 'The node that runs the pod. Set by the scheduler, or manually to bypass it.', {
       format: dnsSubdomain,
     }),
-    hostNetwork: flag(11, "Whether the pod shares the node's network."),
-    hostPID: flag(12, "Whether the pod sees the node's processes."),
-    hostIPC: flag(13, "Whether the pod shares the node's shared memory and queues."),
-    securityContext: nested(14, 'Rights of all containers.', podSecurityContext, { default: {} }),
-    imagePullSecrets: list(15, 'Secrets for the registries of the images.', localObjectReference, mergedBy('name')),
-    hostname: text(16, 'Host name of the pod; otherwise its name.', { format: dnsLabel }),
+    hostNetwork: flag(11, "Whether the pod uses the node's network namespace."),
+    hostPID: flag(12, "Whether the pod uses the node's PID namespace."),
+    hostIPC: flag(13, "Whether the pod uses the node's IPC namespace."),
+    securityContext: nested(14, 'Security settings for all containers.', podSecurityContext, { default: {} }),
+    imagePullSecrets: list(15, 'Secrets with credentials for pulling images.', localObjectReference, mergedBy('name')),
+    hostname: text(16, 'The host name of the pod. Defaults to its name.', { format: dnsLabel }),
     subdomain: text(
       17,
       'With a headless service of this name, the pod gets the DNS name hostname.subdomain.namespace.svc.DOMAIN.',
       { format: dnsLabel },
     ),
-    affinity: nested(18, 'Where the pod may or should run.', affinity),
-    schedulerName: text(19, 'Who places the pod.', { default: 'default-scheduler' }),
+    affinity: nested(18, 'Node affinity, pod affinity and pod anti-affinity rules.', affinity),
+    schedulerName: text(19, 'The scheduler that schedules the pod.', { default: 'default-scheduler' }),
     initContainers: list(
       20,
-      'Containers that run to their end one after the other before the others start.',
+      'Containers that run to completion, in order, before the other containers start.',
       container,
       mergedBy('name'),
     ),
     automountServiceAccountToken: flag(21, 'Whether a token of the service account is mounted.', { keepZero: true }),
-    tolerations: list(22, 'Taints that do not keep the pod away.', toleration, atomicList),
-    hostAliases: list(23, "Lines of the pod's hosts file.", hostAlias, mergedBy('ip')),
-    priorityClassName: text(24, 'Class that gives the priority.', { format: dnsSubdomain }),
-    priority: int32(25, 'Higher goes first, and may displace lower. Set by the server.', { keepZero: true }),
-    dnsConfig: nested(26, 'Resolver settings besides dnsPolicy.', podDNSConfig),
-    shareProcessNamespace: flag(27, "Whether containers see each other's processes.", { keepZero: true }),
+    tolerations: list(22, 'The node taints that the pod tolerates.', toleration, atomicList),
+    hostAliases: list(23, "Additional entries for the pod's /etc/hosts.", hostAlias, mergedBy('ip')),
+    priorityClassName: text(24, 'The PriorityClass of the pod.', { format: dnsSubdomain }),
+    priority: int32(25, 'Pods with a higher priority are scheduled first and can preempt others. Set by the server.', { keepZero: true }),
+    dnsConfig: nested(26, 'DNS settings in addition to those from dnsPolicy.', podDNSConfig),
+    shareProcessNamespace: flag(27, 'Whether the containers share one PID namespace.', { keepZero: true }),
     readinessGates: list(
       28,
-      'Conditions that must be true besides those of the containers.',
+      'Additional conditions that must be true for the pod to be ready.',
       podReadinessGate,
       atomicList,
     ),
-    runtimeClassName: text(29, "The RuntimeClass that says how the node's engine runs the containers.", {
+    runtimeClassName: text(29, 'The RuntimeClass that selects the container runtime.', {
       keepZero: true,
       format: dnsSubdomain,
     }),
     enableServiceLinks: flag(30, 'Whether containers get environment variables that describe services.', {
       keepZero: true,
     }),
-    preemptionPolicy: text(31, 'Whether the pod may displace others.', {
+    preemptionPolicy: text(31, 'Whether the pod can preempt pods with a lower priority.', {
       keepZero: true,
       values: ['Never', 'PreemptLowerPriority'],
     }),
-    overhead: quantityMap(32, 'Resources that the pod takes besides its containers; set from its RuntimeClass.'),
-    topologySpreadConstraints: list(33, 'How pods are spread over places.', topologySpreadConstraint, {
+    overhead: quantityMap(32, 'Resources that the pod uses in addition to its containers. Set from its RuntimeClass.'),
+    topologySpreadConstraints: list(33, 'How pods are spread across topology domains.', topologySpreadConstraint, {
       listType: 'map',
       mapKeys: ['topologyKey', 'whenUnsatisfiable'],
       patchStrategy: 'merge',
       mergeKey: 'topologyKey',
     }),
     ephemeralContainers: list(34, 'Containers added for debugging.', ephemeralContainer, mergedBy('name')),
-    setHostnameAsFQDN: flag(35, 'Whether the host name is the full DNS name.', {
+    setHostnameAsFQDN: flag(35, 'Whether the host name is the fully qualified domain name.', {
       keepZero: true,
     }),
     os: nested(36, 'The operating system that the pod needs.', podOS),
-    hostUsers: flag(37, 'False gives the pod user ids of its own.', { keepZero: true }),
-    schedulingGates: list(38, 'While there is one, the pod is not scheduled.', podSchedulingGate, {
+    hostUsers: flag(37, 'If false, the pod runs in its own user namespace.', { keepZero: true }),
+    schedulingGates: list(38, 'The pod is not scheduled until all gates are removed.', podSchedulingGate, {
       ...mergedBy('name'),
       unique: 'name',
     }),
-    resourceClaims: list(39, 'Claims on devices.', podResourceClaim, {
+    resourceClaims: list(39, 'The ResourceClaims that the pod needs.', podResourceClaim, {
       ...mergedBy('name'),
       patchStrategy: 'merge,retainKeys',
       refused: notServed('resource claims'),
     }),
-    resources: nested(40, 'What the pod as a whole needs and may use: its containers share it.', resourceRequirements),
+    resources: nested(40, 'Pod-level requests and limits, shared by all containers.', resourceRequirements),
   },
   fill: fillPodSpec,
   check: checkPodSpec,

@@ -20,18 +20,18 @@ export interface PodCondition {
 
 const podCondition: Message<PodCondition> = message({
   name: 'core.v1.PodCondition',
-  description: 'One observation about a pod.',
+  description: 'A condition of a pod.',
   fields: {
     type: required(
-      text(1, 'What is observed: PodScheduled, Initialized, ContainersReady, Ready, or another.', {
+      text(1, 'The type of the condition, e.g. PodScheduled, Initialized, ContainersReady or Ready.', {
         format: qualifiedName,
       }),
     ),
-    status: filled(text(2, 'Whether it is so: True, False or Unknown.')),
-    lastProbeTime: time(3, 'When it was last looked at.'),
-    lastTransitionTime: time(4, 'When status last changed.'),
-    reason: text(5, 'Why, as one word.'),
-    message: text(6, 'Why, in a sentence.'),
+    status: filled(text(2, 'The status of the condition: True, False or Unknown.')),
+    lastProbeTime: time(3, 'The time at which the condition was last checked.'),
+    lastTransitionTime: time(4, 'The time at which the status last changed.'),
+    reason: text(5, 'A machine-readable reason in CamelCase.'),
+    message: text(6, 'A human-readable explanation.'),
     observedGeneration: int64(7, 'Generation of the pod that was observed.'),
   },
 });
@@ -44,7 +44,7 @@ const podIP: Message<PodIP> = message({
   name: 'core.v1.PodIP',
   description: 'An address of a pod.',
   fields: {
-    ip: required(text(1, 'The address.', { format: ipAddress })),
+    ip: required(text(1, 'The IP address.', { format: ipAddress })),
   },
 });
 
@@ -56,7 +56,7 @@ const hostIP: Message<HostIP> = message({
   name: 'core.v1.HostIP',
   description: 'An address of a node.',
   fields: {
-    ip: required(text(1, 'The address.', { format: ipAddress })),
+    ip: required(text(1, 'The IP address.', { format: ipAddress })),
   },
 });
 
@@ -67,10 +67,10 @@ export interface PodResourceClaimStatus {
 
 const podResourceClaimStatus: Message<PodResourceClaimStatus> = message({
   name: 'core.v1.PodResourceClaimStatus',
-  description: 'Which claim was made for a pod.',
+  description: 'The ResourceClaim that was created for a pod.',
   fields: {
     name: filled(text(1, 'Name of the entry of resourceClaims.')),
-    resourceClaimName: text(2, 'The claim.', { keepZero: true }),
+    resourceClaimName: text(2, 'The name of the created ResourceClaim.', { keepZero: true }),
   },
 });
 
@@ -98,35 +98,35 @@ export interface PodStatus {
 
 export const podStatus: Message<PodStatus> = message({
   name: 'core.v1.PodStatus',
-  description: 'What became of a pod.',
+  description: 'The observed state of a pod.',
   fields: {
     phase: text(
       1,
-      'Pending until all containers were started once, Running, then Succeeded or Failed; Unknown when nobody can say.',
+      'Pending until all containers have started, then Running, then Succeeded or Failed. Unknown if the state is unavailable.',
     ),
-    conditions: list(2, 'Observations about the pod.', podCondition, mergedBy('type')),
-    message: text(3, 'Why it is so, in a sentence.'),
-    reason: text(4, 'Why it is so, as one word, e.g. Evicted or NodeLost.'),
-    hostIP: text(5, 'Address of the node.', { format: addressText }),
-    podIP: text(6, 'Address of the pod.', { format: addressText }),
-    startTime: time(7, 'When its node took it over.'),
-    containerStatuses: list(8, 'What became of its containers.', containerStatus, atomicList),
-    qosClass: text(9, 'Guaranteed, Burstable or BestEffort, by its requests and limits.', {
+    conditions: list(2, 'The current conditions of the pod.', podCondition, mergedBy('type')),
+    message: text(3, 'A human-readable explanation of the phase.'),
+    reason: text(4, 'A machine-readable reason for the phase, e.g. Evicted or NodeLost.'),
+    hostIP: text(5, 'The IP address of the node.', { format: addressText }),
+    podIP: text(6, 'The IP address of the pod.', { format: addressText }),
+    startTime: time(7, 'The time at which the node accepted the pod.'),
+    containerStatuses: list(8, 'The status of each container.', containerStatus, atomicList),
+    qosClass: text(9, 'The quality of service class, derived from the requests and limits.', {
       values: ['BestEffort', 'Burstable', 'Guaranteed'],
     }),
-    initContainerStatuses: list(10, 'What became of its init containers.', containerStatus, atomicList),
-    nominatedNodeName: text(11, 'Node on which pods are being displaced for it.', { format: dnsSubdomain }),
+    initContainerStatuses: list(10, 'The status of each init container.', containerStatus, atomicList),
+    nominatedNodeName: text(11, 'The node on which pods are being preempted for this pod.', { format: dnsSubdomain }),
     podIPs: list(12, 'All addresses of the pod.', podIP, mergedBy('ip')),
-    ephemeralContainerStatuses: list(13, 'What became of its debugging containers.', containerStatus, atomicList),
-    resize: text(14, 'Progress of a change of resources in place.'),
-    resourceClaimStatuses: list(15, 'Claims made for it.', podResourceClaimStatus, {
+    ephemeralContainerStatuses: list(13, 'The status of each ephemeral container.', containerStatus, atomicList),
+    resize: text(14, 'The state of an in-place resize.'),
+    resourceClaimStatuses: list(15, 'The ResourceClaims created for the pod.', podResourceClaimStatus, {
       ...mergedBy('name'),
       patchStrategy: 'merge,retainKeys',
     }),
     hostIPs: list(16, 'All addresses of the node.', hostIP, { ...atomicList, patchStrategy: 'merge', mergeKey: 'ip' }),
-    observedGeneration: int64(17, 'Generation of the pod that its node has seen.'),
-    allocatedResources: quantityMap(19, 'What is set aside for the pod as a whole.'),
-    resources: nested(20, 'Resources in force for the pod as a whole.', resourceRequirements),
+    observedGeneration: int64(17, 'The generation of the pod that its node has observed.'),
+    allocatedResources: quantityMap(19, 'The pod-level resources that the node has allocated.'),
+    resources: nested(20, 'The pod-level requests and limits currently applied.', resourceRequirements),
   },
   fill: fillPodStatus,
 });

@@ -3,11 +3,11 @@ import type { ContainerStatus } from './container-status.ts';
 import type { Pod } from './pod.ts';
 import { isFinalPhase } from './pod-phase.ts';
 
-/** A pod in the few words of `kubectl get pods`. */
+/** The summary of a pod that `kubectl get pods` prints. */
 export interface PodSummary {
   readonly status: string;
   readonly ready: number;
-  /** Containers that run beside each other: init containers count when they keep running (sidecars). */
+  /** The number of regular containers and sidecars. */
   readonly total: number;
   readonly restarts: number;
   /** When the last restart began, as RFC 3339. */
@@ -20,7 +20,7 @@ export function podSummary(pod: Pod): PodSummary {
   const runningSidecars = initContainerStatuses.filter(({ name }) => sidecars.has(name));
   const initialization = initializationOf(pod, sidecars);
   const isInitialized = initialization === undefined || hasCondition(pod, 'Initialized');
-  // Once the containers run, restarts of the init containers before them are old news.
+  // Once the pod is initialized, restarts of completed init containers no longer count.
   const counted = isInitialized ? [...runningSidecars, ...containerStatuses] : initContainerStatuses;
   const beside = isInitialized ? counted : runningSidecars;
   return {
@@ -41,10 +41,10 @@ function isSidecar({ restartPolicy }: { readonly restartPolicy?: string }): bool
   return restartPolicy === 'Always';
 }
 
-/** What is said of a pod whatever its containers do. */
+/** A status that takes precedence over the container states. */
 function overriding({ metadata, status }: Pod): string | undefined {
   const isOver = isFinalPhase(status?.phase);
-  // Nobody can say what the containers of a lost node do.
+  // The container states on a lost node are unknown.
   if (status?.reason === 'NodeLost' && !isOver) return 'Unknown';
   return metadata.deletionTimestamp !== undefined && !isOver ? 'Terminating' : undefined;
 }
@@ -54,7 +54,7 @@ function phaseText({ status }: Pod): string {
   return gated === true ? 'SchedulingGated' : (status?.reason ?? status?.phase ?? '');
 }
 
-/** How far the init containers are; undefined once all are through (or there are none). */
+/** The progress of the init containers; undefined once all have finished, or if there are none. */
 function initializationOf({ spec, status }: Pod, sidecars: ReadonlySet<string>): string | undefined {
   const containers = status?.initContainerStatuses ?? [];
   const at = containers.findIndex(
@@ -70,7 +70,7 @@ function initializationOf({ spec, status }: Pod, sidecars: ReadonlySet<string>):
 
 function runningText(pod: Pod, initialization: string | undefined): string {
   const containers = pod.status?.containerStatuses ?? [];
-  // The first container has the last word.
+  // The first container that has a reason determines the status.
   const speaking = containers.map(containerText).find((text) => text !== undefined);
   const text = speaking ?? initialization ?? phaseText(pod);
   if (text !== 'Completed' || !containers.some(isReady)) return text;

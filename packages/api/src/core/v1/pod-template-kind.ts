@@ -12,10 +12,10 @@ export interface PodTemplate extends ApiObject {
 
 const podTemplateMessage: Message<PodTemplate> = message({
   name: 'core.v1.PodTemplate',
-  description: 'What pods can be made from, on its own.',
+  description: 'A pod template that is stored as its own object.',
   fields: {
     ...apiObjectFields,
-    template: nested(2, 'What they are to be.', podTemplateSpec, { default: {} }),
+    template: nested(2, 'The template for creating pods.', podTemplateSpec, { default: {} }),
   },
 });
 

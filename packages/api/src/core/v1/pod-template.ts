@@ -11,10 +11,10 @@ export interface PodTemplateSpec {
 
 export const podTemplateSpec: Message<PodTemplateSpec> = message({
   name: 'core.v1.PodTemplateSpec',
-  description: 'What pods are made from.',
+  description: 'A template for creating pods.',
   fields: {
     metadata: nested(1, 'Labels and annotations of the pods.', objectMeta, { default: {} }),
-    spec: nested(2, 'What the pods are to be.', podSpec, { default: { containers: [] } }),
+    spec: nested(2, 'The spec of the pods.', podSpec, { default: { containers: [] } }),
   },
   check({ spec }, faults) {
     if (spec?.ephemeralContainers !== undefined)

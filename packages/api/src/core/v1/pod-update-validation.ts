@@ -10,7 +10,7 @@ const rule =
   '`spec.activeDeadlineSeconds`,`spec.tolerations` (only additions to existing tolerations),' +
   '`spec.terminationGracePeriodSeconds` (allow it to be set to 1 if it was previously negative)';
 
-/** A pod is what it is: few things may change once it exists. Binding and status have sub-resources of their own. */
+/** Most of a pod's spec is immutable. Binding and status changes use their own subresources. */
 export function checkPodUpdate({ spec }: Pod, { spec: old }: Pod, faults: FaultList): void {
   const resized = (['containers', 'initContainers'] as const).find(
     (field) => spec[field]?.length !== old[field]?.length,
@@ -52,7 +52,7 @@ function fixedPart(spec: PodSpec, field: string, { isGated }: { readonly isGated
   }
 }
 
-/** Whoever holds a pod back with a gate may allow it fewer nodes, but no further ones. */
+/** While a pod has scheduling gates, its set of eligible nodes can be narrowed but not widened. */
 function checkNarrowedPlacement(spec: PodSpec, old: PodSpec, faults: FaultList): void {
   if (Object.entries(old.nodeSelector ?? {}).some(([key, value]) => spec.nodeSelector?.[key] !== value))
     faults.invalid('spec.nodeSelector', spec.nodeSelector, 'only additions to spec.nodeSelector are allowed');

@@ -4,7 +4,7 @@ import { checkDnsSubdomain } from '../../text/name-format.ts';
 import type { Pod } from './pod.ts';
 import type { Volume } from './volume.ts';
 
-/** Rules for a pod that do not hold for a template, which may have placeholders and has no name. */
+/** Validation for pods but not for templates, which can contain placeholders and have no name. */
 export function checkPod(pod: Pod, faults: FaultList): void {
   for (const field of ['initContainers', 'containers'] as const)
     pod.spec[field]?.forEach(({ image = '' }, index) => {
@@ -30,7 +30,7 @@ export function checkPod(pod: Pod, faults: FaultList): void {
 }
 
 export function checkNewPod({ spec }: Pod, faults: FaultList): void {
-  // Debugging containers are added to pods that run already.
+  // Ephemeral containers can only be added to existing pods.
   if (spec.ephemeralContainers !== undefined) faults.forbidden('spec.ephemeralContainers', 'cannot be set on create');
   if (spec.nodeName !== undefined && spec.schedulingGates !== undefined)
     faults.forbidden('spec.nodeName', 'cannot be set until all schedulingGates have been cleared');

@@ -10,9 +10,9 @@ import type { PodAffinityTerm } from './pod-affinity.ts';
 import type { PodSpec } from './pod-spec.ts';
 import { isFractional } from './resource-validation.ts';
 
-/** What Kubernetes warns of in pods and their templates, in its words: tools look for them. */
+// Warnings for pods and templates. They use Kubernetes' wording because tools match on it.
 
-/** Labels of nodes that have a newer name. */
+/** Deprecated node labels. */
 const oldNodeLabels: Readonly<Record<string, string>> = {
   'beta.kubernetes.io/arch': 'deprecated since v1.14; use "kubernetes.io/arch" instead',
   'beta.kubernetes.io/os': 'deprecated since v1.14; use "kubernetes.io/os" instead',
@@ -21,7 +21,7 @@ const oldNodeLabels: Readonly<Record<string, string>> = {
   'failure-domain.beta.kubernetes.io/zone': 'deprecated since v1.17; use "topology.kubernetes.io/zone" instead',
 };
 
-/** What to say of a label of nodes that is no longer used. */
+/** Returns the warning for a deprecated node label. */
 function adviceOn(label: string): string | undefined {
   if (label === 'node-role.kubernetes.io/master') return 'use "node-role.kubernetes.io/control-plane" instead';
   return Object.hasOwn(oldNodeLabels, label) ? oldNodeLabels[label] : undefined;
@@ -90,7 +90,7 @@ export function warnOfPodNames({ metadata: { name = '' } }: ApiObject, warnings:
     );
 }
 
-/** More warnings of one kind help nobody, and comparing all pairs of ports would take long. */
+/** More port warnings would not help, and comparing all pairs of ports would be slow. */
 const portsComparedMax = 200;
 
 /** The containers of a pod share one network. */
@@ -161,7 +161,7 @@ export function warnOfResources({ limits = {}, requests = {} }: ResourceRequirem
     }
 }
 
-/** What stood before already, with its place. */
+/** Returns the values that repeat an earlier value, with their indexes. */
 function repeated(values: readonly string[]): readonly (readonly [index: number, value: string])[] {
   return [...values.entries()].filter(([index, value]) => values.indexOf(value) < index);
 }

@@ -25,11 +25,11 @@ export interface Pod extends ApiObject {
 
 const podMessage: Message<Pod> = message({
   name: 'core.v1.Pod',
-  description: 'Containers that live and die together on one node and share its network address.',
+  description: 'A group of containers that run together on one node and share an IP address.',
   fields: {
     ...apiObjectFields,
-    spec: filled(nested(2, 'What the pod is to be.', podSpec)),
-    status: nested(3, 'What became of it; written by its node.', podStatus),
+    spec: filled(nested(2, 'The desired state of the pod.', podSpec)),
+    status: nested(3, 'The observed state of the pod, reported by its node.', podStatus),
   },
   check: checkPod,
   warn: warnOfPodAnnotations,
@@ -123,7 +123,7 @@ export const pod: Kind<Pod> = kind({
 
 const defaultGraceSeconds = 30;
 
-/** A pod that no agent runs, or that has ended, needs nobody's farewell. */
+/** A pod that is unscheduled or in a terminal phase needs no grace period. */
 function graceSeconds({ metadata, spec, status }: Pod, asked: Int64 | undefined): Int64 {
   if ((spec.nodeName ?? '') === '' || isFinalPhase(status?.phase)) return 0;
   const seconds =

@@ -5,7 +5,7 @@ import { checkNonNegative, isExtended, isFractional } from './resource-validatio
 
 const computed = ['cpu', 'ephemeral-storage', 'memory'].flatMap((name) => [name, `limits.${name}`, `requests.${name}`]);
 
-/** What a quota can limit under a name without a domain, huge pages apart. */
+/** The quota resource names without a domain prefix, excluding huge pages. */
 const standardNames: ReadonlySet<string> = new Set([
   ...computed,
   'configmaps',
@@ -21,9 +21,9 @@ const standardNames: ReadonlySet<string> = new Set([
 ]);
 
 interface ScopeFacts {
-  /** Which of the standard names it goes with. */
+  /** The standard resource names that the scope supports. */
   readonly names: readonly string[];
-  /** Whether it asks for the name of a class; the others hold or do not. */
+  /** Whether the scope matches on a class name. The other scopes are boolean. */
   readonly hasValues?: true;
   readonly opposite?: string;
 }
@@ -60,7 +60,7 @@ export function checkQuotaAmounts(
   }
 }
 
-/** Refuses a quota that would not limit what it seems to. */
+/** Rejects a quota that would not limit what it appears to limit. */
 export function checkQuotaSpec(spec: ResourceQuotaSpec, faults: FaultList): void {
   const { hard = {}, scopeSelector: { matchExpressions = [] } = {}, scopes = [] } = spec;
   const names = Object.keys(hard);
@@ -89,7 +89,7 @@ function checkOperator(
   const facts = scopeFacts.get(scopeName);
   if (operator !== 'Exists' && facts !== undefined && facts.hasValues !== true)
     faults.invalid('operator', operator, `must be Exists for the scope ${scopeName}`);
-  else if (compares && values.length === 0) faults.required('values', `at least one for the operator ${operator}`);
+  else if (compares && values.length === 0) faults.required('values', `at least one value is required for the operator ${operator}`);
   else if (operator.includes('Exist') && values.length > 0)
-    faults.forbidden('values', `none for the operator ${operator}`);
+    faults.forbidden('values', `must be empty for the operator ${operator}`);
 }

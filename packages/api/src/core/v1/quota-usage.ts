@@ -14,7 +14,7 @@ import type { Service } from './service.ts';
 const none: Quantity = { nanos: 0n, style: 'decimal' };
 const one = times(1);
 
-/** Kinds whose number has a short name besides `count/...`. */
+/** Resources whose object count has a short quota name besides `count/...`. */
 const countedByName: ReadonlySet<string> = new Set([
   'configmaps',
   'persistentvolumeclaims',
@@ -24,10 +24,10 @@ const countedByName: ReadonlySet<string> = new Set([
   'services',
 ]);
 
-/** Resources of pods that quotas know without the word `requests.` before them. */
+/** Pod resources that quotas also accept without the prefix `requests.`. */
 const plainRequests: ReadonlySet<string> = new Set(['cpu', 'ephemeral-storage', 'memory']);
 
-/** What an object counts for, under the names that quotas have for it. */
+/** Returns the quota usage of an object, by quota resource name. */
 export function quotaUsage(kind: Kind, object: ApiObject): Amounts {
   const usage = new Map([[`count/${kind.resource}`, one]]);
   if (countedByName.has(kind.resource)) usage.set(kind.resource, one);
@@ -37,7 +37,9 @@ export function quotaUsage(kind: Kind, object: ApiObject): Amounts {
   return usage;
 }
 
-/** A pod that has ended needs nothing any more, but is still there. A pod of a lost node leaves its share to its replacement. */
+/**
+ * A terminated pod counts only toward `count/pods`. So does a pod on a lost node, to leave quota for its replacement.
+ */
 function addPod(usage: Map<string, Quantity>, pod: Pod): void {
   const { status } = pod;
   if (isFinalPhase(status?.phase) || status?.reason === 'NodeLost') return;
@@ -69,7 +71,7 @@ function addClaim(usage: Map<string, Quantity>, claim: PersistentVolumeClaim): v
   usage.set(`${prefix}persistentvolumeclaims`, one);
 }
 
-/** Whether the objects of a kind can count under this name at all. */
+/** Whether objects of a kind can count toward this quota resource name. */
 export function isMeasuredIn({ resource }: Kind, name: string): boolean {
   if (name.startsWith('count/')) return name === `count/${resource}`;
   const isOfClaims = name === 'requests.storage' || name.includes('.storageclass.storage.k8s.io/');
@@ -79,7 +81,7 @@ export function isMeasuredIn({ resource }: Kind, name: string): boolean {
   return !isOfClaims && (/^(requests|limits)\.|^hugepages-/.test(name) || name === 'pods' || plainRequests.has(name));
 }
 
-/** Whether an object is among those that a quota is about: one with scopes is about some pods, or some claims. */
+/** Whether an object matches the scopes of a quota. A scoped quota applies only to pods or claims. */
 export function isInScope({ scopeSelector, scopes = [] }: ResourceQuotaSpec, kind: Kind, object: ApiObject): boolean {
   const conditions = [
     ...scopes.map((scopeName) => ({ scopeName, operator: 'Exists' })),
@@ -91,7 +93,7 @@ export function isInScope({ scopeSelector, scopes = [] }: ResourceQuotaSpec, kin
   return kind.resource === 'pods' && conditions.every((condition) => meets(object as Pod, condition));
 }
 
-/** While its class is being changed, a claim counts for the old one and for the new. */
+/** While its attributes class is changing, a claim counts toward both the old and the new class. */
 function claimMeets({ spec, status }: PersistentVolumeClaim, condition: ScopedResourceSelectorRequirement): boolean {
   if (condition.scopeName !== 'VolumeAttributesClass') return false;
   const classes = [

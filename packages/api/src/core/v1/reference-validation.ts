@@ -7,7 +7,7 @@ export function checkReference(field: string, reference: LocalObjectReference, f
   if (reference.name === undefined || reference.name === '') faults.required(`${field}.name`);
 }
 
-/** A source of variables must also have a name that an object can have. */
+/** A source of environment variables must also have a valid object name. */
 export function checkNamedSource(field: string, reference: LocalObjectReference, faults: FaultList): void {
   checkReference(field, reference, faults);
   if (reference.name !== undefined)

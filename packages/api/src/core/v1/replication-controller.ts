@@ -23,13 +23,13 @@ export interface ReplicationControllerCondition {
 
 const replicationControllerCondition: Message<ReplicationControllerCondition> = message({
   name: 'core.v1.ReplicationControllerCondition',
-  description: 'One observation about a ReplicationController.',
+  description: 'A condition of a ReplicationController.',
   fields: {
-    type: filled(text(1, 'What is observed, e.g. ReplicaFailure.')),
-    status: filled(text(2, 'Whether it is so: True, False or Unknown.')),
-    lastTransitionTime: time(3, 'When status last changed.'),
-    reason: text(4, 'Why, as one word.'),
-    message: text(5, 'Why, in a sentence.'),
+    type: filled(text(1, 'The type of the condition, e.g. ReplicaFailure.')),
+    status: filled(text(2, 'The status of the condition: True, False or Unknown.')),
+    lastTransitionTime: time(3, 'The time at which the status last changed.'),
+    reason: text(4, 'A machine-readable reason in CamelCase.'),
+    message: text(5, 'A human-readable explanation.'),
   },
 });
 
@@ -42,12 +42,12 @@ export interface ReplicationControllerSpec {
 
 const replicationControllerSpec: Message<ReplicationControllerSpec> = message({
   name: 'core.v1.ReplicationControllerSpec',
-  description: 'How many pods of what kind there are to be.',
+  description: 'The desired state of a ReplicationController.',
   fields: {
-    replicas: int32(1, 'How many.', { keepZero: true, default: 1, min: 0 }),
-    minReadySeconds: int32(4, 'How long a pod must be ready before it counts as available.', { min: 0 }),
-    selector: textMap(2, 'Labels of the pods that belong to it.', { atomic: true }),
-    template: nested(3, 'What new pods are made from.', podTemplateSpec),
+    replicas: int32(1, 'The desired number of pods.', { keepZero: true, default: 1, min: 0 }),
+    minReadySeconds: int32(4, 'Seconds that a pod must be ready before it counts as available.', { min: 0 }),
+    selector: textMap(2, 'The labels of the managed pods.', { atomic: true }),
+    template: nested(3, 'The template for new pods.', podTemplateSpec),
   },
   check({ selector = {}, template }, faults) {
     const isEmpty = Object.keys(selector).length === 0;
@@ -69,14 +69,14 @@ export interface ReplicationControllerStatus {
 
 const replicationControllerStatus: Message<ReplicationControllerStatus> = message({
   name: 'core.v1.ReplicationControllerStatus',
-  description: 'How many pods there are.',
+  description: 'The observed state of a ReplicationController.',
   fields: {
-    replicas: required(int32(1, 'All of them.', { min: 0 })),
-    fullyLabeledReplicas: int32(2, 'Those with all labels of the template.', { min: 0 }),
-    observedGeneration: int64(3, 'Generation that this status is about.', { min: 0 }),
-    readyReplicas: int32(4, 'Those that are ready.', { min: 0 }),
-    availableReplicas: int32(5, 'Those that have been ready for minReadySeconds.', { min: 0 }),
-    conditions: list(6, 'Observations.', replicationControllerCondition, mergedBy('type')),
+    replicas: required(int32(1, 'The total number of pods, excluding terminating ones.', { min: 0 })),
+    fullyLabeledReplicas: int32(2, 'The number of pods that have all labels of the template.', { min: 0 }),
+    observedGeneration: int64(3, 'The generation that this status describes.', { min: 0 }),
+    readyReplicas: int32(4, 'The number of ready pods.', { min: 0 }),
+    availableReplicas: int32(5, 'The number of pods that have been ready for minReadySeconds.', { min: 0 }),
+    conditions: list(6, 'The current conditions.', replicationControllerCondition, mergedBy('type')),
   },
 });
 
@@ -87,11 +87,11 @@ export interface ReplicationController extends ApiObject {
 
 const replicationControllerMessage: Message<ReplicationController> = message({
   name: 'core.v1.ReplicationController',
-  description: 'Keeps a number of equal pods running; ReplicaSets have taken its place.',
+  description: 'Keeps a given number of identical pods running. Superseded by ReplicaSet.',
   fields: {
     ...apiObjectFields,
-    spec: filled(nested(2, 'How many of what.', replicationControllerSpec)),
-    status: nested(3, 'How many there are.', replicationControllerStatus, { default: { replicas: 0 } }),
+    spec: filled(nested(2, 'The desired replica count and pod template.', replicationControllerSpec)),
+    status: nested(3, 'The observed replica counts.', replicationControllerStatus, { default: { replicas: 0 } }),
   },
 });
 
@@ -121,9 +121,9 @@ export const replicationController: Kind<ReplicationController> = kind({
   warnOfCreate: warnOfPodNames,
   columns: [
     nameColumn,
-    numberColumn('Desired', 'Pods that there are to be.', ({ spec }) => spec.replicas ?? 0),
-    numberColumn('Current', 'Pods that there are.', ({ status }) => status?.replicas ?? 0),
-    numberColumn('Ready', 'Pods that are ready.', ({ status }) => status?.readyReplicas ?? 0),
+    numberColumn('Desired', 'The desired number of pods.', ({ spec }) => spec.replicas ?? 0),
+    numberColumn('Current', 'The current number of pods.', ({ status }) => status?.replicas ?? 0),
+    numberColumn('Ready', 'The number of ready pods.', ({ status }) => status?.readyReplicas ?? 0),
     ageColumn,
     ...templateColumns.map((column) => ({
       ...column,

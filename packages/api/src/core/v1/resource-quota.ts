@@ -16,11 +16,11 @@ export interface ScopedResourceSelectorRequirement {
 
 const scopedResourceSelectorRequirement: Message<ScopedResourceSelectorRequirement> = message({
   name: 'core.v1.ScopedResourceSelectorRequirement',
-  description: 'A condition on the objects that count.',
+  description: 'A requirement on the scope of the objects that count toward a quota.',
   fields: {
-    scopeName: required(text(1, 'What is looked at, e.g. PriorityClass.')),
-    operator: required(text(2, 'How it is compared.', { values: ['DoesNotExist', 'Exists', 'In', 'NotIn'] })),
-    values: texts(3, 'What it is compared with.', atomicList),
+    scopeName: required(text(1, 'The name of the scope, e.g. PriorityClass.')),
+    operator: required(text(2, 'How the scope relates to the values.', { values: ['DoesNotExist', 'Exists', 'In', 'NotIn'] })),
+    values: texts(3, 'The values for In and NotIn.', atomicList),
   },
 });
 
@@ -30,10 +30,10 @@ export interface ScopeSelector {
 
 const scopeSelector: Message<ScopeSelector> = message({
   name: 'core.v1.ScopeSelector',
-  description: 'Conditions on the objects that count; all must hold.',
+  description: 'Selects the objects that count toward a quota. All requirements must be met.',
   atomic: true,
   fields: {
-    matchExpressions: list(1, 'The conditions.', scopedResourceSelectorRequirement, atomicList),
+    matchExpressions: list(1, 'The scope requirements.', scopedResourceSelectorRequirement, atomicList),
   },
 });
 
@@ -45,11 +45,11 @@ export interface ResourceQuotaSpec {
 
 const resourceQuotaSpec: Message<ResourceQuotaSpec> = message({
   name: 'core.v1.ResourceQuotaSpec',
-  description: 'How much a namespace may hold.',
+  description: 'The limits of a ResourceQuota and the objects that they apply to.',
   fields: {
-    hard: quantityMap(1, 'The most of each resource.'),
-    scopes: texts(2, 'Only objects that all of these are true of count.', atomicList),
-    scopeSelector: nested(3, 'Only objects that meet these conditions count.', scopeSelector),
+    hard: quantityMap(1, 'The maximum total amount of each resource.'),
+    scopes: texts(2, 'Only objects that match all of these scopes count.', atomicList),
+    scopeSelector: nested(3, 'Only objects that match this selector count.', scopeSelector),
   },
 });
 
@@ -60,10 +60,10 @@ export interface ResourceQuotaStatus {
 
 const resourceQuotaStatus: Message<ResourceQuotaStatus> = message({
   name: 'core.v1.ResourceQuotaStatus',
-  description: 'How much a namespace holds.',
+  description: 'The enforced limits and the current usage.',
   fields: {
-    hard: quantityMap(1, 'The limits in force.'),
-    used: quantityMap(2, 'What there is.'),
+    hard: quantityMap(1, 'The enforced limits.'),
+    used: quantityMap(2, 'The current usage in the namespace.'),
   },
 });
 
@@ -74,11 +74,11 @@ export interface ResourceQuota extends ApiObject {
 
 const resourceQuotaMessage: Message<ResourceQuota> = message({
   name: 'core.v1.ResourceQuota',
-  description: 'Limits what a namespace may hold altogether.',
+  description: 'Limits the total resource usage and object counts in a namespace.',
   fields: {
     ...apiObjectFields,
-    spec: nested(2, 'The limits.', resourceQuotaSpec, { default: {} }),
-    status: nested(3, 'What there is.', resourceQuotaStatus, { default: {} }),
+    spec: nested(2, 'The limits and their scope.', resourceQuotaSpec, { default: {} }),
+    status: nested(3, 'The enforced limits and the current usage.', resourceQuotaStatus, { default: {} }),
   },
 });
 
@@ -110,8 +110,8 @@ export const resourceQuota: Kind<ResourceQuota> = kind({
   },
   columns: [
     nameColumn,
-    textColumn('Request', 'Used and allowed, of objects and requests.', (quota) => usage(quota, false)),
-    textColumn('Limit', 'Used and allowed, of limits.', (quota) => usage(quota, true)),
+    textColumn('Request', 'Usage and quota for object counts and requests.', (quota) => usage(quota, false)),
+    textColumn('Limit', 'Usage and quota for limits.', (quota) => usage(quota, true)),
     ageColumn,
   ],
   selectableFields: {},

@@ -20,7 +20,7 @@ export function checkResources({ limits = {}, requests = {} }: ResourceRequireme
   }
 }
 
-/** What a pod takes besides its containers. */
+/** Validates the pod overhead. */
 export function checkOverhead(field: string, amounts: Amounts = {}, faults: FaultList): void {
   for (const [name, text] of Object.entries(amounts)) checkAmount(`${field}[${name}]`, name, text, faults);
 }
@@ -38,7 +38,7 @@ function checkAmount(field: string, name: string, text: string, faults: FaultLis
   }
 }
 
-/** What is wrong with the name of a resource that containers ask for. */
+/** Validates the name of a container resource. Returns the error, if any. */
 export function resourceNameFault(name: string): string | undefined {
   const fault = checkQualifiedName(name);
   if (fault !== undefined) return fault;
@@ -49,7 +49,7 @@ export function resourceNameFault(name: string): string | undefined {
     : 'must be a standard resource for containers';
 }
 
-/** No amount of a list of resources may be negative. */
+/** Validates that no quantity in a resource list is negative. */
 export function checkNonNegative(amounts: Amounts = {}, fieldOf: (name: string) => string, faults: FaultList): void {
   for (const [name, amount] of Object.entries(amounts))
     if (isNegative(parseQuantity(amount))) faults.invalid(fieldOf(name), amount, 'must be greater than or equal to 0');

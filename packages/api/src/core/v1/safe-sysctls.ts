@@ -1,6 +1,6 @@
 /**
- * Whether nodes grant a kernel setting to any pod: it belongs to the pod's own namespaces and cannot harm others. Of the network those are all; Kubernetes' own list has
- * a few of them.
+ * Whether nodes allow a sysctl for any pod: it is namespaced and cannot affect other pods. Berth allows all of `net.*`;
+ * Kubernetes allows only a few of them.
  */
 export function isSafeSysctl(name: string): boolean {
   const plain = name.replaceAll('/', '.');

@@ -2,7 +2,7 @@ import { base64Encode } from '../../schema/base64.ts';
 import type { Draft } from '../../schema/message.ts';
 import type { Secret } from './secret.ts';
 
-/** `stringData` is for writing: its texts go into `data`, and win over what is there. */
+/** `stringData` is write-only: its values are merged into `data` and take precedence. */
 export function fillSecret(secret: Draft<Secret>): void {
   if (secret.stringData === undefined) return;
   const data: Record<string, string> = { ...secret.data };

@@ -8,10 +8,10 @@ export interface SecretReference {
 
 export const secretReference: Message<SecretReference> = message({
   name: 'core.v1.SecretReference',
-  description: 'Names a Secret of any namespace.',
+  description: 'A reference to a Secret in any namespace.',
   atomic: true,
   fields: {
-    name: text(1, 'Its name.'),
-    namespace: text(2, 'Its namespace.'),
+    name: text(1, 'The name of the Secret.'),
+    namespace: text(2, 'The namespace of the Secret.'),
   },
 });

@@ -5,7 +5,7 @@ import { pemBlocks } from '../../text/pem-blocks.ts';
 import { checkDataKeys, checkDataSize } from './data-validation.ts';
 import type { Secret } from './secret.ts';
 
-/** Keys that must be there, by type. For the types that Kubernetes defines. */
+/** The required keys of the Secret types that Kubernetes defines. */
 const neededKeys: Readonly<Record<string, readonly string[]>> = {
   'kubernetes.io/dockercfg': ['.dockercfg'],
   'kubernetes.io/dockerconfigjson': ['.dockerconfigjson'],
@@ -45,7 +45,7 @@ function checkJson(data: Secret['data'], key: string, faults: FaultList): void {
   }
 }
 
-/** Looks at the form of the two values only: whether the key fits the certificate is not known here. */
+/** Checks only the PEM format of the two values, not whether the key matches the certificate. */
 export function warnOfSecret({ type, data = {} }: Secret, warnings: WarningList): void {
   if (type !== 'kubernetes.io/tls') return;
   const holds = (key: string, label: RegExp): boolean =>

@@ -17,12 +17,12 @@ export interface Secret extends ApiObject {
 
 const secretMessage: Message<Secret> = message({
   name: 'core.v1.Secret',
-  description: 'Small confidential data that pods read as files or variables.',
+  description: 'A small amount of confidential data that pods read as files or environment variables.',
   fields: {
     ...apiObjectFields,
-    data: bytesMap(2, 'Bytes by key, in base64.'),
-    type: text(3, 'What the data is for; some types demand certain keys.', { default: 'Opaque', immutable: true }),
-    stringData: textMap(4, 'Texts by key, for writing only: they are put into data.'),
+    data: bytesMap(2, 'Base64-encoded values by key.'),
+    type: text(3, 'The type of the Secret. Some types require specific keys.', { default: 'Opaque', immutable: true }),
+    stringData: textMap(4, 'Plain-text values by key. Write-only: they are merged into data.'),
     immutable: flag(5, 'Whether the data can no longer be changed.', { keepZero: true }),
   },
   fill: fillSecret,
@@ -47,7 +47,7 @@ export const secret: Kind<Secret> = kind({
   checkUpdate: (next, old, faults) => checkImmutableData(next, old, ['data'], faults),
   columns: [
     nameColumn,
-    textColumn('Type', 'What the data is for.', ({ type }) => type ?? ''),
+    textColumn('Type', 'The type of the Secret.', ({ type }) => type ?? ''),
     numberColumn('Data', 'Number of keys.', ({ data = {} }) => Object.keys(data).length),
     ageColumn,
   ],

@@ -19,7 +19,7 @@ export function checkAppArmorProfile(profile: AppArmorProfile, faults: FaultList
   else if (name.length > 4095) faults.tooLong('localhostProfile', 4095);
 }
 
-/** Kernel parameters that every pod has for itself; others would change the node. */
+/** Namespaced sysctls. Any others would affect the whole node. */
 const namespacedSysctl = /^(?:net\.|kernel\.(?:shm|msg|sem)|fs\.mqueue\.)/;
 const sysctlName = /^(?:[a-z0-9](?:[-_a-z0-9]*[a-z0-9])?[./])*[a-z0-9](?:[-_a-z0-9]*[a-z0-9])?$/;
 
@@ -38,7 +38,7 @@ function checkSysctlName(field: string, name: string, faults: FaultList): void {
     faults.invalid(field, name, "must consist of lower case alphanumeric characters, '-', '_', '.' or '/'");
   } else if (!namespacedSysctl.test(name.replaceAll('/', '.'))) {
     const rule =
-      'only kernel parameters that a pod has for itself may be set (net.*, kernel.shm*, kernel.msg*, kernel.sem, fs.mqueue.*)';
+      'only namespaced sysctls may be set (net.*, kernel.shm*, kernel.msg*, kernel.sem, fs.mqueue.*)';
     faults.forbidden(field, rule);
   }
 }
@@ -50,7 +50,7 @@ export function checkSecurityContext(context: SecurityContext, faults: FaultList
     const rule = 'cannot set `allowPrivilegeEscalation` to false and `privileged` to true';
     faults.invalid('', context, rule);
   }
-  // Only this spelling, as with Kubernetes: everybody writes SYS_ADMIN, and means it.
+  // As in Kubernetes, only this spelling is rejected. The common spelling SYS_ADMIN is allowed.
   if (context.capabilities?.add?.includes('CAP_SYS_ADMIN')) {
     faults.invalid('', context, 'cannot set `allowPrivilegeEscalation` to false and `capabilities.Add` CAP_SYS_ADMIN');
   }

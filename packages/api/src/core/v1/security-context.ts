@@ -20,10 +20,10 @@ const seLinuxOptions: Message<SELinuxOptions> = message({
   name: 'core.v1.SELinuxOptions',
   description: 'An SELinux context.',
   fields: {
-    user: text(1, 'The user part.'),
-    role: text(2, 'The role part.'),
-    type: text(3, 'The type part.'),
-    level: text(4, 'The level part.'),
+    user: text(1, 'The SELinux user.'),
+    role: text(2, 'The SELinux role.'),
+    type: text(3, 'The SELinux type.'),
+    level: text(4, 'The SELinux level.'),
   },
 });
 
@@ -34,14 +34,14 @@ export interface SeccompProfile {
 
 const seccompProfile: Message<SeccompProfile> = message({
   name: 'core.v1.SeccompProfile',
-  description: 'Which system calls are allowed.',
+  description: 'A seccomp profile, which restricts system calls.',
   fields: {
     type: required(
-      text(1, "RuntimeDefault is the container engine's own profile.", {
+      text(1, 'The type of profile. RuntimeDefault is the default of the container runtime.', {
         values: ['Localhost', 'RuntimeDefault', 'Unconfined'],
       }),
     ),
-    localhostProfile: text(2, 'File on the node, with type Localhost.', { keepZero: true }),
+    localhostProfile: text(2, 'The profile file on the node, if type is Localhost.', { keepZero: true }),
   },
   check: checkSeccompProfile,
 });
@@ -53,14 +53,14 @@ export interface AppArmorProfile {
 
 const appArmorProfile: Message<AppArmorProfile> = message({
   name: 'core.v1.AppArmorProfile',
-  description: 'Which AppArmor profile confines the processes.',
+  description: 'An AppArmor profile that confines the container processes.',
   fields: {
     type: required(
-      text(1, "RuntimeDefault is the container engine's own profile.", {
+      text(1, 'The type of profile. RuntimeDefault is the default of the container runtime.', {
         values: ['Localhost', 'RuntimeDefault', 'Unconfined'],
       }),
     ),
-    localhostProfile: text(2, 'Profile loaded on the node, with type Localhost.', { keepZero: true }),
+    localhostProfile: text(2, 'The name of a profile loaded on the node, if type is Localhost.', { keepZero: true }),
   },
   check: checkAppArmorProfile,
 });
@@ -90,10 +90,10 @@ export interface Capabilities {
 
 const capabilities: Message<Capabilities> = message({
   name: 'core.v1.Capabilities',
-  description: "Linux capabilities beyond or below the engine's default set.",
+  description: "Changes to the container runtime's default set of Linux capabilities.",
   fields: {
     add: texts(1, 'Capabilities to add, e.g. NET_ADMIN.', atomicList),
-    drop: texts(2, 'Capabilities to take away; ALL takes all.', atomicList),
+    drop: texts(2, 'Capabilities to drop. ALL drops every capability.', atomicList),
   },
 });
 
@@ -107,7 +107,7 @@ const sysctl: Message<Sysctl> = message({
   description: 'A kernel parameter.',
   fields: {
     name: required(text(1, 'The parameter, e.g. net.core.somaxconn.')),
-    value: required(text(2, 'Its value.', { mayBeEmpty: true })),
+    value: required(text(2, 'The value of the parameter.', { mayBeEmpty: true })),
   },
 });
 
@@ -129,12 +129,12 @@ export interface PodSecurityContext {
 
 export const podSecurityContext: Message<PodSecurityContext> = message({
   name: 'core.v1.PodSecurityContext',
-  description: 'Rights of all containers of a pod, unless a container says otherwise.',
+  description: 'Security settings for all containers of a pod. Container settings take precedence.',
   fields: {
     seLinuxOptions: nested(1, 'SELinux context of all containers; nodes without SELinux ignore it.', seLinuxOptions),
-    runAsUser: int64(2, 'User id of the processes.', { keepZero: true, min: 0, max: idMax }),
-    runAsNonRoot: flag(3, 'Whether a container that would run as user 0 is refused.', { keepZero: true }),
-    supplementalGroups: integers(4, 'Further groups that the first process is in.', {
+    runAsUser: int64(2, 'The user ID of the container processes.', { keepZero: true, min: 0, max: idMax }),
+    runAsNonRoot: flag(3, 'If true, a container that would run as root (UID 0) fails to start.', { keepZero: true }),
+    supplementalGroups: integers(4, 'Additional group IDs for the first process of each container.', {
       ...atomicList,
       each: { min: 0, max: idMax },
     }),
@@ -143,7 +143,7 @@ export const podSecurityContext: Message<PodSecurityContext> = message({
       min: 0,
       max: idMax,
     }),
-    runAsGroup: int64(6, 'Group id of the processes.', { keepZero: true, min: 0, max: idMax }),
+    runAsGroup: int64(6, 'The primary group ID of the container processes.', { keepZero: true, min: 0, max: idMax }),
     sysctls: list(7, "Kernel parameters of the pod's namespaces.", sysctl, {
       ...atomicList,
       unique: 'name',
@@ -151,11 +151,11 @@ export const podSecurityContext: Message<PodSecurityContext> = message({
     windowsOptions: nested(8, 'Settings for Windows.', windowsSecurityContextOptions, {
       refused: notServed('Windows nodes'),
     }),
-    fsGroupChangePolicy: text(9, 'When the ownership of a volume is changed.', {
+    fsGroupChangePolicy: text(9, 'When to change the ownership of a volume to fsGroup.', {
       keepZero: true,
       values: ['Always', 'OnRootMismatch'],
     }),
-    seccompProfile: nested(10, 'System calls allowed.', seccompProfile),
+    seccompProfile: nested(10, 'The seccomp profile, which restricts system calls.', seccompProfile),
     appArmorProfile: nested(11, 'AppArmor profile.', appArmorProfile),
     supplementalGroupsPolicy: text(12, "Whether groups of the image's /etc/group are added.", {
       keepZero: true,
@@ -164,7 +164,7 @@ export const podSecurityContext: Message<PodSecurityContext> = message({
     seLinuxChangePolicy: text(13, 'How volumes are labelled.', {
       keepZero: true,
       values: ['MountOption', 'Recursive'],
-      unheeded: 'is not followed yet: the labels of volumes stay as they are',
+      unheeded: 'is not supported yet and has no effect: volumes are not relabelled',
     }),
   },
   check: checkPodSecurityContext,
@@ -187,25 +187,25 @@ export interface SecurityContext {
 
 export const securityContext: Message<SecurityContext> = message({
   name: 'core.v1.SecurityContext',
-  description: 'Rights of one container; goes before what the pod says.',
+  description: 'Security settings for one container. They take precedence over those of the pod.',
   fields: {
     capabilities: nested(1, 'Capabilities to add or drop.', capabilities),
-    privileged: flag(2, 'Whether the container has nearly all rights of the host.', { keepZero: true }),
+    privileged: flag(2, 'Whether the container runs privileged, with nearly full access to the host.', { keepZero: true }),
     seLinuxOptions: nested(3, 'SELinux context; nodes without SELinux ignore it.', seLinuxOptions),
-    runAsUser: int64(4, 'User id of the processes.', { keepZero: true, min: 0, max: idMax }),
-    runAsNonRoot: flag(5, 'Whether the container is refused when it would run as user 0.', { keepZero: true }),
-    readOnlyRootFilesystem: flag(6, 'Whether the root file system cannot be written.', { keepZero: true }),
+    runAsUser: int64(4, 'The user ID of the container processes.', { keepZero: true, min: 0, max: idMax }),
+    runAsNonRoot: flag(5, 'If true, the container fails to start if it would run as root (UID 0).', { keepZero: true }),
+    readOnlyRootFilesystem: flag(6, 'Whether the root file system is read-only.', { keepZero: true }),
     allowPrivilegeEscalation: flag(
       7,
-      'Whether a process may gain more rights than its parent, e.g. by setuid programs.',
+      'Whether a process can gain more privileges than its parent, e.g. through setuid programs.',
       { keepZero: true },
     ),
-    runAsGroup: int64(8, 'Group id of the processes.', { keepZero: true, min: 0, max: idMax }),
+    runAsGroup: int64(8, 'The primary group ID of the container processes.', { keepZero: true, min: 0, max: idMax }),
     procMount: text(9, 'How /proc is masked.', { keepZero: true, values: ['Default', 'Unmasked'] }),
     windowsOptions: nested(10, 'Settings for Windows.', windowsSecurityContextOptions, {
       refused: notServed('Windows nodes'),
     }),
-    seccompProfile: nested(11, 'System calls allowed.', seccompProfile),
+    seccompProfile: nested(11, 'The seccomp profile, which restricts system calls.', seccompProfile),
     appArmorProfile: nested(12, 'AppArmor profile.', appArmorProfile),
   },
   check: checkSecurityContext,

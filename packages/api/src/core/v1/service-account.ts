@@ -24,8 +24,8 @@ const serviceAccountMessage: Message<ServiceAccount> = message({
   fields: {
     ...apiObjectFields,
     secrets: list(2, 'Secrets that pods of the account may use.', objectReference, mergedBy('name')),
-    imagePullSecrets: list(3, "Secrets for the registries of the pods' images.", localObjectReference, atomicList),
-    automountServiceAccountToken: flag(4, 'Whether pods get a token of the account mounted.', { keepZero: true }),
+    imagePullSecrets: list(3, 'Secrets with credentials for pulling the images of the pods.', localObjectReference, atomicList),
+    automountServiceAccountToken: flag(4, 'Whether a token of the account is mounted in its pods.', { keepZero: true }),
   },
 });
 
@@ -46,7 +46,7 @@ export const serviceAccount: Kind<ServiceAccount> = kind({
   deletionShowsObject: true,
   nameFault: checkDnsSubdomain,
   fill(account) {
-    // Only the names of the Secrets count.
+    // Only the names of the Secrets are kept.
     if (account.secrets !== undefined) account.secrets = account.secrets.map(({ name }) => given({ name }));
   },
   columns: [

@@ -3,12 +3,12 @@ import type { Service } from './service.ts';
 
 export const serviceColumns: readonly Column<Service>[] = [
   nameColumn,
-  textColumn('Type', 'From where the service is reached.', ({ spec }) => spec.type ?? ''),
-  textColumn('Cluster-IP', 'Address within the cluster.', ({ spec }) => orNone(spec.clusterIP)),
-  textColumn('External-IP', 'Address from outside.', externalText),
+  textColumn('Type', 'The type of the Service.', ({ spec }) => spec.type ?? ''),
+  textColumn('Cluster-IP', 'The IP address within the cluster.', ({ spec }) => orNone(spec.clusterIP)),
+  textColumn('External-IP', 'The external addresses.', externalText),
   textColumn('Port(s)', 'Ports, each with its node port if it has one.', portsText),
   ageColumn,
-  wide(textColumn('Selector', 'Labels of the pods.', selectorText)),
+  wide(textColumn('Selector', 'The label selector for the pods.', selectorText)),
 ];
 
 function externalText({ spec, status }: Service): string {

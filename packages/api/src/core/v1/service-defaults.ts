@@ -6,7 +6,7 @@ export function fillServicePort(port: Draft<ServicePort>): void {
     port.targetPort = port.port ?? 0;
 }
 
-/** Each type of service has its own set of further settings. */
+/** The defaults depend on the type of the Service. */
 export function fillServiceSpec(spec: Draft<ServiceSpec>): void {
   spec.type ??= 'ClusterIP';
   if (spec.sessionAffinity === 'ClientIP') spec.sessionAffinityConfig = { clientIP: {}, ...spec.sessionAffinityConfig };
@@ -22,12 +22,12 @@ export function mayHaveNodePorts({ type }: Pick<ServiceSpec, 'type'>): boolean {
   return type === 'NodePort' || type === 'LoadBalancer';
 }
 
-/** Whether ports that name no node port are given one. */
+/** Whether node ports are allocated automatically for ports that have none. */
 export function getsNodePorts(spec: Pick<ServiceSpec, 'type' | 'allocateLoadBalancerNodePorts'>): boolean {
   return mayHaveNodePorts(spec) && spec.allocateLoadBalancerNodePorts !== false;
 }
 
-/** A load balancer that may only use nodes with a ready pod asks each node on this port. */
+/** With the traffic policy Local, the load balancer probes this port to find the nodes that have a ready pod. */
 export function needsHealthCheckPort(spec: Pick<ServiceSpec, 'type' | 'externalTrafficPolicy'>): boolean {
   return spec.type === 'LoadBalancer' && spec.externalTrafficPolicy === 'Local';
 }

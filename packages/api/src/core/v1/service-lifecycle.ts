@@ -5,15 +5,15 @@ import type { Service } from './service.ts';
 import { getsNodePorts, isExternallyAccessible, mayHaveNodePorts, needsHealthCheckPort } from './service-defaults.ts';
 import type { ServicePort, ServiceSpec } from './service-spec.ts';
 
-/** What the server adds to a new service; addresses and node ports are allocated by the registry. */
+/** Initializes a new Service. The registry allocates its addresses and node ports. */
 export function prepareService(service: Draft<Service>): void {
   service.status = { loadBalancer: {} };
   fillFamilies(service.spec);
 }
 
 /**
- * An update may leave out what was allocated: it is kept where the type still needs it. What the type no longer needs is dropped,
- * unless the update itself changed it.
+ * An update can omit allocated values: they are kept if the type still needs them. Values that the new type does not
+ * need are dropped, unless the update itself changed them.
  */
 export function keepAllocated(service: Draft<Service>, { spec: old }: Service): void {
   const { spec } = service;
@@ -39,7 +39,10 @@ export function keepAllocated(service: Draft<Service>, { spec: old }: Service): 
   fillFamilies(spec);
 }
 
-/** An update that changes or clears `clusterIP` alone means the first of `clusterIPs` too: a merge patch leaves the list as it was. */
+/**
+ * A change to `clusterIP` alone also applies to the first of `clusterIPs`, because a merge patch leaves the list
+ * unchanged.
+ */
 function followClusterIp(spec: Draft<ServiceSpec>, old: ServiceSpec): void {
   if (spec.clusterIP === old.clusterIP || !deepEqual(spec.clusterIPs, old.clusterIPs)) return;
   if (spec.clusterIP === undefined) delete spec.clusterIPs;
@@ -58,7 +61,7 @@ export function checkServiceUpdate({ spec }: Service, { spec: old }: Service, fa
     faults.forbidden('spec.healthCheckNodePort', 'field is immutable');
 }
 
-/** Every type but ExternalName has an address, if only the word None. */
+/** Every type except ExternalName has a `clusterIP`, which can be `None`. */
 function needsClusterIp({ type }: { readonly type?: string }): boolean {
   return type !== 'ExternalName';
 }
@@ -70,7 +73,7 @@ function fillFamilies(spec: Draft<ServiceSpec>): void {
   if (spec.clusterIP !== undefined) spec.clusterIPs ??= [spec.clusterIP];
 }
 
-/** A port is known by its name, as in Kubernetes; one that was renamed, by its protocol and number. */
+/** Ports are matched by name, as in Kubernetes. A renamed port is matched by protocol and number. */
 function keepNodePorts(ports: readonly Draft<ServicePort>[], old: readonly ServicePort[]): void {
   const used = new Set(ports.map(({ nodePort }) => nodePort));
   const names = new Set(ports.map(({ name = '' }) => name));

@@ -12,9 +12,9 @@ export interface ClientIPConfig {
 
 const clientIPConfig: Message<ClientIPConfig> = message({
   name: 'core.v1.ClientIPConfig',
-  description: 'How clients are kept at one pod.',
+  description: 'Settings for session affinity by client IP address.',
   fields: {
-    timeoutSeconds: int32(1, 'How long after the last connection.', {
+    timeoutSeconds: int32(1, 'Seconds after the last connection at which the affinity expires.', {
       keepZero: true,
       default: 10800,
       min: 1,
@@ -31,7 +31,7 @@ const sessionAffinityConfig: Message<SessionAffinityConfig> = message({
   name: 'core.v1.SessionAffinityConfig',
   description: 'Settings of session affinity.',
   fields: {
-    clientIP: nested(1, 'For affinity by client address.', clientIPConfig),
+    clientIP: nested(1, 'Settings for the affinity type ClientIP.', clientIPConfig),
   },
 });
 
@@ -48,11 +48,11 @@ const servicePort: Message<ServicePort> = message({
   name: 'core.v1.ServicePort',
   description: 'A port of a service.',
   fields: {
-    name: text(1, 'Names the port; needed when there are several.', { format: dnsLabel }),
+    name: text(1, 'The name of the port. Required if the Service has several ports.', { format: dnsLabel }),
     protocol: text(2, 'Transport protocol.', { default: 'TCP', values: ['SCTP', 'TCP', 'UDP'] }),
-    port: required(int32(3, "The port on the service's address.", { min: 1, max: 65535 })),
-    targetPort: intOrString(4, "Number or name of the pods' port; absent means the same as port."),
-    nodePort: int32(5, 'The port on every node, for NodePort and LoadBalancer; given by the server when 0.', {
+    port: required(int32(3, 'The port that the Service exposes.', { min: 1, max: 65535 })),
+    targetPort: intOrString(4, 'The number or name of the port on the pods. Defaults to port.'),
+    nodePort: int32(5, 'The port on every node, for NodePort and LoadBalancer. Allocated if unset.', {
       min: 0,
       max: 65535,
     }),
@@ -87,52 +87,52 @@ export interface ServiceSpec {
 
 export const serviceSpec: Message<ServiceSpec> = message({
   name: 'core.v1.ServiceSpec',
-  description: 'How pods are reached under one address.',
+  description: 'The ports, selector and addresses of a Service.',
   fields: {
-    ports: list(1, 'The ports.', servicePort, {
+    ports: list(1, 'The ports that the Service exposes.', servicePort, {
       listType: 'map',
       mapKeys: ['port', 'protocol'],
       patchStrategy: 'merge',
       mergeKey: 'port',
     }),
-    selector: textMap(2, 'Labels of the pods behind the service; without it, endpoints are made by hand.', {
+    selector: textMap(2, 'Routes traffic to pods with these labels. If unset, you manage the endpoints.', {
       atomic: true,
     }),
     clusterIP: text(
       3,
-      'The address within the cluster; given by the server when empty, None for a service without (headless).',
+      'The IP address within the cluster. Allocated if empty. None creates a headless Service.',
       { format: addressText },
     ),
     type: text(
       4,
-      "ClusterIP is reached from inside, NodePort from every node's address, LoadBalancer from outside; ExternalName is an alias.",
+      'ClusterIP is internal. NodePort also opens a port on every node. LoadBalancer adds an external address. ExternalName is a DNS alias.',
       { default: 'ClusterIP', values: ['ClusterIP', 'ExternalName', 'LoadBalancer', 'NodePort'] },
     ),
-    externalIPs: texts(5, 'Further addresses of nodes under which the service answers.', {
+    externalIPs: texts(5, 'Additional IP addresses on which nodes accept traffic for the Service.', {
       ...atomicList,
       each: { format: ipAddress },
     }),
-    sessionAffinity: text(7, 'ClientIP keeps a client at one pod.', { default: 'None', values: ['ClientIP', 'None'] }),
-    loadBalancerIP: text(8, 'Wished address of the load balancer, among those of the nodes; any other is ignored.'),
+    sessionAffinity: text(7, 'ClientIP sends each client to the same pod.', { default: 'None', values: ['ClientIP', 'None'] }),
+    loadBalancerIP: text(8, 'The requested load balancer address. Ignored unless it is the address of a node.'),
     loadBalancerSourceRanges: texts(
       9,
-      'Blocks of client addresses that the load balancer lets through; everybody when empty.',
+      'The client IP ranges that the load balancer allows. Empty allows all.',
       { ...atomicList, each: { format: addressText } },
     ),
-    externalName: text(10, 'The name that an ExternalName service is an alias of.'),
+    externalName: text(10, 'The DNS name that an ExternalName Service resolves to.'),
     externalTrafficPolicy: text(
       11,
-      "Local sends traffic from outside to pods of the same node alone and keeps the client's address.",
+      'Local routes external traffic only to pods on the receiving node and preserves the client IP address.',
       { values: ['Cluster', 'Local'] },
     ),
     healthCheckNodePort: int32(
       12,
-      'Port of every node that tells a load balancer whether the node has a ready pod; allocated when absent.',
+      'The node port on which a load balancer checks whether a node has a ready pod. Allocated if unset.',
       { min: 0, max: 65535 },
     ),
-    publishNotReadyAddresses: flag(13, 'Whether pods that are not ready are published too.'),
+    publishNotReadyAddresses: flag(13, 'Whether pods that are not ready are also published as endpoints.'),
     sessionAffinityConfig: nested(14, 'Settings of session affinity.', sessionAffinityConfig),
-    ipFamilyPolicy: text(17, 'One address family or two.', {
+    ipFamilyPolicy: text(17, 'Whether the Service is single-stack or dual-stack.', {
       keepZero: true,
       values: ['PreferDualStack', 'RequireDualStack', 'SingleStack'],
     }),
@@ -140,14 +140,14 @@ export const serviceSpec: Message<ServiceSpec> = message({
       ...atomicList,
       each: { format: addressText },
     }),
-    ipFamilies: texts(19, 'Families of the addresses.', { ...atomicList, each: { values: ['IPv4', 'IPv6'] } }),
+    ipFamilies: texts(19, 'The IP families of the Service.', { ...atomicList, each: { values: ['IPv4', 'IPv6'] } }),
     allocateLoadBalancerNodePorts: flag(20, 'Whether a LoadBalancer service gets node ports.', { keepZero: true }),
-    loadBalancerClass: text(21, 'Who makes the load balancer.', { keepZero: true, format: qualifiedName }),
-    internalTrafficPolicy: text(22, 'Local sends traffic from inside to pods of the same node alone.', {
+    loadBalancerClass: text(21, 'The load balancer implementation to use.', { keepZero: true, format: qualifiedName }),
+    internalTrafficPolicy: text(22, 'Local routes internal traffic only to pods on the same node.', {
       keepZero: true,
       values: ['Cluster', 'Local'],
     }),
-    trafficDistribution: text(23, 'A preference for near pods.', {
+    trafficDistribution: text(23, 'Prefers endpoints in the same zone or on the same node.', {
       keepZero: true,
       values: ['PreferClose', 'PreferSameNode', 'PreferSameZone'],
     }),

@@ -14,11 +14,11 @@ export interface PortStatus {
 
 const portStatus: Message<PortStatus> = message({
   name: 'core.v1.PortStatus',
-  description: 'How a port of a load balancer is.',
+  description: 'The status of a load balancer port.',
   fields: {
-    port: filled(int32(1, 'The port.')),
+    port: filled(int32(1, 'The port number.')),
     protocol: filled(text(2, 'Transport protocol.')),
-    error: text(3, 'What went wrong.', { keepZero: true }),
+    error: text(3, 'The error for this port, if any.', { keepZero: true }),
   },
 });
 
@@ -31,15 +31,15 @@ export interface LoadBalancerIngress {
 
 const loadBalancerIngress: Message<LoadBalancerIngress> = message({
   name: 'core.v1.LoadBalancerIngress',
-  description: 'Where a load balancer answers.',
+  description: 'An address at which a load balancer accepts traffic.',
   fields: {
-    ip: text(1, 'Its address.', { format: ipAddress }),
-    hostname: text(2, 'Its name.', { format: hostName }),
-    ipMode: text(3, "Whether the address is the balancer's own or passes on to it.", {
+    ip: text(1, 'The IP address of the load balancer.', { format: ipAddress }),
+    hostname: text(2, 'The DNS name of the load balancer.', { format: hostName }),
+    ipMode: text(3, 'VIP if traffic reaches the nodes addressed to this IP; Proxy if the load balancer proxies it.', {
       keepZero: true,
       values: ['Proxy', 'VIP'],
     }),
-    ports: list(4, 'How its ports are.', portStatus, atomicList),
+    ports: list(4, 'The status of each port.', portStatus, atomicList),
   },
   fill(ingress) {
     if (ingress.ip !== undefined) ingress.ipMode ??= 'VIP';
@@ -56,9 +56,9 @@ export interface LoadBalancerStatus {
 
 const loadBalancerStatus: Message<LoadBalancerStatus> = message({
   name: 'core.v1.LoadBalancerStatus',
-  description: 'Where a service answers from outside.',
+  description: 'The status of a load balancer.',
   fields: {
-    ingress: list(1, 'The places.', loadBalancerIngress, atomicList),
+    ingress: list(1, 'The addresses of the load balancer.', loadBalancerIngress, atomicList),
   },
 });
 
@@ -69,9 +69,9 @@ export interface ServiceStatus {
 
 export const serviceStatus: Message<ServiceStatus> = message({
   name: 'core.v1.ServiceStatus',
-  description: 'What became of a service.',
+  description: 'The observed state of a Service.',
   fields: {
-    loadBalancer: nested(1, 'Its load balancer.', loadBalancerStatus, { default: {} }),
-    conditions: list(2, 'Observations about the service.', unchecked(condition), mergedBy('type')),
+    loadBalancer: nested(1, 'The status of the load balancer.', loadBalancerStatus, { default: {} }),
+    conditions: list(2, 'The current conditions of the Service.', unchecked(condition), mergedBy('type')),
   },
 });

@@ -91,7 +91,7 @@ function checkTrafficPolicies(spec: ServiceSpec, faults: FaultList): void {
   if (loadBalancerClass !== undefined) faults.forbidden('loadBalancerClass', rule);
 }
 
-/** What Kubernetes warns of, in its words. */
+/** The same warnings as in Kubernetes, with the same wording. */
 export function warnOfService({ metadata, spec }: Service, warnings: WarningList): void {
   const { type, clusterIP, externalIPs = [], externalName = '', loadBalancerSourceRanges = [] } = spec;
   if (metadata.annotations?.[oldTopologyAnnotation] !== undefined)
@@ -137,7 +137,7 @@ function checkSourceRanges({ type, loadBalancerSourceRanges: ranges = [] }: Serv
     faults.forbidden('loadBalancerSourceRanges', "may only be used when `type` is 'LoadBalancer'");
   }
   ranges.forEach((range, index) => {
-    // Kubernetes allows blanks around them, as they once stood in an annotation.
+    // Kubernetes allows surrounding whitespace, because these values were once given in an annotation.
     const fault = checkCidr(range.trim());
     if (fault !== undefined) faults.invalid(`loadBalancerSourceRanges[${index}]`, range, fault);
   });

@@ -17,11 +17,11 @@ export interface Service extends ApiObject {
 
 const serviceMessage: Message<Service> = message({
   name: 'core.v1.Service',
-  description: 'One address and name for a set of pods.',
+  description: 'A stable IP address and DNS name for a set of pods.',
   fields: {
     ...apiObjectFields,
-    spec: filled(nested(2, 'How the pods are reached.', serviceSpec)),
-    status: nested(3, 'What became of it.', serviceStatus, { default: {} }),
+    spec: filled(nested(2, 'The ports, selector and type of the Service.', serviceSpec)),
+    status: nested(3, 'The observed state of the Service.', serviceStatus, { default: {} }),
   },
   check: checkServiceAnnotations,
   warn: warnOfService,

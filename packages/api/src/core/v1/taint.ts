@@ -14,16 +14,16 @@ export interface Taint {
 
 export const taint: Message<Taint> = message({
   name: 'core.v1.Taint',
-  description: 'Keeps pods that do not tolerate it away from a node.',
+  description: 'Repels pods that do not tolerate it from a node.',
   fields: {
     key: required(text(1, "The taint's key.", { format: qualifiedName })),
     value: text(2, "The taint's value.", { format: labelValue }),
     effect: required(
-      text(3, 'NoSchedule keeps new pods away, PreferNoSchedule tries to, NoExecute also ends those that run.', {
+      text(3, 'NoSchedule blocks new pods, PreferNoSchedule avoids them, and NoExecute also evicts running pods.', {
         values: ['NoExecute', 'NoSchedule', 'PreferNoSchedule'],
       }),
     ),
-    timeAdded: time(4, 'When it was added; set for NoExecute.'),
+    timeAdded: time(4, 'The time at which the taint was added. Set for NoExecute.'),
   },
 });
 
@@ -37,7 +37,7 @@ export interface Toleration {
 
 export const toleration: Message<Toleration> = message({
   name: 'core.v1.Toleration',
-  description: 'Lets a pod run on a node in spite of a taint.',
+  description: 'Allows a pod to run on a node with a matching taint.',
   fields: {
     key: text(1, "The taint's key; empty with Exists means every taint.", { format: qualifiedName }),
     operator: text(2, 'Equal compares the value, Exists does not; absent means Equal.', {
@@ -47,12 +47,14 @@ export const toleration: Message<Toleration> = message({
     effect: text(4, "The taint's effect; empty means every effect.", {
       values: ['NoExecute', 'NoSchedule', 'PreferNoSchedule'],
     }),
-    tolerationSeconds: int64(5, 'For NoExecute: how long the pod stays; absent means for ever.', { keepZero: true }),
+    tolerationSeconds: int64(5, 'For NoExecute: seconds until the pod is evicted. If unset, it never is.', { keepZero: true }),
   },
   check: checkToleration,
 });
 
-/** Whether a toleration covers a taint: key and effect equal or left open, the value equal unless the operator is `Exists`. */
+/**
+ * Whether a toleration matches a taint. An empty key or effect matches any; the operator `Exists` matches any value.
+ */
 export function tolerates({ effect = '', key = '', operator, value = '' }: Toleration, taint: Taint): boolean {
   if (effect !== '' && effect !== taint.effect) return false;
   if (key !== '' && key !== taint.key) return false;

@@ -19,17 +19,17 @@ export interface TopologySpreadConstraint {
 
 export const topologySpreadConstraint: Message<TopologySpreadConstraint> = message({
   name: 'core.v1.TopologySpreadConstraint',
-  description: 'How evenly pods are spread over places.',
+  description: 'Controls how evenly pods are spread across topology domains.',
   fields: {
     maxSkew: required(
-      int32(1, 'The largest difference allowed between the number of pods in a place and the smallest number.'),
+      int32(1, 'The maximum difference between the pod count of a domain and the lowest count of any domain.'),
     ),
-    topologyKey: required(text(2, 'Nodes with the same value of this label are one place.')),
+    topologyKey: required(text(2, 'Nodes with the same value of this label form one topology domain.')),
     whenUnsatisfiable: required(
-      text(3, 'Whether a pod waits or is placed all the same.', { values: ['DoNotSchedule', 'ScheduleAnyway'] }),
+      text(3, 'Whether a pod that would violate the constraint stays pending or is scheduled anyway.', { values: ['DoNotSchedule', 'ScheduleAnyway'] }),
     ),
-    labelSelector: nested(4, 'The pods that are counted.', labelSelector),
-    minDomains: int32(5, 'With fewer places than this the smallest number counts as 0.', { keepZero: true }),
+    labelSelector: nested(4, 'Selects the pods to count.', labelSelector),
+    minDomains: int32(5, 'If there are fewer eligible domains than this, the lowest count is taken to be 0.', { keepZero: true }),
     nodeAffinityPolicy: text(
       6,
       "Whether nodes that the pod's node selectors exclude are left out; absent means Honor.",
@@ -40,7 +40,7 @@ export const topologySpreadConstraint: Message<TopologySpreadConstraint> = messa
       'Whether nodes with taints that the pod does not tolerate are left out; absent means Ignore.',
       { keepZero: true, values: ['Honor', 'Ignore'] },
     ),
-    matchLabelKeys: texts(8, 'Labels of the new pod whose values the counted ones must share.', atomicList),
+    matchLabelKeys: texts(8, 'Label keys whose values the counted pods must share with the new pod.', atomicList),
   },
   check: checkTopologySpreadConstraint,
   warn: warnOfTopology,

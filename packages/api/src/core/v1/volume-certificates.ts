@@ -17,13 +17,13 @@ export interface ClusterTrustBundleProjection {
 
 export const clusterTrustBundleProjection: Message<ClusterTrustBundleProjection> = message({
   name: 'core.v1.ClusterTrustBundleProjection',
-  description: 'Certificates of trust bundles as a file, each once and in any order.',
+  description: 'A file with the certificates of ClusterTrustBundles, without duplicates and in no particular order.',
   fields: {
-    name: text(1, 'One bundle.', { keepZero: true }),
-    signerName: text(2, 'All bundles of a signer that the selector takes.', { keepZero: true, format: signerName }),
-    labelSelector: nested(3, 'Which bundles of the signer: absent, none; empty, all.', labelSelector),
+    name: text(1, 'Selects one bundle by name.', { keepZero: true }),
+    signerName: text(2, 'Selects the bundles of this signer that match labelSelector.', { keepZero: true, format: signerName }),
+    labelSelector: nested(3, "Selects among the signer's bundles. Absent matches none; empty matches all.", labelSelector),
     path: required(text(4, 'Path of the file within the volume; relative, without "..".')),
-    optional: flag(5, 'Whether the pod starts without a bundle; the file is empty then.', { keepZero: true }),
+    optional: flag(5, 'Whether the pod can start if no bundle is found. The file is then empty.', { keepZero: true }),
   },
   check: checkBundleChoice,
 });
@@ -35,7 +35,7 @@ function checkBundleChoice(wanted: ClusterTrustBundleProjection, faults: FaultLi
   if (signer !== undefined) faults.invalid('', wanted, 'only one of name and signerName may be used');
   if (selector !== undefined)
     faults.invalid('labelSelector', selector, 'labelSelector must be unset if name is specified');
-  // Behind the signer, if it has one.
+  // Skip the signer prefix, if there is one.
   const fault = checkDnsSubdomain(name.slice(name.lastIndexOf(':') + 1));
   if (name === '') faults.required('name', 'must be a valid object name');
   else if (fault !== undefined) faults.invalid('name', name, `not a valid clustertrustbundlename: ${fault}`);
@@ -56,15 +56,15 @@ export interface PodCertificateProjection {
 export const podCertificateProjection: Message<PodCertificateProjection> = message({
   name: 'core.v1.PodCertificateProjection',
   description:
-    'A key that its node makes for the pod, and the certificate that a signer gives for it, as files; renewed in time.',
+    'Files with a private key that the node generates and a certificate that a signer issues. Both are renewed automatically.',
   fields: {
-    signerName: required(text(1, 'Who is to sign, e.g. example.com/mesh.', { format: signerName })),
+    signerName: required(text(1, 'The requested signer, e.g. example.com/mesh.', { format: signerName })),
     keyType: required(text(2, 'The type of the key, e.g. ECDSAP256.', { values: keyTypes })),
-    maxExpirationSeconds: int32(3, 'How long the certificate may be good; a day when absent.', { keepZero: true }),
-    credentialBundlePath: text(4, 'Path of a file with the key and behind it the certificates: both always fit.'),
+    maxExpirationSeconds: int32(3, 'The maximum validity period, in seconds. Defaults to one day.', { keepZero: true }),
+    credentialBundlePath: text(4, 'Path of one file with the key followed by the certificates, so that they always match.'),
     keyPath: text(5, 'Path of a file with the key.'),
     certificateChainPath: text(6, 'Path of a file with the certificates.'),
-    userAnnotations: textMap(7, 'What the signer is to know; nobody has checked it.'),
+    userAnnotations: textMap(7, 'Unverified data to pass to the signer.'),
   },
   check(wanted, faults) {
     const { maxExpirationSeconds: seconds, signerName: signer, userAnnotations } = wanted;

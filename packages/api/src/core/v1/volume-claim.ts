@@ -13,10 +13,10 @@ export interface PersistentVolumeClaimVolumeSource {
 
 export const persistentVolumeClaimVolumeSource: Message<PersistentVolumeClaimVolumeSource> = message({
   name: 'core.v1.PersistentVolumeClaimVolumeSource',
-  description: 'The volume behind a claim.',
+  description: 'The volume that is bound to a PersistentVolumeClaim.',
   fields: {
     claimName: required(text(1, 'Name of the claim.')),
-    readOnly: flag(2, 'Whether it cannot be written.'),
+    readOnly: flag(2, 'Whether the volume is mounted read-only.'),
   },
 });
 
@@ -27,10 +27,10 @@ export interface VolumeResourceRequirements {
 
 const volumeResourceRequirements: Message<VolumeResourceRequirements> = message({
   name: 'core.v1.VolumeResourceRequirements',
-  description: 'The size of a volume.',
+  description: 'The storage requests and limits of a volume.',
   fields: {
-    limits: quantityMap(1, 'The most.'),
-    requests: quantityMap(2, 'The least.'),
+    limits: quantityMap(1, 'The maximum amount of storage.'),
+    requests: quantityMap(2, 'The minimum amount of storage.'),
   },
   warn: warnOfResources,
 });
@@ -43,12 +43,12 @@ export interface TypedLocalObjectReference {
 
 export const typedLocalObjectReference: Message<TypedLocalObjectReference> = message({
   name: 'core.v1.TypedLocalObjectReference',
-  description: 'Names an object of the same namespace, of any kind.',
+  description: 'A reference to an object of any kind in the same namespace.',
   atomic: true,
   fields: {
-    apiGroup: text(1, 'Its API group; absent for core.', { keepZero: true }),
-    kind: required(text(2, 'Its kind.')),
-    name: required(text(3, 'Its name.')),
+    apiGroup: text(1, 'The API group of the object. Absent for the core group.', { keepZero: true }),
+    kind: required(text(2, 'The kind of the object.')),
+    name: required(text(3, 'The name of the object.')),
   },
 });
 
@@ -61,12 +61,12 @@ export interface TypedObjectReference {
 
 const typedObjectReference: Message<TypedObjectReference> = message({
   name: 'core.v1.TypedObjectReference',
-  description: 'Names an object of any kind and namespace.',
+  description: 'A reference to an object of any kind in any namespace.',
   fields: {
-    apiGroup: text(1, 'Its API group; absent for core.', { keepZero: true }),
-    kind: required(text(2, 'Its kind.')),
-    name: required(text(3, 'Its name.')),
-    namespace: text(4, 'Its namespace; absent for the same one.', { keepZero: true }),
+    apiGroup: text(1, 'The API group of the object. Absent for the core group.', { keepZero: true }),
+    kind: required(text(2, 'The kind of the object.')),
+    name: required(text(3, 'The name of the object.')),
+    namespace: text(4, 'The namespace of the object. Defaults to that of the referrer.', { keepZero: true }),
   },
 });
 
@@ -84,17 +84,17 @@ export interface PersistentVolumeClaimSpec {
 
 export const persistentVolumeClaimSpec: Message<PersistentVolumeClaimSpec> = message({
   name: 'core.v1.PersistentVolumeClaimSpec',
-  description: 'What volume is claimed.',
+  description: 'The size, access modes and class of the requested volume.',
   fields: {
-    accessModes: texts(1, 'How it is to be mounted.', atomicList),
-    resources: nested(2, 'How large it must be.', volumeResourceRequirements, { default: {} }),
-    volumeName: text(3, 'The volume that was bound.'),
-    selector: nested(4, 'Which volumes come into question.', labelSelector),
-    storageClassName: text(5, 'The class that makes it.', { keepZero: true }),
-    volumeMode: text(6, 'File system or block device.', { keepZero: true, values: ['Block', 'Filesystem'] }),
-    dataSource: nested(7, 'What it is filled from.', typedLocalObjectReference),
-    dataSourceRef: nested(8, 'What it is filled from, of any kind.', typedObjectReference),
-    volumeAttributesClassName: text(9, 'The class of changeable attributes.', { keepZero: true }),
+    accessModes: texts(1, 'The access modes that the volume must support.', atomicList),
+    resources: nested(2, 'The requested size of the volume.', volumeResourceRequirements, { default: {} }),
+    volumeName: text(3, 'The name of the bound PersistentVolume.'),
+    selector: nested(4, 'Selects the PersistentVolumes that can be bound.', labelSelector),
+    storageClassName: text(5, 'The StorageClass of the volume.', { keepZero: true }),
+    volumeMode: text(6, 'Whether the volume is a file system or a raw block device.', { keepZero: true, values: ['Block', 'Filesystem'] }),
+    dataSource: nested(7, 'A snapshot or claim from which to populate the volume.', typedLocalObjectReference),
+    dataSourceRef: nested(8, 'An object of any kind from which to populate the volume.', typedObjectReference),
+    volumeAttributesClassName: text(9, 'The name of the VolumeAttributesClass.', { keepZero: true }),
   },
 });
 
@@ -105,10 +105,10 @@ export interface PersistentVolumeClaimTemplate {
 
 const persistentVolumeClaimTemplate: Message<PersistentVolumeClaimTemplate> = message({
   name: 'core.v1.PersistentVolumeClaimTemplate',
-  description: 'A claim to be made.',
+  description: 'A template for creating a PersistentVolumeClaim.',
   fields: {
     metadata: nested(1, 'Labels and annotations of the claim.', objectMeta),
-    spec: required(nested(2, 'What is claimed.', persistentVolumeClaimSpec)),
+    spec: required(nested(2, 'The spec of the claim.', persistentVolumeClaimSpec)),
   },
 });
 
@@ -118,8 +118,8 @@ export interface EphemeralVolumeSource {
 
 export const ephemeralVolumeSource: Message<EphemeralVolumeSource> = message({
   name: 'core.v1.EphemeralVolumeSource',
-  description: 'A claim that lives as long as the pod.',
+  description: 'A volume whose PersistentVolumeClaim is created and deleted with the pod.',
   fields: {
-    volumeClaimTemplate: nested(1, 'The claim.', persistentVolumeClaimTemplate),
+    volumeClaimTemplate: nested(1, 'The template for the claim.', persistentVolumeClaimTemplate),
   },
 });

@@ -13,12 +13,12 @@ export interface AWSElasticBlockStoreVolumeSource {
 
 export const awsElasticBlockStoreVolumeSource: Message<AWSElasticBlockStoreVolumeSource> = message({
   name: 'core.v1.AWSElasticBlockStoreVolumeSource',
-  description: "A disk of Amazon's cloud.",
+  description: 'An AWS Elastic Block Store volume.',
   fields: {
-    volumeID: required(text(1, 'Id of the disk.')),
-    fsType: text(2, 'Its file system.'),
+    volumeID: required(text(1, 'The ID of the disk.')),
+    fsType: text(2, 'The file system type, e.g. ext4.'),
     partition: int32(3, 'The partition to mount.'),
-    readOnly: flag(4, 'Whether it cannot be written.'),
+    readOnly: flag(4, 'Whether the volume is mounted read-only.'),
   },
 });
 
@@ -31,12 +31,12 @@ export interface GCEPersistentDiskVolumeSource {
 
 export const gcePersistentDiskVolumeSource: Message<GCEPersistentDiskVolumeSource> = message({
   name: 'core.v1.GCEPersistentDiskVolumeSource',
-  description: "A disk of Google's cloud.",
+  description: 'A Google Compute Engine persistent disk.',
   fields: {
     pdName: required(text(1, 'Name of the disk.')),
-    fsType: text(2, 'Its file system.'),
+    fsType: text(2, 'The file system type, e.g. ext4.'),
     partition: int32(3, 'The partition to mount.'),
-    readOnly: flag(4, 'Whether it cannot be written.'),
+    readOnly: flag(4, 'Whether the volume is mounted read-only.'),
   },
 });
 
@@ -51,18 +51,18 @@ export interface AzureDiskVolumeSource {
 
 export const azureDiskVolumeSource: Message<AzureDiskVolumeSource> = message({
   name: 'core.v1.AzureDiskVolumeSource',
-  description: "A disk of Microsoft's cloud.",
+  description: 'An Azure data disk.',
   fields: {
     diskName: required(text(1, 'Name of the disk.')),
-    diskURI: required(text(2, 'Address of the disk.')),
-    cachingMode: text(3, 'How the host caches it.', {
+    diskURI: required(text(2, 'The URI of the disk.')),
+    cachingMode: text(3, 'The host caching mode.', {
       keepZero: true,
       default: 'ReadWrite',
       values: ['None', 'ReadOnly', 'ReadWrite'],
     }),
-    fsType: text(4, 'Its file system.', { keepZero: true, default: 'ext4' }),
-    readOnly: flag(5, 'Whether it cannot be written.', { keepZero: true, default: false }),
-    kind: text(6, 'How the disk is kept.', {
+    fsType: text(4, 'The file system type, e.g. ext4.', { keepZero: true, default: 'ext4' }),
+    readOnly: flag(5, 'Whether the volume is mounted read-only.', { keepZero: true, default: false }),
+    kind: text(6, 'The kind of Azure disk.', {
       keepZero: true,
       default: 'Shared',
       values: ['Dedicated', 'Managed', 'Shared'],
@@ -78,11 +78,11 @@ export interface AzureFileVolumeSource {
 
 export const azureFileVolumeSource: Message<AzureFileVolumeSource> = message({
   name: 'core.v1.AzureFileVolumeSource',
-  description: "A file share of Microsoft's cloud.",
+  description: 'An Azure Files share.',
   fields: {
-    secretName: required(text(1, 'Secret with the account.')),
+    secretName: required(text(1, 'The Secret that holds the storage account name and key.')),
     shareName: required(text(2, 'Name of the share.')),
-    readOnly: flag(3, 'Whether it cannot be written.'),
+    readOnly: flag(3, 'Whether the volume is mounted read-only.'),
   },
 });
 
@@ -95,12 +95,12 @@ export interface CinderVolumeSource {
 
 export const cinderVolumeSource: Message<CinderVolumeSource> = message({
   name: 'core.v1.CinderVolumeSource',
-  description: 'A volume of OpenStack.',
+  description: 'An OpenStack Cinder volume.',
   fields: {
-    volumeID: required(text(1, 'Id of the volume.')),
-    fsType: text(2, 'Its file system.'),
-    readOnly: flag(3, 'Whether it cannot be written.'),
-    secretRef: nested(4, 'Secret with the credentials.', localObjectReference),
+    volumeID: required(text(1, 'The ID of the volume.')),
+    fsType: text(2, 'The file system type, e.g. ext4.'),
+    readOnly: flag(3, 'Whether the volume is mounted read-only.'),
+    secretRef: nested(4, 'The Secret that holds the credentials.', localObjectReference),
   },
 });
 
@@ -113,12 +113,12 @@ export interface VsphereVirtualDiskVolumeSource {
 
 export const vsphereVirtualDiskVolumeSource: Message<VsphereVirtualDiskVolumeSource> = message({
   name: 'core.v1.VsphereVirtualDiskVolumeSource',
-  description: 'A disk of vSphere.',
+  description: 'A vSphere virtual disk.',
   fields: {
     volumePath: required(text(1, 'Path of the disk.')),
-    fsType: text(2, 'Its file system.'),
+    fsType: text(2, 'The file system type, e.g. ext4.'),
     storagePolicyName: text(3, 'Name of its storage policy.'),
-    storagePolicyID: text(4, 'Id of its storage policy.'),
+    storagePolicyID: text(4, 'ID of its storage policy.'),
   },
 });
 
@@ -129,10 +129,10 @@ export interface PhotonPersistentDiskVolumeSource {
 
 export const photonPersistentDiskVolumeSource: Message<PhotonPersistentDiskVolumeSource> = message({
   name: 'core.v1.PhotonPersistentDiskVolumeSource',
-  description: 'A disk of a Photon controller.',
+  description: 'A Photon Controller persistent disk.',
   fields: {
-    pdID: required(text(1, 'Id of the disk.')),
-    fsType: text(2, 'Its file system.'),
+    pdID: required(text(1, 'The ID of the disk.')),
+    fsType: text(2, 'The file system type, e.g. ext4.'),
   },
 });
 
@@ -146,13 +146,13 @@ export interface CSIVolumeSource {
 
 export const csiVolumeSource: Message<CSIVolumeSource> = message({
   name: 'core.v1.CSIVolumeSource',
-  description: 'A volume made by a storage driver for the pod.',
+  description: 'An ephemeral volume provided by a CSI driver.',
   fields: {
     driver: required(text(1, 'Name of the driver.', { format: driverName })),
-    readOnly: flag(2, 'Whether it cannot be written.', { keepZero: true }),
-    fsType: text(3, 'Its file system.', { keepZero: true }),
-    volumeAttributes: textMap(4, 'Settings for the driver.'),
-    nodePublishSecretRef: nested(5, 'Secret for the driver.', localObjectReference),
+    readOnly: flag(2, 'Whether the volume is mounted read-only.', { keepZero: true }),
+    fsType: text(3, 'The file system type, e.g. ext4.', { keepZero: true }),
+    volumeAttributes: textMap(4, 'Options that are passed to the driver.'),
+    nodePublishSecretRef: nested(5, 'The Secret that is passed to the driver.', localObjectReference),
   },
 });
 
@@ -163,9 +163,9 @@ export interface ImageVolumeSource {
 
 export const imageVolumeSource: Message<ImageVolumeSource> = message({
   name: 'core.v1.ImageVolumeSource',
-  description: 'The files of an image.',
+  description: 'The contents of a container image, mounted read-only.',
   fields: {
-    reference: text(1, 'The image.'),
-    pullPolicy: text(2, 'When it is pulled.', { values: ['Always', 'IfNotPresent', 'Never'] }),
+    reference: text(1, 'The image reference.'),
+    pullPolicy: text(2, 'When to pull the image.', { values: ['Always', 'IfNotPresent', 'Never'] }),
   },
 });

@@ -18,9 +18,9 @@ export interface KeyToPath {
 
 export const keyToPath: Message<KeyToPath> = message({
   name: 'core.v1.KeyToPath',
-  description: 'Which key becomes which file.',
+  description: 'Maps a key to a file in a volume.',
   fields: {
-    key: required(text(1, 'The key.')),
+    key: required(text(1, 'The key to select.')),
     path: required(text(2, 'Path of the file within the volume; relative, without "..".')),
     mode: int32(3, 'Permission bits of the file.', { keepZero: true, ...permissionBits }),
   },
@@ -37,7 +37,7 @@ export const configMapVolumeSource: Message<ConfigMapVolumeSource> = message({
   description: 'Keys of a ConfigMap as files.',
   fields: {
     ...embedded(1, localObjectReference),
-    items: list(2, 'Keys to show and where; absent: all, each under its own name.', keyToPath, atomicList),
+    items: list(2, 'The keys to mount and their paths. By default, every key is a file of that name.', keyToPath, atomicList),
     defaultMode: int32(3, 'Permission bits of the files.', { keepZero: true, default: 0o644, ...permissionBits }),
     optional: flag(4, 'Whether the pod starts when the ConfigMap or a key is missing.', { keepZero: true }),
   },
@@ -55,7 +55,7 @@ export const secretVolumeSource: Message<SecretVolumeSource> = message({
   description: 'Keys of a Secret as files in memory.',
   fields: {
     secretName: text(1, 'Name of the Secret.'),
-    items: list(2, 'Keys to show and where; absent: all, each under its own name.', keyToPath, atomicList),
+    items: list(2, 'The keys to mount and their paths. By default, every key is a file of that name.', keyToPath, atomicList),
     defaultMode: int32(3, 'Permission bits of the files.', { keepZero: true, default: 0o644, ...permissionBits }),
     optional: flag(4, 'Whether the pod starts when the Secret or a key is missing.', { keepZero: true }),
   },
@@ -70,7 +70,7 @@ export interface DownwardAPIVolumeFile {
 
 export const downwardAPIVolumeFile: Message<DownwardAPIVolumeFile> = message({
   name: 'core.v1.DownwardAPIVolumeFile',
-  description: 'One file made of facts about the pod; exactly one of fieldRef and resourceFieldRef must be set.',
+  description: 'A file with information about the pod. Exactly one of fieldRef and resourceFieldRef must be set.',
   fields: {
     path: required(text(1, 'Path of the file within the volume; relative, without "..".')),
     fieldRef: nested(2, 'A field of the pod.', objectFieldSelector),
@@ -86,9 +86,9 @@ export interface DownwardAPIVolumeSource {
 
 export const downwardAPIVolumeSource: Message<DownwardAPIVolumeSource> = message({
   name: 'core.v1.DownwardAPIVolumeSource',
-  description: 'Files made of facts about the pod.',
+  description: 'Exposes information about the pod as files.',
   fields: {
-    items: list(1, 'The files.', downwardAPIVolumeFile, atomicList),
+    items: list(1, 'The files to create.', downwardAPIVolumeFile, atomicList),
     defaultMode: int32(2, 'Permission bits of the files.', { keepZero: true, default: 0o644, ...permissionBits }),
   },
 });

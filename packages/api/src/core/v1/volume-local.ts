@@ -12,10 +12,10 @@ export interface HostPathVolumeSource {
 
 export const hostPathVolumeSource: Message<HostPathVolumeSource> = message({
   name: 'core.v1.HostPathVolumeSource',
-  description: 'A file or directory of the node.',
+  description: 'A file or directory on the node.',
   fields: {
     path: required(text(1, 'Path on the node.', { format: pathWithoutStepUp })),
-    type: text(2, 'What must be there, or is made; empty checks nothing.', {
+    type: text(2, 'The required type of the path, and whether to create it. Empty skips the check.', {
       keepZero: true,
       default: '',
       mayBeEmpty: true,
@@ -31,10 +31,10 @@ export interface EmptyDirVolumeSource {
 
 export const emptyDirVolumeSource: Message<EmptyDirVolumeSource> = message({
   name: 'core.v1.EmptyDirVolumeSource',
-  description: 'A directory that lives as long as the pod does on its node.',
+  description: 'A temporary directory that exists as long as the pod is on its node.',
   fields: {
     medium: text(1, "Empty for the node's disk, Memory for a tmpfs."),
-    sizeLimit: quantity(2, 'The most it may hold.'),
+    sizeLimit: quantity(2, 'The maximum size of the volume.'),
   },
   check({ medium = '', sizeLimit = '0' }, faults) {
     if (medium.startsWith('HugePages')) faults.forbidden('medium', notServed('huge pages'));

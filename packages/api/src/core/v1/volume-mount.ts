@@ -15,18 +15,18 @@ export interface VolumeMount {
 
 export const volumeMount: Message<VolumeMount> = message({
   name: 'core.v1.VolumeMount',
-  description: 'Where a volume appears in a container.',
+  description: 'Mounts a volume in a container.',
   fields: {
     name: required(text(1, 'Name of a volume of the pod.')),
-    readOnly: flag(2, 'Whether the container cannot write to it.'),
+    readOnly: flag(2, 'Whether the volume is mounted read-only.'),
     mountPath: required(text(3, 'Path in the container.')),
     subPath: text(4, 'Path within the volume to mount instead of its root.'),
-    mountPropagation: text(5, 'Whether later mounts are seen across; None keeps them apart.', {
+    mountPropagation: text(5, 'How mounts propagate between the host and the container. Defaults to None.', {
       keepZero: true,
       values: ['Bidirectional', 'HostToContainer', 'None'],
     }),
-    subPathExpr: text(6, "As subPath, with $(NAME) replaced by the container's variables."),
-    recursiveReadOnly: text(7, 'Whether mounts below are read-only too.', {
+    subPathExpr: text(6, 'Like subPath, but $(NAME) expands to an environment variable.'),
+    recursiveReadOnly: text(7, 'Whether nested mounts are also read-only.', {
       keepZero: true,
       values: ['Disabled', 'Enabled', 'IfPossible'],
     }),
@@ -41,7 +41,7 @@ export interface VolumeDevice {
 
 export const volumeDevice: Message<VolumeDevice> = message({
   name: 'core.v1.VolumeDevice',
-  description: 'Where a block device appears in a container.',
+  description: 'Maps a raw block volume into a container.',
   fields: {
     name: required(text(1, 'Name of a volume of the pod.')),
     devicePath: required(text(2, 'Path of the device in the container.')),

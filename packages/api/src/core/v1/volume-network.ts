@@ -13,11 +13,11 @@ export interface NFSVolumeSource {
 
 export const nfsVolumeSource: Message<NFSVolumeSource> = message({
   name: 'core.v1.NFSVolumeSource',
-  description: 'A directory of an NFS server.',
+  description: 'A directory exported by an NFS server.',
   fields: {
     server: required(text(1, 'Name or address of the server.')),
     path: required(text(2, 'Path on the server.', { format: absolutePath })),
-    readOnly: flag(3, 'Whether it cannot be written.'),
+    readOnly: flag(3, 'Whether the volume is mounted read-only.'),
   },
 });
 
@@ -37,18 +37,18 @@ export interface ISCSIVolumeSource {
 
 export const iscsiVolumeSource: Message<ISCSIVolumeSource> = message({
   name: 'core.v1.ISCSIVolumeSource',
-  description: 'A disk of an iSCSI target.',
+  description: 'An iSCSI disk.',
   fields: {
-    targetPortal: required(text(1, 'Address of the target.')),
-    iqn: required(text(2, 'Name of the target.')),
-    lun: required(int32(3, 'Number of the disk.')),
-    iscsiInterface: text(4, 'Network interface.', { default: 'default' }),
-    fsType: text(5, 'Its file system.'),
-    readOnly: flag(6, 'Whether it cannot be written.'),
-    portals: texts(7, 'Further addresses of the target.', atomicList),
-    chapAuthDiscovery: flag(8, 'Whether discovery authenticates.'),
-    secretRef: nested(10, 'Secret with the credentials.', localObjectReference),
-    chapAuthSession: flag(11, 'Whether sessions authenticate.'),
+    targetPortal: required(text(1, 'The address of the iSCSI target portal.')),
+    iqn: required(text(2, 'The iSCSI qualified name of the target.')),
+    lun: required(int32(3, 'The logical unit number (LUN).')),
+    iscsiInterface: text(4, 'The name of the iSCSI interface.', { default: 'default' }),
+    fsType: text(5, 'The file system type, e.g. ext4.'),
+    readOnly: flag(6, 'Whether the volume is mounted read-only.'),
+    portals: texts(7, 'Additional target portals.', atomicList),
+    chapAuthDiscovery: flag(8, 'Whether target discovery uses CHAP authentication.'),
+    secretRef: nested(10, 'The Secret that holds the credentials.', localObjectReference),
+    chapAuthSession: flag(11, 'Whether the session uses CHAP authentication.'),
     initiatorName: text(12, 'Name of the initiator.', { keepZero: true }),
   },
 });
@@ -63,9 +63,9 @@ export const glusterfsVolumeSource: Message<GlusterfsVolumeSource> = message({
   name: 'core.v1.GlusterfsVolumeSource',
   description: 'A Gluster volume.',
   fields: {
-    endpoints: required(text(1, 'Endpoints that name its servers.')),
+    endpoints: required(text(1, 'The name of the Endpoints object that lists the GlusterFS servers.')),
     path: required(text(2, 'Name of the volume.')),
-    readOnly: flag(3, 'Whether it cannot be written.'),
+    readOnly: flag(3, 'Whether the volume is mounted read-only.'),
   },
 });
 
@@ -82,16 +82,16 @@ export interface RBDVolumeSource {
 
 export const rbdVolumeSource: Message<RBDVolumeSource> = message({
   name: 'core.v1.RBDVolumeSource',
-  description: 'A block device of Ceph.',
+  description: 'A Ceph RBD block device.',
   fields: {
-    monitors: required(texts(1, 'Addresses of the monitors.', atomicList)),
+    monitors: required(texts(1, 'The addresses of the Ceph monitors.', atomicList)),
     image: required(text(2, 'Name of the image.')),
-    fsType: text(3, 'Its file system.'),
-    pool: text(4, 'The pool.', { default: 'rbd' }),
-    user: text(5, 'The user.', { default: 'admin' }),
-    keyring: text(6, 'File with the key.', { default: '/etc/ceph/keyring' }),
-    secretRef: nested(7, 'Secret with the key.', localObjectReference),
-    readOnly: flag(8, 'Whether it cannot be written.'),
+    fsType: text(3, 'The file system type, e.g. ext4.'),
+    pool: text(4, 'The name of the storage pool.', { default: 'rbd' }),
+    user: text(5, 'The user name for authentication.', { default: 'admin' }),
+    keyring: text(6, 'The path of the key file.', { default: '/etc/ceph/keyring' }),
+    secretRef: nested(7, 'The Secret that holds the authentication key.', localObjectReference),
+    readOnly: flag(8, 'Whether the volume is mounted read-only.'),
   },
 });
 
@@ -106,14 +106,14 @@ export interface CephFSVolumeSource {
 
 export const cephFSVolumeSource: Message<CephFSVolumeSource> = message({
   name: 'core.v1.CephFSVolumeSource',
-  description: 'A directory of a Ceph file system.',
+  description: 'A directory in a CephFS file system.',
   fields: {
-    monitors: required(texts(1, 'Addresses of the monitors.', atomicList)),
+    monitors: required(texts(1, 'The addresses of the Ceph monitors.', atomicList)),
     path: text(2, 'Path in the file system.'),
-    user: text(3, 'The user.'),
-    secretFile: text(4, 'File with the key.'),
-    secretRef: nested(5, 'Secret with the key.', localObjectReference),
-    readOnly: flag(6, 'Whether it cannot be written.'),
+    user: text(3, 'The user name for authentication.'),
+    secretFile: text(4, 'The path of the key file.'),
+    secretRef: nested(5, 'The Secret that holds the authentication key.', localObjectReference),
+    readOnly: flag(6, 'Whether the volume is mounted read-only.'),
   },
 });
 
@@ -127,13 +127,13 @@ export interface FCVolumeSource {
 
 export const fcVolumeSource: Message<FCVolumeSource> = message({
   name: 'core.v1.FCVolumeSource',
-  description: 'A disk of a Fibre Channel target.',
+  description: 'A Fibre Channel disk.',
   fields: {
-    targetWWNs: texts(1, 'Names of the targets.', atomicList),
-    lun: int32(2, 'Number of the disk.', { keepZero: true }),
-    fsType: text(3, 'Its file system.'),
-    readOnly: flag(4, 'Whether it cannot be written.'),
-    wwids: texts(5, 'World-wide ids, instead of targets and number.', atomicList),
+    targetWWNs: texts(1, 'The worldwide names (WWNs) of the targets.', atomicList),
+    lun: int32(2, 'The logical unit number (LUN).', { keepZero: true }),
+    fsType: text(3, 'The file system type, e.g. ext4.'),
+    readOnly: flag(4, 'Whether the volume is mounted read-only.'),
+    wwids: texts(5, 'The worldwide identifiers of the volume, instead of targetWWNs and lun.', atomicList),
   },
 });
 
@@ -144,10 +144,10 @@ export interface FlockerVolumeSource {
 
 export const flockerVolumeSource: Message<FlockerVolumeSource> = message({
   name: 'core.v1.FlockerVolumeSource',
-  description: 'A dataset of Flocker.',
+  description: 'A Flocker dataset.',
   fields: {
     datasetName: text(1, 'Name of the dataset.'),
-    datasetUUID: text(2, 'Id of the dataset.'),
+    datasetUUID: text(2, 'The UUID of the dataset.'),
   },
 });
 
@@ -166,10 +166,10 @@ export const quobyteVolumeSource: Message<QuobyteVolumeSource> = message({
   fields: {
     registry: required(text(1, 'Addresses of the registry.')),
     volume: required(text(2, 'Name of the volume.')),
-    readOnly: flag(3, 'Whether it cannot be written.'),
-    user: text(4, 'The user.'),
-    group: text(5, 'The group.'),
-    tenant: text(6, 'The tenant.'),
+    readOnly: flag(3, 'Whether the volume is mounted read-only.'),
+    user: text(4, 'The user name for authentication.'),
+    group: text(5, 'The group for accessing the volume.'),
+    tenant: text(6, 'The tenant that owns the volume.'),
   },
 });
 
@@ -183,9 +183,9 @@ export const portworxVolumeSource: Message<PortworxVolumeSource> = message({
   name: 'core.v1.PortworxVolumeSource',
   description: 'A Portworx volume.',
   fields: {
-    volumeID: required(text(1, 'Id of the volume.')),
-    fsType: text(2, 'Its file system.'),
-    readOnly: flag(3, 'Whether it cannot be written.'),
+    volumeID: required(text(1, 'The ID of the volume.')),
+    fsType: text(2, 'The file system type, e.g. ext4.'),
+    readOnly: flag(3, 'Whether the volume is mounted read-only.'),
   },
 });
 
@@ -208,14 +208,14 @@ export const scaleIOVolumeSource: Message<ScaleIOVolumeSource> = message({
   fields: {
     gateway: required(text(1, 'Address of the gateway.')),
     system: required(text(2, 'Name of the system.')),
-    secretRef: required(nested(3, 'Secret with the credentials.', localObjectReference)),
+    secretRef: required(nested(3, 'The Secret that holds the credentials.', localObjectReference)),
     sslEnabled: flag(4, 'Whether TLS is used.'),
     protectionDomain: text(5, 'The protection domain.'),
-    storagePool: text(6, 'The pool.'),
-    storageMode: text(7, 'Thick or thin.', { default: 'ThinProvisioned' }),
+    storagePool: text(6, 'The name of the storage pool.'),
+    storageMode: text(7, 'ThickProvisioned or ThinProvisioned.', { default: 'ThinProvisioned' }),
     volumeName: text(8, 'Name of the volume.'),
-    fsType: text(9, 'Its file system.', { default: 'xfs' }),
-    readOnly: flag(10, 'Whether it cannot be written.'),
+    fsType: text(9, 'The file system type, e.g. ext4.', { default: 'xfs' }),
+    readOnly: flag(10, 'Whether the volume is mounted read-only.'),
   },
 });
 
@@ -233,9 +233,9 @@ export const storageOSVolumeSource: Message<StorageOSVolumeSource> = message({
   fields: {
     volumeName: text(1, 'Name of the volume.'),
     volumeNamespace: text(2, 'Namespace of the volume.'),
-    fsType: text(3, 'Its file system.'),
-    readOnly: flag(4, 'Whether it cannot be written.'),
-    secretRef: nested(5, 'Secret with the credentials.', localObjectReference),
+    fsType: text(3, 'The file system type, e.g. ext4.'),
+    readOnly: flag(4, 'Whether the volume is mounted read-only.'),
+    secretRef: nested(5, 'The Secret that holds the credentials.', localObjectReference),
   },
 });
 
@@ -249,13 +249,13 @@ export interface FlexVolumeSource {
 
 export const flexVolumeSource: Message<FlexVolumeSource> = message({
   name: 'core.v1.FlexVolumeSource',
-  description: 'A volume made by an executable on the node.',
+  description: 'A volume provided by a FlexVolume driver.',
   fields: {
     driver: required(text(1, 'Name of the driver.')),
-    fsType: text(2, 'Its file system.'),
-    secretRef: nested(3, 'Secret for the driver.', localObjectReference),
-    readOnly: flag(4, 'Whether it cannot be written.'),
-    options: textMap(5, 'Settings for the driver.'),
+    fsType: text(2, 'The file system type, e.g. ext4.'),
+    secretRef: nested(3, 'The Secret that is passed to the driver.', localObjectReference),
+    readOnly: flag(4, 'Whether the volume is mounted read-only.'),
+    options: textMap(5, 'Options that are passed to the driver.'),
   },
 });
 

@@ -23,7 +23,7 @@ export function volumePlacementOf({ metadata }: { readonly metadata: ObjectMeta 
 
 export function volumePlacementFault(text: string): string | undefined {
   if (jsonAnnotation(text, isPlacement) !== undefined) return undefined;
-  return 'must be {"group": "NAME", "node": "NAME", "requests": {"cpu": "500m", "memory": "1Gi"}, "requirements": [{"key": "LABEL", "operator": "In", "values": ["VALUE"]}]} or a part of it';
+  return 'must be {"group": "NAME", "node": "NAME", "requests": {"cpu": "500m", "memory": "1Gi"}, "requirements": [{"key": "LABEL", "operator": "In", "values": ["VALUE"]}]} or a subset of these keys';
 }
 
 function isPlacement(value: unknown): value is VolumePlacement {

@@ -26,7 +26,7 @@ const secretProjection: Message<SecretProjection> = message({
   description: 'Keys of a Secret as files of a projected volume.',
   fields: {
     ...embedded(1, localObjectReference),
-    items: list(2, 'Keys to show and where; absent: all.', keyToPath, atomicList),
+    items: list(2, 'The keys to mount and their paths. By default, every key is a file of that name.', keyToPath, atomicList),
     optional: flag(4, 'Whether the pod starts when the Secret or a key is missing.', { keepZero: true }),
   },
 });
@@ -41,7 +41,7 @@ const configMapProjection: Message<ConfigMapProjection> = message({
   description: 'Keys of a ConfigMap as files of a projected volume.',
   fields: {
     ...embedded(1, localObjectReference),
-    items: list(2, 'Keys to show and where; absent: all.', keyToPath, atomicList),
+    items: list(2, 'The keys to mount and their paths. By default, every key is a file of that name.', keyToPath, atomicList),
     optional: flag(4, 'Whether the pod starts when the ConfigMap or a key is missing.', { keepZero: true }),
   },
 });
@@ -52,9 +52,9 @@ export interface DownwardAPIProjection {
 
 const downwardAPIProjection: Message<DownwardAPIProjection> = message({
   name: 'core.v1.DownwardAPIProjection',
-  description: 'Facts about the pod as files of a projected volume.',
+  description: 'Information about the pod as files of a projected volume.',
   fields: {
-    items: list(1, 'The files.', downwardAPIVolumeFile, atomicList),
+    items: list(1, 'The files to create.', downwardAPIVolumeFile, atomicList),
   },
 });
 
@@ -68,8 +68,8 @@ const serviceAccountTokenProjection: Message<ServiceAccountTokenProjection> = me
   name: 'core.v1.ServiceAccountTokenProjection',
   description: "A token of the pod's service account as a file, renewed before it expires.",
   fields: {
-    audience: text(1, 'For whom the token is meant; empty means the API server.'),
-    expirationSeconds: int64(2, 'How long a token is valid.', {
+    audience: text(1, 'The audience of the token. Defaults to the API server.'),
+    expirationSeconds: int64(2, 'The requested lifetime of the token, in seconds.', {
       keepZero: true,
       default: 3600,
       min: 600,
@@ -94,7 +94,7 @@ const volumeProjection: Message<VolumeProjection> = message({
   union: true,
   fields: {
     secret: nested(1, 'Keys of a Secret.', secretProjection),
-    downwardAPI: nested(2, 'Facts about the pod.', downwardAPIProjection),
+    downwardAPI: nested(2, 'Information about the pod.', downwardAPIProjection),
     configMap: nested(3, 'Keys of a ConfigMap.', configMapProjection),
     serviceAccountToken: nested(4, "A token of the pod's service account.", serviceAccountTokenProjection),
     clusterTrustBundle: nested(5, 'Certificates of trust bundles.', clusterTrustBundleProjection),
@@ -109,9 +109,9 @@ export interface ProjectedVolumeSource {
 
 export const projectedVolumeSource: Message<ProjectedVolumeSource> = message({
   name: 'core.v1.ProjectedVolumeSource',
-  description: 'Several sources in one directory.',
+  description: 'Combines several sources in one directory.',
   fields: {
-    sources: list(1, 'The sources.', volumeProjection, atomicList),
+    sources: list(1, 'The sources to combine.', volumeProjection, atomicList),
     defaultMode: int32(2, 'Permission bits of the files.', { keepZero: true, default: 0o644, ...permissionBits }),
   },
 });

@@ -2,12 +2,12 @@ import { volumeFolder } from '../../storage/v1/folder-volume.ts';
 import type { PersistentVolume } from './persistent-volume.ts';
 import type { ConfigReference } from './pod-references.ts';
 
-/** The object that orders a volume to a node, and says that it is there. */
+/** The name of the VolumeAttachment for a volume and a node. */
 export function attachmentName(volume: string, node: string): string {
   return `${volume}.${node}`;
 }
 
-/** What a node needs besides a volume to mount it. */
+/** The other objects that a node needs in order to mount a volume. */
 export function volumeReferences(volume: PersistentVolume, node: string): readonly ConfigReference[] {
   const { csi } = volume.spec ?? {};
   if (csi === undefined || volumeFolder(volume) !== undefined) return [];

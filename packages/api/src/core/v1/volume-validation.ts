@@ -12,7 +12,7 @@ import type { DownwardAPIVolumeFile, KeyToPath } from './volume-configuration.ts
 import type { VolumeMount } from './volume-mount.ts';
 import type { ProjectedVolumeSource, VolumeProjection } from './volume-projected.ts';
 
-/** The order in which Kubernetes looks at the sources that Berth serves. */
+/** The sources that Berth supports, in the order in which Kubernetes validates them. */
 const sourceOrder = [
   'emptyDir',
   'hostPath',
@@ -38,7 +38,7 @@ export function checkVolume(volume: Volume, faults: FaultList): void {
 export function warnOfVolume(volume: Volume, warnings: WarningList): void {
   const { emptyDir, secret, configMap, downwardAPI, projected } = volume;
   if (emptyDir?.medium !== undefined && emptyDir.medium !== 'Memory')
-    warnings.add('emptyDir.medium', `no node can make a volume of "${emptyDir.medium}"; expected "Memory" or no value`);
+    warnings.add('emptyDir.medium', `no node supports the medium "${emptyDir.medium}"; expected "Memory" or no value`);
   const sources = projected?.sources ?? [given({ secret, configMap, downwardAPI })];
   if (projected?.sources?.some((source) => Object.keys(source).length === 0) === true)
     warnings.say(`volume "${volume.name}" (Projected) has no sources provided`);

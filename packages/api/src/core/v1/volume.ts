@@ -110,54 +110,54 @@ export interface VolumeSource {
 
 const volumeSource: Message<VolumeSource> = message({
   name: 'core.v1.VolumeSource',
-  description: "Where a volume's files come from; exactly one must be set.",
+  description: 'The source of a volume. Exactly one field must be set.',
   fields: {
-    hostPath: nested(1, 'A file or directory of the node.', hostPathVolumeSource),
-    emptyDir: nested(2, 'An empty directory that goes with the pod.', emptyDirVolumeSource),
-    gcePersistentDisk: nested(3, "A disk of Google's cloud.", gcePersistentDiskVolumeSource, {
+    hostPath: nested(1, 'A file or directory on the node.', hostPathVolumeSource),
+    emptyDir: nested(2, 'A temporary directory that is deleted with the pod.', emptyDirVolumeSource),
+    gcePersistentDisk: nested(3, 'A Google Compute Engine persistent disk.', gcePersistentDiskVolumeSource, {
       refused: notServed('cloud volumes'),
     }),
-    awsElasticBlockStore: nested(4, "A disk of Amazon's cloud.", awsElasticBlockStoreVolumeSource, {
+    awsElasticBlockStore: nested(4, 'An AWS Elastic Block Store volume.', awsElasticBlockStoreVolumeSource, {
       refused: notServed('cloud volumes'),
     }),
     gitRepo: nested(5, 'A clone of a git repository.', gitRepoVolumeSource, { refused: notServed('gitRepo volumes') }),
     secret: nested(6, 'Keys of a Secret as files.', secretVolumeSource),
-    nfs: nested(7, 'A directory of an NFS server.', nfsVolumeSource),
-    iscsi: nested(8, 'A disk of an iSCSI target.', iscsiVolumeSource, { refused: notServed('network volumes') }),
+    nfs: nested(7, 'A directory exported by an NFS server.', nfsVolumeSource),
+    iscsi: nested(8, 'An iSCSI disk.', iscsiVolumeSource, { refused: notServed('network volumes') }),
     glusterfs: nested(9, 'A Gluster volume.', glusterfsVolumeSource, { refused: notServed('network volumes') }),
-    persistentVolumeClaim: nested(10, 'The volume behind a claim.', persistentVolumeClaimVolumeSource),
-    rbd: nested(11, 'A block device of Ceph.', rbdVolumeSource, { refused: notServed('network volumes') }),
-    flexVolume: nested(12, 'A volume made by an executable on the node.', flexVolumeSource, {
+    persistentVolumeClaim: nested(10, 'The volume that is bound to a PersistentVolumeClaim.', persistentVolumeClaimVolumeSource),
+    rbd: nested(11, 'A Ceph RBD block device.', rbdVolumeSource, { refused: notServed('network volumes') }),
+    flexVolume: nested(12, 'A volume provided by a FlexVolume driver.', flexVolumeSource, {
       refused: notServed('flex volumes'),
     }),
-    cinder: nested(13, 'A volume of OpenStack.', cinderVolumeSource, { refused: notServed('cloud volumes') }),
-    cephfs: nested(14, 'A directory of a Ceph file system.', cephFSVolumeSource, {
+    cinder: nested(13, 'An OpenStack Cinder volume.', cinderVolumeSource, { refused: notServed('cloud volumes') }),
+    cephfs: nested(14, 'A directory in a CephFS file system.', cephFSVolumeSource, {
       refused: notServed('network volumes'),
     }),
-    flocker: nested(15, 'A dataset of Flocker.', flockerVolumeSource, { refused: notServed('network volumes') }),
-    downwardAPI: nested(16, 'Facts about the pod as files.', downwardAPIVolumeSource),
-    fc: nested(17, 'A disk of a Fibre Channel target.', fcVolumeSource, { refused: notServed('network volumes') }),
-    azureFile: nested(18, "A file share of Microsoft's cloud.", azureFileVolumeSource, {
+    flocker: nested(15, 'A Flocker dataset.', flockerVolumeSource, { refused: notServed('network volumes') }),
+    downwardAPI: nested(16, 'Information about the pod as files.', downwardAPIVolumeSource),
+    fc: nested(17, 'A Fibre Channel disk.', fcVolumeSource, { refused: notServed('network volumes') }),
+    azureFile: nested(18, 'An Azure Files share.', azureFileVolumeSource, {
       refused: notServed('cloud volumes'),
     }),
     configMap: nested(19, 'Keys of a ConfigMap as files.', configMapVolumeSource),
-    vsphereVolume: nested(20, 'A disk of vSphere.', vsphereVirtualDiskVolumeSource, {
+    vsphereVolume: nested(20, 'A vSphere virtual disk.', vsphereVirtualDiskVolumeSource, {
       refused: notServed('cloud volumes'),
     }),
     quobyte: nested(21, 'A Quobyte volume.', quobyteVolumeSource, { refused: notServed('network volumes') }),
-    azureDisk: nested(22, "A disk of Microsoft's cloud.", azureDiskVolumeSource, {
+    azureDisk: nested(22, 'An Azure data disk.', azureDiskVolumeSource, {
       refused: notServed('cloud volumes'),
     }),
-    photonPersistentDisk: nested(23, 'A disk of a Photon controller.', photonPersistentDiskVolumeSource, {
+    photonPersistentDisk: nested(23, 'A Photon Controller persistent disk.', photonPersistentDiskVolumeSource, {
       refused: notServed('cloud volumes'),
     }),
     portworxVolume: nested(24, 'A Portworx volume.', portworxVolumeSource, { refused: notServed('network volumes') }),
     scaleIO: nested(25, 'A ScaleIO volume.', scaleIOVolumeSource, { refused: notServed('network volumes') }),
-    projected: nested(26, 'Several sources in one directory.', projectedVolumeSource),
+    projected: nested(26, 'Combines several sources in one directory.', projectedVolumeSource),
     storageos: nested(27, 'A StorageOS volume.', storageOSVolumeSource, { refused: notServed('network volumes') }),
-    csi: nested(28, 'A volume made by a storage driver.', csiVolumeSource),
-    ephemeral: nested(29, 'A claim that goes with the pod.', ephemeralVolumeSource),
-    image: nested(30, 'The files of an image.', imageVolumeSource),
+    csi: nested(28, 'An ephemeral volume provided by a CSI driver.', csiVolumeSource),
+    ephemeral: nested(29, 'A volume whose claim is created and deleted with the pod.', ephemeralVolumeSource),
+    image: nested(30, 'The contents of a container image, mounted read-only.', imageVolumeSource),
   },
 });
 
@@ -167,9 +167,9 @@ export interface Volume extends VolumeSource {
 
 export const volume: Message<Volume> = message({
   name: 'core.v1.Volume',
-  description: 'A directory that containers of the pod can mount.',
+  description: 'A named volume that the containers of a pod can mount.',
   fields: {
-    name: required(text(1, 'Names the volume within the pod.', { format: dnsLabel })),
+    name: required(text(1, 'The name of the volume, unique within the pod.', { format: dnsLabel })),
     ...embedded(2, volumeSource),
   },
   union: true,

@@ -5,7 +5,7 @@ const shownMax = 3;
 
 export const endpointSliceColumns: readonly Column<EndpointSlice>[] = [
   nameColumn,
-  textColumn('AddressType', 'What the addresses are.', ({ addressType }) => addressType),
+  textColumn('AddressType', 'The type of the addresses.', ({ addressType }) => addressType),
   textColumn('Ports', 'Ports of every endpoint.', ({ ports = [] }) =>
     shortList(ports.map(({ port }) => (port === undefined ? '*' : String(port)))),
   ),

@@ -18,11 +18,11 @@ export interface EndpointConditions {
 
 const endpointConditions: Message<EndpointConditions> = message({
   name: 'discovery.v1.EndpointConditions',
-  description: 'Whether an endpoint can be used; absent means unknown.',
+  description: 'The state of an endpoint. An absent field means unknown.',
   fields: {
-    ready: flag(1, 'Whether it takes new connections: serving and not terminating.', { keepZero: true }),
-    serving: flag(2, 'Whether it answers.', { keepZero: true }),
-    terminating: flag(3, 'Whether it is ending.', { keepZero: true }),
+    ready: flag(1, 'Whether the endpoint accepts new connections: serving and not terminating.', { keepZero: true }),
+    serving: flag(2, 'Whether the endpoint can serve traffic, even if it is terminating.', { keepZero: true }),
+    terminating: flag(3, 'Whether the endpoint is terminating.', { keepZero: true }),
   },
 });
 
@@ -32,9 +32,9 @@ export interface ForZone {
 
 const forZone: Message<ForZone> = message({
   name: 'discovery.v1.ForZone',
-  description: 'A zone.',
+  description: 'A zone whose clients should use an endpoint.',
   fields: {
-    name: filled(text(1, 'Its name.', { format: labelValue })),
+    name: filled(text(1, 'The name of the zone.', { format: labelValue })),
   },
 });
 
@@ -44,9 +44,9 @@ export interface ForNode {
 
 const forNode: Message<ForNode> = message({
   name: 'discovery.v1.ForNode',
-  description: 'A node.',
+  description: 'A node whose clients should use an endpoint.',
   fields: {
-    name: required(text(1, 'Its name.', { format: dnsSubdomain })),
+    name: required(text(1, 'The name of the node.', { format: dnsSubdomain })),
   },
 });
 
@@ -57,10 +57,10 @@ export interface EndpointHints {
 
 const endpointHints: Message<EndpointHints> = message({
   name: 'discovery.v1.EndpointHints',
-  description: 'Who should use an endpoint.',
+  description: 'Hints for topology-aware routing.',
   fields: {
-    forZones: list(1, 'Clients in these zones.', forZone, { ...atomicList, unique: 'name', itemsMax: 8 }),
-    forNodes: list(2, 'Clients on these nodes.', forNode, { ...atomicList, unique: 'name', itemsMax: 8 }),
+    forZones: list(1, 'The zones whose clients should use the endpoint.', forZone, { ...atomicList, unique: 'name', itemsMax: 8 }),
+    forNodes: list(2, 'The nodes whose clients should use the endpoint.', forNode, { ...atomicList, unique: 'name', itemsMax: 8 }),
   },
 });
 
@@ -77,23 +77,23 @@ export interface Endpoint {
 
 const endpoint: Message<Endpoint> = message({
   name: 'discovery.v1.Endpoint',
-  description: 'One place behind a service, usually a pod.',
+  description: 'One backend of a Service, usually a pod.',
   fields: {
     addresses: required(
-      texts(1, 'Its addresses; clients use the first.', {
+      texts(1, 'The addresses of the endpoint. Clients use the first.', {
         listType: 'set',
         mayRepeat: true,
         itemsMax: 100,
         each: { format: addressText },
       }),
     ),
-    conditions: nested(2, 'Whether it can be used.', endpointConditions, { default: {} }),
+    conditions: nested(2, 'The state of the endpoint.', endpointConditions, { default: {} }),
     hostname: text(3, 'Host name of the pod.', { keepZero: true, format: dnsLabel }),
-    targetRef: nested(4, 'The pod.', objectReference),
-    deprecatedTopology: textMap(5, 'Labels of its node, from older versions.'),
-    nodeName: text(6, 'Its node.', { keepZero: true, format: dnsSubdomain }),
-    zone: text(7, 'The zone of its node.', { keepZero: true }),
-    hints: nested(8, 'Who should use it.', endpointHints),
+    targetRef: nested(4, 'The object behind the endpoint, usually a pod.', objectReference),
+    deprecatedTopology: textMap(5, 'Topology labels from older API versions. Ignored.'),
+    nodeName: text(6, 'The node that hosts the endpoint.', { keepZero: true, format: dnsSubdomain }),
+    zone: text(7, 'The zone of the endpoint.', { keepZero: true }),
+    hints: nested(8, 'Hints for topology-aware routing.', endpointHints),
   },
   fill(value) {
     delete value.deprecatedTopology;
@@ -127,17 +127,17 @@ export interface EndpointSlice extends ApiObject {
 
 const endpointSliceMessage: Message<EndpointSlice> = message({
   name: 'discovery.v1.EndpointSlice',
-  description: 'A part of the endpoints behind a service.',
+  description: 'A subset of the endpoints of a Service.',
   fields: {
     ...apiObjectFields,
-    endpoints: list(2, 'The endpoints.', endpoint, { keepZero: true, ...atomicList, default: [], itemsMax: 1000 }),
+    endpoints: list(2, 'The endpoints in this slice.', endpoint, { keepZero: true, ...atomicList, default: [], itemsMax: 1000 }),
     ports: list(3, 'The ports that every endpoint has.', endpointSlicePort, {
       keepZero: true,
       ...atomicList,
       default: [],
       itemsMax: 20000,
     }),
-    addressType: required(text(4, 'What the addresses are.', { values: ['FQDN', 'IPv4', 'IPv6'], immutable: true })),
+    addressType: required(text(4, 'The type of the addresses.', { values: ['FQDN', 'IPv4', 'IPv6'], immutable: true })),
   },
   check: checkEndpointSlice,
   warn({ addressType }, warnings) {

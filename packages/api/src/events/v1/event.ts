@@ -25,10 +25,10 @@ export interface EventSeries {
 
 const eventSeries: Message<EventSeries> = message({
   name: 'events.v1.EventSeries',
-  description: 'How often an event came back.',
+  description: 'A series of repeated occurrences of an event.',
   fields: {
-    count: required(int32(1, 'How often.', { min: 2 })),
-    lastObservedTime: required(microTime(2, 'When last.')),
+    count: required(int32(1, 'The number of occurrences.', { min: 2 })),
+    lastObservedTime: required(microTime(2, 'The time of the latest occurrence.')),
   },
 });
 
@@ -51,23 +51,23 @@ export interface Event extends ApiObject {
 
 const eventMessage: Message<Event> = message({
   name: 'events.v1.Event',
-  description: 'Something that happened to an object; kept for an hour.',
+  description: 'A report of something that happened to an object. Events are kept for one hour.',
   fields: {
     ...apiObjectFields,
-    eventTime: microTime(2, 'When it was first seen.'),
-    series: nested(3, 'How often it came back.', eventSeries),
+    eventTime: microTime(2, 'The time of the first occurrence.'),
+    series: nested(3, 'Set if the event occurred repeatedly.', eventSeries),
     reportingController: text(4, 'Name of the reporting controller.'),
-    reportingInstance: text(5, 'Name of its instance.', { bytesMax: 128 }),
-    action: text(6, 'What was done.', { bytesMax: 128 }),
-    reason: text(7, 'What happened, as one word.', { bytesMax: 128 }),
-    regarding: nested(8, 'The object.', objectReference),
-    related: nested(9, 'Another object that has to do with it.', objectReference),
-    note: text(10, 'What happened, in a sentence.', { bytesMax: 1024 }),
+    reportingInstance: text(5, 'Name of the controller instance.', { bytesMax: 128 }),
+    action: text(6, 'The action that was taken or that failed.', { bytesMax: 128 }),
+    reason: text(7, 'A machine-readable reason in CamelCase.', { bytesMax: 128 }),
+    regarding: nested(8, 'The object that the event is about.', objectReference),
+    related: nested(9, 'A second object that is involved in the event.', objectReference),
+    note: text(10, 'A human-readable description of the event.', { bytesMax: 1024 }),
     type: text(11, 'Normal or Warning.'),
-    deprecatedSource: nested(12, 'Who reports it, as core/v1 has it.', eventSource),
-    deprecatedFirstTimestamp: time(13, 'When it was first seen, as core/v1 has it.'),
-    deprecatedLastTimestamp: time(14, 'When it was last seen, as core/v1 has it.'),
-    deprecatedCount: int32(15, 'How often it was seen, as core/v1 has it.'),
+    deprecatedSource: nested(12, 'The field source of core/v1 events.', eventSource),
+    deprecatedFirstTimestamp: time(13, 'The field firstTimestamp of core/v1 events.'),
+    deprecatedLastTimestamp: time(14, 'The field lastTimestamp of core/v1 events.'),
+    deprecatedCount: int32(15, 'The field count of core/v1 events.'),
   },
 });
 
@@ -78,7 +78,7 @@ const legacyFields = {
   deprecatedCount: 'count',
 } as const;
 
-/** More than core/v1 asks: there an event may be without most of them. */
+/** Stricter than core/v1, where most of these fields are optional. */
 function checkCreate(event: Event, faults: FaultList): void {
   const {
     metadata: { name },
@@ -100,7 +100,7 @@ function checkCreate(event: Event, faults: FaultList): void {
     faults.invalid('source', deprecatedSource, 'deprecatedSource needs to be unset');
 }
 
-/** Only the series of an event goes on. */
+/** Only the series and the metadata of an event can change. */
 function checkUpdate(event: Event, old: Event, faults: FaultList): void {
   const [{ metadata: _, series: _series, ...next }, before] = [stored(event), stored(old)];
   for (const field of Object.keys({ ...next, ...before }) as (keyof typeof next | 'metadata' | 'series')[]) {
@@ -109,7 +109,7 @@ function checkUpdate(event: Event, old: Event, faults: FaultList): void {
   }
 }
 
-/** Those of core/v1, each reading the event as that version has it. */
+/** The columns of core/v1, applied to the converted event. */
 const columns: readonly Column<Event>[] = coreEvent.columns.map((column) => ({
   ...column,
   cell: (event, nowMs) => column.cell(stored(event), nowMs),

@@ -1,7 +1,7 @@
 import { text, time } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
 
-/** A condition of its own form: all fields may be absent. */
+/** Unlike in `meta.v1.Condition`, all fields are optional. */
 export interface FlowCondition {
   readonly type?: string;
   readonly status?: string;
@@ -10,17 +10,17 @@ export interface FlowCondition {
   readonly message?: string;
 }
 
-/** The condition under the name that each of the two kinds has for it. */
+/** Builds the condition message, which has a different name in each of the two kinds. */
 export function flowCondition(name: string): Message<FlowCondition> {
   return message({
     name,
-    description: 'An observation.',
+    description: 'A status condition.',
     fields: {
-      type: text(1, 'What it is about.'),
-      status: text(2, 'Whether it holds: True, False or Unknown.'),
-      lastTransitionTime: time(3, 'When the state changed last.'),
-      reason: text(4, 'Why, as one word.'),
-      message: text(5, 'Why, for people.'),
+      type: text(1, 'The type of the condition.'),
+      status: text(2, 'The status of the condition: True, False or Unknown.'),
+      lastTransitionTime: time(3, 'The time at which the status last changed.'),
+      reason: text(4, 'A machine-readable reason in CamelCase.'),
+      message: text(5, 'A human-readable explanation.'),
     },
   });
 }

@@ -18,12 +18,12 @@ interface ResourceRule {
 
 const resourceRule: Message<ResourceRule> = message({
   name: 'flowcontrol.v1.ResourcePolicyRule',
-  description: 'Requests for resources.',
+  description: 'Matches resource requests.',
   fields: {
-    verbs: required(texts(1, 'What is asked, or * for all.', set)),
-    apiGroups: required(texts(2, 'Groups of the API, or * for all.', set)),
+    verbs: required(texts(1, 'The verbs to match, or * for all.', set)),
+    apiGroups: required(texts(2, 'The API groups to match, or * for all.', set)),
     resources: required(texts(3, 'Resources, or * for all.', set)),
-    clusterScope: flag(4, 'Whether requests outside of namespaces are meant too.'),
+    clusterScope: flag(4, 'Whether to also match requests without a namespace.'),
     namespaces: texts(5, 'Namespaces, or * for all.', set),
   },
   check(rule, faults) {
@@ -41,9 +41,9 @@ interface PathRule {
 
 const pathRule: Message<PathRule> = message({
   name: 'flowcontrol.v1.NonResourcePolicyRule',
-  description: 'Requests for other paths.',
+  description: 'Matches non-resource requests.',
   fields: {
-    verbs: required(texts(1, 'What is asked, or * for all.', set)),
+    verbs: required(texts(1, 'The verbs to match, or * for all.', set)),
     nonResourceURLs: required(texts(6, 'Paths such as /healthz, /a/* or * for all.', set)),
   },
   check(rule, faults) {
@@ -59,11 +59,11 @@ export interface FlowRule {
 
 export const flowRule: Message<FlowRule> = message({
   name: 'flowcontrol.v1.PolicyRulesWithSubjects',
-  description: 'Requests, by who asks and for what.',
+  description: 'Matches requests by subject and by resource or path.',
   fields: {
-    subjects: required(list(1, 'Who asks.', flowSubject, atomicList)),
-    resourceRules: list(2, 'Requests for resources.', resourceRule, atomicList),
-    nonResourceRules: list(3, 'Requests for other paths.', pathRule, atomicList),
+    subjects: required(list(1, 'The users, groups and service accounts to match.', flowSubject, atomicList)),
+    resourceRules: list(2, 'Matches resource requests.', resourceRule, atomicList),
+    nonResourceRules: list(3, 'Matches non-resource requests.', pathRule, atomicList),
   },
   check({ nonResourceRules = [], resourceRules = [] }, faults) {
     if (resourceRules.length + nonResourceRules.length === 0)

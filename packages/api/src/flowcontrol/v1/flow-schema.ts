@@ -16,7 +16,7 @@ interface PriorityLevelReference {
 
 const priorityLevelReference: Message<PriorityLevelReference> = message({
   name: 'flowcontrol.v1.PriorityLevelConfigurationReference',
-  description: 'A level, by its name.',
+  description: 'A reference to a priority level.',
   fields: { name: required(text(1, 'The name of the PriorityLevelConfiguration.')) },
 });
 
@@ -26,7 +26,7 @@ interface FlowDistinguisher {
 
 const flowDistinguisher: Message<FlowDistinguisher> = message({
   name: 'flowcontrol.v1.FlowDistinguisherMethod',
-  description: 'What tells one flow from another.',
+  description: 'How requests are grouped into flows.',
   fields: { type: required(text(1, 'By user or by namespace.', { values: ['ByNamespace', 'ByUser'] })) },
 });
 
@@ -39,16 +39,16 @@ export interface FlowSchemaSpec {
 
 const flowSchemaSpec: Message<FlowSchemaSpec> = message({
   name: 'flowcontrol.v1.FlowSchemaSpec',
-  description: 'Which requests belong to which level.',
+  description: 'The requests to match and their priority level.',
   fields: {
-    priorityLevelConfiguration: required(nested(1, 'The level of these requests.', priorityLevelReference)),
-    matchingPrecedence: int32(2, 'Of the schemas that match a request, that with the lowest number counts.', {
+    priorityLevelConfiguration: required(nested(1, 'The priority level of the matching requests.', priorityLevelReference)),
+    matchingPrecedence: int32(2, 'If several schemas match a request, the lowest number wins.', {
       default: 1000,
       min: 1,
       max: 10_000,
     }),
-    distinguisherMethod: nested(3, 'What tells one flow from another.', flowDistinguisher),
-    rules: list(4, 'The requests that are meant.', flowRule, atomicList),
+    distinguisherMethod: nested(3, 'How requests are grouped into flows.', flowDistinguisher),
+    rules: list(4, 'The rules that match requests.', flowRule, atomicList),
   },
 });
 
@@ -60,7 +60,7 @@ const flowSchemaStatus: Message<FlowSchemaStatus> = message({
   name: 'flowcontrol.v1.FlowSchemaStatus',
   description: 'The state of the schema.',
   fields: {
-    conditions: list(1, 'Observations.', flowCondition('flowcontrol.v1.FlowSchemaCondition'), mergedBy('type')),
+    conditions: list(1, 'The current conditions.', flowCondition('flowcontrol.v1.FlowSchemaCondition'), mergedBy('type')),
   },
 });
 
@@ -71,10 +71,10 @@ export interface FlowSchema extends ApiObject {
 
 const flowSchemaMessage: Message<FlowSchema> = message({
   name: 'flowcontrol.v1.FlowSchema',
-  description: 'Puts requests into flows and gives them a priority level.',
+  description: 'Classifies requests into flows and assigns them a priority level.',
   fields: {
     ...apiObjectFields,
-    spec: nested(2, 'Which requests belong to which level.', flowSchemaSpec),
+    spec: nested(2, 'The requests to match and their priority level.', flowSchemaSpec),
     status: nested(3, 'The state of the schema.', flowSchemaStatus, { default: {} }),
   },
 });
@@ -104,13 +104,13 @@ export const flowSchema: Kind<FlowSchema> = kind({
     nameColumn,
     textColumn(
       'PriorityLevel',
-      'The level of these requests.',
+      'The priority level of the matching requests.',
       ({ spec }) => spec?.priorityLevelConfiguration.name ?? '',
     ),
-    numberColumn('MatchingPrecedence', 'The lowest number counts.', ({ spec }) => spec?.matchingPrecedence ?? 0),
+    numberColumn('MatchingPrecedence', 'The lowest number wins.', ({ spec }) => spec?.matchingPrecedence ?? 0),
     textColumn(
       'DistinguisherMethod',
-      'What tells one flow from another.',
+      'How requests are grouped into flows.',
       ({ spec }) => spec?.distinguisherMethod?.type ?? '<none>',
     ),
     ageColumn,

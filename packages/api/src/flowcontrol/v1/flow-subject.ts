@@ -11,7 +11,7 @@ interface NamedInNamespace extends Named {
   readonly namespace: string;
 }
 
-/** Who asks; the field that `kind` names says which. */
+/** The sender of a request. `kind` says which of the other fields is set. */
 export interface FlowSubject {
   readonly kind: string;
   readonly user?: Named;
@@ -35,8 +35,8 @@ const serviceAccount: Message<NamedInNamespace> = message({
   name: 'flowcontrol.v1.ServiceAccountSubject',
   description: 'A service account.',
   fields: {
-    namespace: required(text(1, 'Its namespace.')),
-    name: required(text(2, 'Its name, or * for all of the namespace.')),
+    namespace: required(text(1, 'The namespace of the service account.')),
+    name: required(text(2, 'The name of the service account, or * for all in the namespace.')),
   },
 });
 
@@ -44,9 +44,9 @@ const memberOfKind = { User: 'user', Group: 'group', ServiceAccount: 'serviceAcc
 
 export const flowSubject: Message<FlowSubject> = message({
   name: 'flowcontrol.v1.Subject',
-  description: 'Who asks.',
+  description: 'A user, group or service account that sends requests.',
   fields: {
-    kind: required(text(1, 'Which of the other fields says it.', { values: ['Group', 'ServiceAccount', 'User'] })),
+    kind: required(text(1, 'The kind of subject. Set the matching field.', { values: ['Group', 'ServiceAccount', 'User'] })),
     user: nested(2, 'A user.', user),
     group: nested(3, 'A group of users.', group),
     serviceAccount: nested(4, 'A service account.', serviceAccount),

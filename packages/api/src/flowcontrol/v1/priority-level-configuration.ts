@@ -18,11 +18,11 @@ interface Queuing {
 
 const queuing: Message<Queuing> = message({
   name: 'flowcontrol.v1.QueuingConfiguration',
-  description: 'How requests wait.',
+  description: 'The queuing parameters of a priority level.',
   fields: {
     queues: int32(1, 'Number of queues.', { default: 64, min: 1, max: 10_000_000 }),
-    handSize: int32(2, 'How many queues one flow may be put into.', { default: 8, min: 1 }),
-    queueLengthLimit: int32(3, 'How many requests wait in one queue at most.', { default: 50, min: 1 }),
+    handSize: int32(2, 'The number of queues that one flow can use.', { default: 8, min: 1 }),
+    queueLengthLimit: int32(3, 'The maximum number of requests in one queue.', { default: 50, min: 1 }),
   },
   check({ handSize = 8, queues = 64 }, faults) {
     if (handSize > queues) faults.invalid('handSize', handSize, `should not be greater than queues (${queues})`);
@@ -36,10 +36,10 @@ interface LimitResponse {
 
 const limitResponse: Message<LimitResponse> = message({
   name: 'flowcontrol.v1.LimitResponse',
-  description: 'What happens with requests above the limit.',
+  description: 'How requests above the concurrency limit are handled.',
   fields: {
-    type: required(text(1, 'Whether they wait or are refused.', { values: ['Queue', 'Reject'] })),
-    queuing: nested(2, 'How they wait.', queuing),
+    type: required(text(1, 'Whether the requests are queued or rejected.', { values: ['Queue', 'Reject'] })),
+    queuing: nested(2, 'The queuing parameters, if type is Queue.', queuing),
   },
   check({ queuing: waiting, type }, faults) {
     if (type === 'Queue' && waiting === undefined) faults.required('queuing', 'must not be empty if queuing');
@@ -59,18 +59,18 @@ interface LimitedLevel {
 
 const limitedLevel: Message<LimitedLevel> = message({
   name: 'flowcontrol.v1.LimitedPriorityLevelConfiguration',
-  description: 'A level with a limit.',
+  description: 'The settings of a priority level with a concurrency limit.',
   fields: {
-    nominalConcurrencyShares: int32(1, 'Its share of the requests that are answered at a time.', {
+    nominalConcurrencyShares: int32(1, "The share of the server's concurrency limit for this level.", {
       keepZero: true,
       default: 30,
       min: 0,
     }),
-    limitResponse: nested(2, 'What happens with requests above the limit.', limitResponse, {
+    limitResponse: nested(2, 'How requests above the concurrency limit are handled.', limitResponse, {
       default: { type: 'Reject' },
     }),
-    lendablePercent: int32(3, 'How much of it others may borrow.', { keepZero: true, default: 0, ...share }),
-    borrowingLimitPercent: int32(4, 'How much it may borrow from others.', { keepZero: true, min: 0 }),
+    lendablePercent: int32(3, 'The percentage of its limit that other levels can borrow.', { keepZero: true, default: 0, ...share }),
+    borrowingLimitPercent: int32(4, 'The most that it can borrow, as a percentage of its limit.', { keepZero: true, min: 0 }),
   },
 });
 
@@ -81,10 +81,10 @@ interface ExemptLevel {
 
 const exemptLevel: Message<ExemptLevel> = message({
   name: 'flowcontrol.v1.ExemptPriorityLevelConfiguration',
-  description: 'A level without a limit.',
+  description: 'The settings of a priority level that is exempt from limits.',
   fields: {
-    nominalConcurrencyShares: int32(1, 'What it keeps from the other levels.', { keepZero: true, default: 0, min: 0 }),
-    lendablePercent: int32(2, 'How much of that others may borrow.', { keepZero: true, default: 0, ...share }),
+    nominalConcurrencyShares: int32(1, "The share of the server's concurrency limit that is reserved for this level.", { keepZero: true, default: 0, min: 0 }),
+    lendablePercent: int32(2, 'The percentage of its share that other levels can borrow.', { keepZero: true, default: 0, ...share }),
   },
 });
 
@@ -96,11 +96,11 @@ interface PriorityLevelConfigurationSpec {
 
 const priorityLevelConfigurationSpec: Message<PriorityLevelConfigurationSpec> = message({
   name: 'flowcontrol.v1.PriorityLevelConfigurationSpec',
-  description: 'The limit of the level.',
+  description: 'The type and settings of a priority level.',
   fields: {
-    type: required(text(1, 'Whether it has a limit.', { values: ['Exempt', 'Limited'] })),
-    limited: nested(2, 'The limit.', limitedLevel),
-    exempt: nested(3, 'What a level without a limit keeps.', exemptLevel),
+    type: required(text(1, 'Whether the level is limited or exempt from limits.', { values: ['Exempt', 'Limited'] })),
+    limited: nested(2, 'The settings, if type is Limited.', limitedLevel),
+    exempt: nested(3, 'The settings, if type is Exempt.', exemptLevel),
   },
   check: checkLevel,
 });
@@ -120,7 +120,7 @@ const levelCondition: Message<FlowCondition> = flowCondition('flowcontrol.v1.Pri
 const priorityLevelConfigurationStatus: Message<PriorityLevelConfigurationStatus> = message({
   name: 'flowcontrol.v1.PriorityLevelConfigurationStatus',
   description: 'The state of the level.',
-  fields: { conditions: list(1, 'Observations.', levelCondition, mergedBy('type')) },
+  fields: { conditions: list(1, 'The current conditions.', levelCondition, mergedBy('type')) },
 });
 
 export interface PriorityLevelConfiguration extends ApiObject {
@@ -130,10 +130,10 @@ export interface PriorityLevelConfiguration extends ApiObject {
 
 const priorityLevelConfigurationMessage: Message<PriorityLevelConfiguration> = message({
   name: 'flowcontrol.v1.PriorityLevelConfiguration',
-  description: 'How many requests of a level are answered at a time.',
+  description: 'A priority level, which limits how many of its requests run concurrently.',
   fields: {
     ...apiObjectFields,
-    spec: nested(2, 'The limit.', priorityLevelConfigurationSpec),
+    spec: nested(2, 'The type and settings of the level.', priorityLevelConfigurationSpec),
     status: nested(3, 'The state of the level.', priorityLevelConfigurationStatus, { default: {} }),
   },
 });
@@ -167,13 +167,13 @@ export const priorityLevelConfiguration: Kind<PriorityLevelConfiguration> = kind
   specChanged: specDiffers,
   columns: [
     nameColumn,
-    textColumn('Type', 'Whether it has a limit.', ({ spec }) => spec?.type ?? ''),
-    textColumn('NominalConcurrencyShares', 'Its share of the requests.', ({ spec }) =>
+    textColumn('Type', 'Whether the level is limited or exempt from limits.', ({ spec }) => spec?.type ?? ''),
+    textColumn('NominalConcurrencyShares', 'The share of the concurrency limit.', ({ spec }) =>
       String((spec?.limited ?? spec?.exempt)?.nominalConcurrencyShares ?? '<none>'),
     ),
     queuingColumn('Queues', 'Number of queues.', 'queues'),
-    queuingColumn('HandSize', 'How many queues one flow may fill.', 'handSize'),
-    queuingColumn('QueueLengthLimit', 'How many requests wait in one queue at most.', 'queueLengthLimit'),
+    queuingColumn('HandSize', 'The number of queues that one flow can use.', 'handSize'),
+    queuingColumn('QueueLengthLimit', 'The maximum number of requests in one queue.', 'queueLengthLimit'),
     ageColumn,
   ],
   selectableFields: {},

@@ -9,7 +9,7 @@ export interface Condition {
   readonly type: string;
   readonly status: string;
   readonly observedGeneration?: Int64;
-  /** Absent when whoever wrote it gave none, as Go clients do. */
+  /** Absent if the writer omitted it, as Go clients do. */
   readonly lastTransitionTime?: string;
   readonly reason: string;
   readonly message: string;
@@ -17,18 +17,18 @@ export interface Condition {
 
 export const condition: Message<Condition> = message({
   name: 'meta.v1.Condition',
-  description: 'One observation about an object, in a form shared by many kinds.',
+  description: 'One aspect of the state of an object, in a format shared by many kinds.',
   fields: {
-    type: required(text(1, 'What is observed, e.g. Ready.')),
-    status: required(text(2, 'Whether it is so.', { values: ['False', 'True', 'Unknown'] })),
+    type: required(text(1, 'The type of the condition, e.g. Ready.')),
+    status: required(text(2, 'The status of the condition.', { values: ['False', 'True', 'Unknown'] })),
     observedGeneration: int64(3, 'Generation of the object that was observed.', { min: 0 }),
-    lastTransitionTime: time(4, 'When status last changed.'),
-    reason: required(text(5, 'Why, as one word.', { bytesMax: 1024 })),
-    message: filled(text(6, 'Why, in a sentence; may be empty.', { bytesMax: 32768 })),
+    lastTransitionTime: time(4, 'The time at which the status last changed.'),
+    reason: required(text(5, 'A machine-readable reason in CamelCase.', { bytesMax: 1024 })),
+    message: filled(text(6, 'A human-readable explanation. May be empty.', { bytesMax: 32768 })),
   },
 });
 
-/** The rules for conditions that clients write, besides those of their single fields. */
+/** Validates conditions that clients write, beyond the rules of their individual fields. */
 export function checkConditions(conditions: readonly Condition[] = [], faults: FaultList): void {
   const types = new Set<string>();
   for (const [index, { type, reason, lastTransitionTime }] of conditions.entries())

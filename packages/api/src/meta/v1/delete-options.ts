@@ -11,10 +11,10 @@ export interface Preconditions {
 
 const preconditions: Message<Preconditions> = message({
   name: 'meta.v1.Preconditions',
-  description: 'What must be so before an operation is carried out.',
+  description: 'Conditions that must be met before an operation is performed.',
   fields: {
-    uid: text(1, 'The object must have this uid.', { keepZero: true }),
-    resourceVersion: text(2, 'The object must be at this version.', { keepZero: true }),
+    uid: text(1, 'The object must have this UID.', { keepZero: true }),
+    resourceVersion: text(2, 'The object must have this resource version.', { keepZero: true }),
   },
 });
 
@@ -31,23 +31,23 @@ export interface DeleteOptions {
 
 export const deleteOptionsMessage: Message<DeleteOptions> = message({
   name: 'meta.v1.DeleteOptions',
-  description: 'How an object is to be deleted.',
+  description: 'Options for deleting an object.',
   fields: {
     ...typeFields,
-    gracePeriodSeconds: int64(1, "Time to end in; 0 means at once, absent means the kind's own.", {
+    gracePeriodSeconds: int64(1, 'The grace period in seconds; 0 deletes immediately. The default depends on the kind.', {
       keepZero: true,
     }),
-    preconditions: nested(2, 'What must be so, else the deletion is refused with a conflict.', preconditions),
-    orphanDependents: flag(3, 'Old form of propagationPolicy: true is Orphan, false is Background.', {
+    preconditions: nested(2, 'If these are not met, the deletion fails with a conflict.', preconditions),
+    orphanDependents: flag(3, 'Deprecated form of propagationPolicy: true is Orphan, false is Background.', {
       keepZero: true,
     }),
     propagationPolicy: text(
       4,
-      'What happens to the objects that belong to this one: they go after it, before it, or stay.',
+      'Whether dependents are deleted after the object (Background), before it (Foreground) or kept (Orphan).',
       { keepZero: true, values: ['Background', 'Foreground', 'Orphan'] },
     ),
-    dryRun: texts(5, 'With All nothing is stored.', { ...atomicList, each: { values: ['All'] } }),
-    ignoreStoreReadErrorWithClusterBreakingPotential: flag(6, 'Kubernetes deletes unreadable objects with this.', {
+    dryRun: texts(5, 'If set to All, the request is checked but nothing is changed.', { ...atomicList, each: { values: ['All'] } }),
+    ignoreStoreReadErrorWithClusterBreakingPotential: flag(6, 'In Kubernetes, deletes an unreadable object.', {
       keepZero: true,
       refused: 'deleting unreadable objects is not served by Berth yet',
     }),

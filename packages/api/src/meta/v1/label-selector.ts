@@ -14,13 +14,13 @@ export interface LabelSelectorRequirement {
 
 const labelSelectorRequirement: Message<LabelSelectorRequirement> = message({
   name: 'meta.v1.LabelSelectorRequirement',
-  description: 'One condition on one label.',
+  description: 'A requirement on one label.',
   fields: {
     key: required(text(1, "The label's key.")),
     operator: required(
       text(2, 'How the label relates to the values.', { values: ['DoesNotExist', 'Exists', 'In', 'NotIn'] }),
     ),
-    values: texts(3, 'For In and NotIn at least one, for Exists and DoesNotExist none.', atomicList),
+    values: texts(3, 'One or more values for In and NotIn. Empty for Exists and DoesNotExist.', atomicList),
   },
   check: checkLabelSelectorRequirement,
 });
@@ -33,11 +33,11 @@ export interface LabelSelector {
 export const labelSelector: Message<LabelSelector> = message({
   name: 'meta.v1.LabelSelector',
   description:
-    'Selects objects by their labels; all conditions must hold. The empty selector selects everything, an absent one nothing.',
+    'Selects objects whose labels meet all requirements. An empty selector matches all objects; an absent one matches none.',
   atomic: true,
   fields: {
-    matchLabels: textMap(1, 'Labels that must be there with exactly these values.'),
-    matchExpressions: list(2, 'Further conditions.', labelSelectorRequirement, atomicList),
+    matchLabels: textMap(1, 'Labels that must have exactly these values.'),
+    matchExpressions: list(2, 'Set-based label requirements.', labelSelectorRequirement, atomicList),
   },
   check: checkLabelSelector,
 });

@@ -10,11 +10,11 @@ export interface ListMeta {
 
 export const listMeta: Message<ListMeta> = message({
   name: 'meta.v1.ListMeta',
-  description: 'What a list says about itself.',
+  description: 'The metadata of a list.',
   fields: {
-    selfLink: text(1, 'Not used any more.'),
-    resourceVersion: text(2, 'Revision at which the list is exact; a watch may start from it.'),
-    continue: text(3, 'Sent back as a query parameter it asks for the next page; empty on the last one.'),
-    remainingItemCount: int64(4, 'How many items follow after this page.', { keepZero: true }),
+    selfLink: text(1, 'Deprecated and unused.'),
+    resourceVersion: text(2, 'The revision at which the list is consistent. A watch can start from it.'),
+    continue: text(3, 'The token to send as a query parameter for the next page. Empty on the last page.'),
+    remainingItemCount: int64(4, 'The number of items after this page.', { keepZero: true }),
   },
 });

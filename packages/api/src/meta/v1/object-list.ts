@@ -1,6 +1,6 @@
 import type { ListMeta } from './list-meta.ts';
 
-/** The answer to a LIST, e.g. a PodList. */
+/** The response to a list request, e.g. a PodList. */
 export interface ObjectList<T> {
   readonly kind: string;
   readonly apiVersion: string;

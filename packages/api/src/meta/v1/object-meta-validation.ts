@@ -3,7 +3,7 @@ import { utf8Length } from '../../schema/field-validation.ts';
 import { checkLabelValue, checkQualifiedName } from '../../text/name-format.ts';
 import type { ObjectMeta, OwnerReference } from './object-meta.ts';
 
-/** All keys and values of the annotations of one object together. */
+/** The maximum total size of the annotation keys and values of one object. */
 const annotationsBytesMax = 256 * 1024;
 const plainFinalizers: ReadonlySet<string> = new Set([
   'customresourcecleanup.apiextensions.k8s.io',
@@ -12,10 +12,10 @@ const plainFinalizers: ReadonlySet<string> = new Set([
   'orphan',
 ]);
 
-/** Events end by themselves, and would take what they own along. */
+/** Events cannot be owners: they expire, and their dependents would be deleted with them. */
 const eventVersions: ReadonlySet<string> = new Set(['v1', 'events.k8s.io/v1', 'events.k8s.io/v1beta1']);
 
-/** Rules for labels, annotations, owners and finalizers; names are the business of each kind. */
+/** Validates labels, annotations, owners and finalizers. Each kind validates its own names. */
 export function checkObjectMeta(meta: ObjectMeta, faults: FaultList): void {
   checkCustomMeta(meta, faults);
   checkFinalizerDomains(meta.finalizers, faults);
@@ -45,7 +45,7 @@ export function checkCustomMeta(meta: ObjectMeta, faults: FaultList): void {
     faults.invalid('finalizers', meta.finalizers, 'finalizer orphan and foregroundDeletion cannot be both set');
 }
 
-/** A map of label keys to label values, also where it selects. */
+/** Validates a map of labels, whether in metadata or in a selector. */
 export function checkLabels(field: string, labels: ObjectMeta['labels'], faults: FaultList): void {
   if (labels === undefined) return;
   for (const [key, value] of Object.entries(labels)) {

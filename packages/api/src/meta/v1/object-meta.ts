@@ -16,14 +16,14 @@ export interface OwnerReference {
 
 const ownerReference: Message<OwnerReference> = message({
   name: 'meta.v1.OwnerReference',
-  description: 'An object that this one belongs to, and goes with when it is deleted.',
+  description: 'A reference to an owner. An object is garbage-collected after its owners are deleted.',
   atomic: true,
   fields: {
     kind: required(text(1, 'Kind of the owner, e.g. ReplicaSet.')),
     name: required(text(3, 'Name of the owner.')),
-    uid: required(text(4, 'Uid of the owner; a later object of the same name is another one.')),
+    uid: required(text(4, 'UID of the owner, which distinguishes it from later objects with the same name.')),
     apiVersion: required(text(5, 'Group and version of the owner, e.g. apps/v1.')),
-    controller: flag(6, 'Whether this owner is the one controller that manages the object. At most one owner may be.', {
+    controller: flag(6, 'Whether this owner is the managing controller. At most one owner can be.', {
       keepZero: true,
     }),
     blockOwnerDeletion: flag(7, 'Whether a foreground deletion of the owner waits until this object is gone.', {
@@ -44,15 +44,15 @@ export interface ManagedFieldsEntry {
 
 const managedFieldsEntry: Message<ManagedFieldsEntry> = message({
   name: 'meta.v1.ManagedFieldsEntry',
-  description: 'What one field manager set by server-side apply or an update.',
+  description: 'The fields that one field manager has set by server-side apply or an update.',
   fields: {
     manager: text(1, 'Name of the manager, e.g. kubectl.'),
-    operation: text(2, 'What made the entry, Apply or Update.'),
-    apiVersion: text(3, 'Version of the object that the field set is written in.'),
+    operation: text(2, 'The operation that created the entry: Apply or Update.'),
+    apiVersion: text(3, 'The API version that the field set refers to.'),
     time: time(4, 'When the entry last changed.'),
     fieldsType: text(6, 'Format of fieldsV1; FieldsV1 is the only one.'),
     fieldsV1: json(7, 'The set of fields, as nested keys.'),
-    subresource: text(8, 'Sub-resource through which the fields were set; empty for the object itself.'),
+    subresource: text(8, 'The subresource through which the fields were set. Empty for the main resource.'),
   },
 });
 
@@ -76,52 +76,52 @@ export interface ObjectMeta {
 
 export const objectMeta: Message<ObjectMeta> = message({
   name: 'meta.v1.ObjectMeta',
-  description: 'What every stored object has besides its own fields.',
+  description: 'The metadata that every stored object has.',
   fields: {
-    name: text(1, 'Names the object within its namespace (or the cluster) and kind. Cannot be changed.'),
+    name: text(1, 'The name of the object, unique for its kind within its namespace or the cluster. Immutable.'),
     generateName: text(
       2,
-      'Prefix from which the server makes a unique name when name is empty: five random characters are added.',
+      'If name is empty, the server generates one from this prefix and five random characters.',
     ),
-    namespace: text(3, 'The namespace of the object; empty for cluster-scoped kinds. Cannot be changed.'),
-    selfLink: text(4, 'Not used any more.'),
-    uid: text(5, 'Set by the server; differs between any two objects of all times.'),
+    namespace: text(3, 'The namespace of the object. Empty for cluster-scoped kinds. Immutable.'),
+    selfLink: text(4, 'Deprecated and unused.'),
+    uid: text(5, 'A unique identifier that is never reused. Set by the server.'),
     resourceVersion: text(
       6,
-      'Set by the server; the revision of the last change. Sent with a write, the write is refused when the object has changed since.',
+      'The revision of the last change, set by the server. A write that includes it fails if the object has changed since.',
     ),
-    generation: int64(7, 'Set by the server; counts the changes to what is desired.', { min: 0 }),
-    creationTimestamp: time(8, 'CreationTimestamp is a timestamp that the server sets: when the object was made.'),
+    generation: int64(7, 'Incremented by the server on each change to the desired state.', { min: 0 }),
+    creationTimestamp: time(8, 'CreationTimestamp is a timestamp that the server sets when it creates the object.'),
     deletionTimestamp: time(
       9,
-      'Set by the server when a deletion is asked for; the object goes at this time, or once its finalizers are empty.',
+      'Set by the server when deletion is requested. The object is removed after this time, once it has no finalizers.',
     ),
     deletionGracePeriodSeconds: int64(
       10,
-      'Set by the server with deletionTimestamp; how long the object may take to end.',
+      'The time that the object has to terminate gracefully. Set by the server with deletionTimestamp.',
       { keepZero: true },
     ),
-    labels: textMap(11, 'Short keys and values by which objects are selected, e.g. app=web.'),
-    annotations: textMap(12, 'Keys and values for tools and people; not selectable.'),
+    labels: textMap(11, 'Key-value pairs for organizing and selecting objects, e.g. app=web.'),
+    annotations: textMap(12, 'Key-value pairs for tools and users. Selectors cannot match them.'),
     ownerReferences: list(
       13,
-      'Objects that this one belongs to. It is deleted when all of them are gone.',
+      'The owners of this object. It is garbage-collected when all of them have been deleted.',
       ownerReference,
       mergedBy('uid'),
     ),
-    finalizers: texts(14, 'Names of those who must do something before the object goes; each removes its own.', {
+    finalizers: texts(14, 'Keys that block deletion. Each is removed by its controller after cleanup.', {
       listType: 'set',
       mayRepeat: true,
       patchStrategy: 'merge',
     }),
-    managedFields: list(17, 'Who set which fields; kept for server-side apply.', managedFieldsEntry, {
+    managedFields: list(17, 'Records which manager set which fields, for server-side apply.', managedFieldsEntry, {
       ...atomicList,
-      // An empty list forgets all managers.
+      // An empty list clears all managers.
       keepZero: true,
     }),
   },
   check: checkObjectMeta,
 });
 
-/** Of custom resources, and of objects within them. */
+/** The metadata of custom resources and of objects embedded in them. */
 export const customMeta: Message<ObjectMeta> = { ...objectMeta, check: checkCustomMeta };

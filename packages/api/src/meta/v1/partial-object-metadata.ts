@@ -1,7 +1,7 @@
 import type { ListMeta } from './list-meta.ts';
 import type { ObjectMeta } from './object-meta.ts';
 
-/** An object without its own fields, for clients that ask for `as=PartialObjectMetadata`. */
+/** Only the metadata of an object, for clients that request `as=PartialObjectMetadata`. */
 export interface PartialObjectMetadata {
   readonly kind?: string;
   readonly apiVersion?: string;

@@ -14,8 +14,8 @@ const statusCause: Message<StatusCause> = message({
   name: 'meta.v1.StatusCause',
   description: 'One reason why a request failed.',
   fields: {
-    reason: text(1, 'Machine-readable, e.g. FieldValueRequired.'),
-    message: text(2, 'For people.'),
+    reason: text(1, 'A machine-readable reason, e.g. FieldValueRequired.'),
+    message: text(2, 'A human-readable description.'),
     field: text(3, 'Path of the field, e.g. spec.containers[0].name.'),
   },
 });
@@ -31,14 +31,14 @@ export interface StatusDetails {
 
 const statusDetails: Message<StatusDetails> = message({
   name: 'meta.v1.StatusDetails',
-  description: 'What a Status is about.',
+  description: 'Details of a Status, such as the affected object.',
   fields: {
     name: text(1, 'Name of the object.'),
     group: text(2, 'API group of the kind.'),
     kind: text(3, 'Resource or kind of the object.'),
-    causes: list(4, 'Single reasons, e.g. every field that is wrong.', statusCause, atomicList),
+    causes: list(4, 'The individual causes, e.g. one for each invalid field.', statusCause, atomicList),
     retryAfterSeconds: int32(5, 'How long to wait before trying again.'),
-    uid: text(6, 'Uid of the object.'),
+    uid: text(6, 'UID of the object.'),
   },
 });
 
@@ -55,14 +55,14 @@ export interface Status {
 
 export const status: Message<Status> = message({
   name: 'meta.v1.Status',
-  description: 'The outcome of a request that answers no object.',
+  description: 'The result of a request that returns no object.',
   fields: {
     ...typeFields,
-    metadata: nested(1, 'Of no use here but for a continue token.', listMeta),
+    metadata: nested(1, 'List metadata. Used only for a continue token.', listMeta),
     status: text(2, 'Success or Failure.'),
-    message: text(3, 'The outcome in a sentence.'),
+    message: text(3, 'A human-readable description of the result.'),
     reason: text(4, 'Machine-readable reason of a failure, e.g. NotFound.'),
-    details: nested(5, 'What the outcome is about.', statusDetails),
+    details: nested(5, 'Details of the result.', statusDetails),
     code: int32(6, 'HTTP status code.'),
   },
 });

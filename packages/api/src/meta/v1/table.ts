@@ -6,7 +6,7 @@ export interface Table {
   readonly kind: 'Table';
   readonly apiVersion: 'meta.k8s.io/v1';
   readonly metadata: ListMeta;
-  /** In a watch the first event alone has them. */
+  /** In a watch, only the first event has them. */
   readonly columnDefinitions: readonly TableColumnDefinition[];
   readonly rows: readonly TableRow[];
 }

@@ -14,16 +14,16 @@ export interface NodeMetrics extends ApiObject {
 
 const nodeMetricsMessage: Message<NodeMetrics> = message({
   name: 'metrics.v1beta1.NodeMetrics',
-  description: 'What a whole machine uses.',
+  description: 'The resource usage of a node.',
   fields: {
     ...apiObjectFields,
-    timestamp: required(time(2, 'When it was measured.')),
-    window: required(text(3, 'The time before it that the processor was watched, e.g. 10.02s.')),
-    usage: required(quantityMap(4, 'Processor time, and memory as the working set.')),
+    timestamp: required(time(2, 'The time of the measurement.')),
+    window: required(text(3, 'The interval over which CPU usage was measured, e.g. 10.02s.')),
+    usage: required(quantityMap(4, 'The CPU usage and the memory working set.')),
   },
 });
 
-/** Not stored: made of what the agents have measured, when somebody asks. */
+/** Not stored: built for each request from the agents' measurements. */
 export const nodeMetrics: Kind<NodeMetrics> = kind({
   group: 'metrics.k8s.io',
   version: 'v1beta1',
@@ -39,9 +39,9 @@ export const nodeMetrics: Kind<NodeMetrics> = kind({
   nameFault: checkDnsSubdomain,
   columns: [
     nameColumn,
-    textColumn('CPU', 'Processor time.', ({ usage }) => usage['cpu'] ?? ''),
-    textColumn('Memory', 'Memory.', ({ usage }) => usage['memory'] ?? ''),
-    textColumn('Window', 'Time that the processor was watched.', ({ window }) => window),
+    textColumn('CPU', 'CPU usage.', ({ usage }) => usage['cpu'] ?? ''),
+    textColumn('Memory', 'Memory usage.', ({ usage }) => usage['memory'] ?? ''),
+    textColumn('Window', 'The CPU measurement interval.', ({ window }) => window),
   ],
   selectableFields: {},
 });

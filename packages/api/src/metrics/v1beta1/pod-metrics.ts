@@ -15,10 +15,10 @@ export interface ContainerMetrics {
 
 const containerMetrics: Message<ContainerMetrics> = message({
   name: 'metrics.v1beta1.ContainerMetrics',
-  description: 'What one container uses.',
+  description: 'The resource usage of a container.',
   fields: {
-    name: required(text(1, 'The container.')),
-    usage: required(quantityMap(2, 'Processor time, and memory as the working set.')),
+    name: required(text(1, 'The name of the container.')),
+    usage: required(quantityMap(2, 'The CPU usage and the memory working set.')),
   },
 });
 
@@ -30,16 +30,16 @@ export interface PodMetrics extends ApiObject {
 
 const podMetricsMessage: Message<PodMetrics> = message({
   name: 'metrics.v1beta1.PodMetrics',
-  description: 'What the containers of a pod use.',
+  description: 'The resource usage of the containers of a pod.',
   fields: {
     ...apiObjectFields,
-    timestamp: required(time(2, 'When it was measured.')),
-    window: required(text(3, 'The time before it that the processor was watched, e.g. 10.02s.')),
-    containers: required(list(4, 'Every container that runs.', containerMetrics)),
+    timestamp: required(time(2, 'The time of the measurement.')),
+    window: required(text(3, 'The interval over which CPU usage was measured, e.g. 10.02s.')),
+    containers: required(list(4, 'The usage of each running container.', containerMetrics)),
   },
 });
 
-/** Not stored: made of what the agents have measured, when somebody asks. */
+/** Not stored: built for each request from the agents' measurements. */
 export const podMetrics: Kind<PodMetrics> = kind({
   group: 'metrics.k8s.io',
   version: 'v1beta1',
@@ -55,9 +55,9 @@ export const podMetrics: Kind<PodMetrics> = kind({
   nameFault: checkDnsSubdomain,
   columns: [
     nameColumn,
-    textColumn('CPU', 'Processor time, each container by itself.', ({ containers }) => usageText(containers, 'cpu')),
-    textColumn('Memory', 'Memory, each container by itself.', ({ containers }) => usageText(containers, 'memory')),
-    textColumn('Window', 'Time that the processor was watched.', ({ window }) => window),
+    textColumn('CPU', 'CPU usage per container.', ({ containers }) => usageText(containers, 'cpu')),
+    textColumn('Memory', 'Memory usage per container.', ({ containers }) => usageText(containers, 'memory')),
+    textColumn('Window', 'The CPU measurement interval.', ({ window }) => window),
   ],
   selectableFields: {},
 });

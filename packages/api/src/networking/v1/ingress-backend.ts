@@ -19,8 +19,8 @@ const serviceBackendPort: Message<ServiceBackendPort> = message({
   description: 'A port of a service, by name or by number.',
   atomic: true,
   fields: {
-    name: text(1, 'Its name.', { format: portName }),
-    number: int32(2, 'Its number.', { min: 0, max: 65_535 }),
+    name: text(1, 'The name of the port.', { format: portName }),
+    number: int32(2, 'The port number.', { min: 0, max: 65_535 }),
   },
   check: checkPort,
 });
@@ -32,10 +32,10 @@ export interface IngressServiceBackend {
 
 const ingressServiceBackend: Message<IngressServiceBackend> = message({
   name: 'networking.v1.IngressServiceBackend',
-  description: 'A service that answers.',
+  description: 'A Service that receives the requests.',
   fields: {
-    name: required(text(1, 'The service.', { format: dns1035Label })),
-    port: nested(2, 'Its port.', serviceBackendPort, { default: {} }),
+    name: required(text(1, 'The name of the Service.', { format: dns1035Label })),
+    port: nested(2, 'The port of the Service.', serviceBackendPort, { default: {} }),
   },
 });
 
@@ -46,10 +46,10 @@ export interface IngressBackend {
 
 export const ingressBackend: Message<IngressBackend> = message({
   name: 'networking.v1.IngressBackend',
-  description: 'Who answers.',
+  description: 'The destination of requests: a Service or another resource.',
   fields: {
-    service: nested(4, 'A service.', ingressServiceBackend),
-    resource: nested(3, 'Another object of the namespace.', typedLocalObjectReference),
+    service: nested(4, 'A Service in the same namespace.', ingressServiceBackend),
+    resource: nested(3, 'Another object in the same namespace.', typedLocalObjectReference),
   },
   check: checkBackend,
 });
@@ -69,7 +69,7 @@ function checkBackend({ resource, service }: IngressBackend, faults: FaultList):
   else if (service === undefined) faults.invalid('', '', 'resource or service backend is required');
 }
 
-/** A controller makes a URL of the three parts. */
+/** A controller builds a URL from the three parts, so each must be a valid path segment. */
 export function checkTypedReference({ apiGroup, kind, name }: TypedLocalObjectReference, faults: FaultList): void {
   if (apiGroup !== undefined) faults.invalidIf('apiGroup', apiGroup, checkDnsSubdomain(apiGroup));
   faults.invalidIf('kind', kind, checkPathSegment(kind));

@@ -18,17 +18,17 @@ export interface IngressClassParametersReference {
 
 const ingressClassParametersReference: Message<IngressClassParametersReference> = message({
   name: 'networking.v1.IngressClassParametersReference',
-  description: 'An object with settings of the controller.',
+  description: 'A reference to an object with parameters for the controller.',
   fields: {
-    apiGroup: text(1, 'Its API group; absent for core.', { keepZero: true }),
-    kind: required(text(2, 'Its kind.')),
-    name: required(text(3, 'Its name.')),
-    scope: text(4, 'Whether it belongs to the cluster or to a namespace.', {
+    apiGroup: text(1, 'The API group of the object. Absent for the core group.', { keepZero: true }),
+    kind: required(text(2, 'The kind of the object.')),
+    name: required(text(3, 'The name of the object.')),
+    scope: text(4, 'Whether the object is cluster-scoped or namespaced.', {
       keepZero: true,
       default: 'Cluster',
       values: ['Cluster', 'Namespace'],
     }),
-    namespace: text(5, 'Its namespace.', { keepZero: true, format: dnsLabel }),
+    namespace: text(5, 'The namespace of the object.', { keepZero: true, format: dnsLabel }),
   },
   check(reference, faults) {
     checkTypedReference(reference, faults);
@@ -47,14 +47,14 @@ export interface IngressClassSpec {
 
 const ingressClassSpec: Message<IngressClassSpec> = message({
   name: 'networking.v1.IngressClassSpec',
-  description: 'Which controller is meant.',
+  description: 'The controller that implements the class, and its parameters.',
   fields: {
-    controller: text(1, 'The name of the controller, like a path below a domain.', {
+    controller: text(1, 'The name of the controller, e.g. example.com/ingress.', {
       immutable: true,
       format: domainPrefixedPath,
       bytesMax: 250,
     }),
-    parameters: nested(2, 'Its settings.', ingressClassParametersReference),
+    parameters: nested(2, 'The parameters for the controller.', ingressClassParametersReference),
   },
   check({ controller }, faults) {
     if (controller === undefined) faults.required('controller');
@@ -67,10 +67,10 @@ export interface IngressClass extends ApiObject {
 
 const ingressClassMessage: Message<IngressClass> = message({
   name: 'networking.v1.IngressClass',
-  description: 'A kind of ingress controller that Ingresses can ask for.',
+  description: 'A class of Ingresses that one ingress controller implements.',
   fields: {
     ...apiObjectFields,
-    spec: nested(2, 'Which controller is meant.', ingressClassSpec, { default: {} }),
+    spec: nested(2, 'The controller that implements the class, and its parameters.', ingressClassSpec, { default: {} }),
   },
 });
 
@@ -91,7 +91,7 @@ export const ingressClass: Kind<IngressClass> = kind({
   columns: [
     nameColumn,
     textColumn('Controller', 'The name of the controller.', ({ spec }) => spec?.controller ?? ''),
-    textColumn('Parameters', 'Its settings.', ({ spec }) => {
+    textColumn('Parameters', 'The parameters object.', ({ spec }) => {
       const { apiGroup, kind: parametersKind, name } = spec?.parameters ?? { kind: '', name: '' };
       if (name === '') return none;
       return apiGroup === undefined ? `${parametersKind}/${name}` : `${parametersKind}.${apiGroup}/${name}`;

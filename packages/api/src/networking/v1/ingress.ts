@@ -12,7 +12,7 @@ import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { type IngressBackend, ingressBackend } from './ingress-backend.ts';
 
 const hostsShown = 3;
-/** How an Ingress named its class before there was a field for it. */
+/** The annotation that selected a class before `ingressClassName` existed. */
 export const ingressClassAnnotation = 'kubernetes.io/ingress.class';
 
 /** A `*` may stand for the first label. */
@@ -31,16 +31,16 @@ export interface HTTPIngressPath {
 
 const httpIngressPath: Message<HTTPIngressPath> = message({
   name: 'networking.v1.HTTPIngressPath',
-  description: 'A path and who answers for it.',
+  description: 'Routes an HTTP path to a backend.',
   fields: {
-    path: text(1, 'The path.'),
+    path: text(1, 'The path to match.'),
     pathType: required(
-      text(3, 'How the path of a request is compared.', {
+      text(3, 'How the request path is matched.', {
         keepZero: true,
         values: ['Exact', 'ImplementationSpecific', 'Prefix'],
       }),
     ),
-    backend: required(nested(2, 'Who answers.', ingressBackend)),
+    backend: required(nested(2, 'The backend that receives matching requests.', ingressBackend)),
   },
   check: checkPath,
 });
@@ -51,9 +51,9 @@ export interface HTTPIngressRuleValue {
 
 const httpIngressRuleValue: Message<HTTPIngressRuleValue> = message({
   name: 'networking.v1.HTTPIngressRuleValue',
-  description: 'Paths and who answers for them.',
+  description: 'The HTTP paths and their backends.',
   fields: {
-    paths: required(list(1, 'The first that fits best.', httpIngressPath, atomicList)),
+    paths: required(list(1, 'The paths. The first of the best matches applies.', httpIngressPath, atomicList)),
   },
 });
 
@@ -63,9 +63,9 @@ export interface IngressRuleValue {
 
 const ingressRuleValue: Message<IngressRuleValue> = message({
   name: 'networking.v1.IngressRuleValue',
-  description: 'What becomes of requests.',
+  description: 'The routing of a rule.',
   fields: {
-    http: nested(1, 'Paths and who answers for them.', httpIngressRuleValue),
+    http: nested(1, 'The HTTP paths and their backends.', httpIngressRuleValue),
   },
 });
 
@@ -75,9 +75,9 @@ export interface IngressRule extends IngressRuleValue {
 
 const ingressRule: Message<IngressRule> = message({
   name: 'networking.v1.IngressRule',
-  description: 'What becomes of requests for a host.',
+  description: 'Routes the requests for a host.',
   fields: {
-    host: text(1, 'The host; a * may stand for its first part. Every host when absent.', { format: ruleHost }),
+    host: text(1, 'The host name. The first label can be *. If absent, all hosts match.', { format: ruleHost }),
     ...embedded(2, ingressRuleValue),
   },
 });
@@ -89,10 +89,10 @@ export interface IngressTLS {
 
 const ingressTLS: Message<IngressTLS> = message({
   name: 'networking.v1.IngressTLS',
-  description: 'A certificate for some hosts.',
+  description: 'The TLS certificate for a set of hosts.',
   fields: {
-    hosts: texts(1, 'The hosts.', { ...atomicList, each: { format: tlsHost } }),
-    secretName: text(2, 'The Secret that holds it.', { format: dnsSubdomain }),
+    hosts: texts(1, 'The hosts that the certificate covers.', { ...atomicList, each: { format: tlsHost } }),
+    secretName: text(2, 'The Secret with the certificate and key.', { format: dnsSubdomain }),
   },
 });
 
@@ -105,12 +105,12 @@ export interface IngressSpec {
 
 const ingressSpec: Message<IngressSpec> = message({
   name: 'networking.v1.IngressSpec',
-  description: 'Which requests from outside go to which service.',
+  description: 'The routing rules and TLS settings of an Ingress.',
   fields: {
-    ingressClassName: text(4, 'Which controller it is for.', { keepZero: true, format: dnsSubdomain }),
-    defaultBackend: nested(1, 'Who answers where no rule fits.', ingressBackend),
-    tls: list(2, 'Certificates.', ingressTLS, atomicList),
-    rules: list(3, 'What becomes of requests, by host and path.', ingressRule, atomicList),
+    ingressClassName: text(4, 'The name of the IngressClass.', { keepZero: true, format: dnsSubdomain }),
+    defaultBackend: nested(1, 'The backend for requests that match no rule.', ingressBackend),
+    tls: list(2, 'The TLS certificates.', ingressTLS, atomicList),
+    rules: list(3, 'Routing rules by host and path.', ingressRule, atomicList),
   },
   check: checkIngress,
 });
@@ -125,9 +125,9 @@ const ingressPortStatus: Message<IngressPortStatus> = message({
   name: 'networking.v1.IngressPortStatus',
   description: 'A port of the load balancer.',
   fields: {
-    port: filled(int32(1, 'Its number.')),
-    protocol: filled(text(2, 'Its protocol.')),
-    error: text(3, 'Why it does not work.', { keepZero: true }),
+    port: filled(int32(1, 'The port number.')),
+    protocol: filled(text(2, 'The protocol of the port.')),
+    error: text(3, 'The error for this port, if any.', { keepZero: true }),
   },
 });
 
@@ -139,11 +139,11 @@ export interface IngressLoadBalancerIngress {
 
 const ingressLoadBalancerIngress: Message<IngressLoadBalancerIngress> = message({
   name: 'networking.v1.IngressLoadBalancerIngress',
-  description: 'Where requests come in.',
+  description: 'An address at which the load balancer accepts traffic.',
   fields: {
-    ip: text(1, 'An address.', { format: ipAddress }),
-    hostname: text(2, 'A name.', { format: hostName }),
-    ports: list(4, 'Ports.', ingressPortStatus, atomicList),
+    ip: text(1, 'The IP address of the load balancer.', { format: ipAddress }),
+    hostname: text(2, 'The DNS name of the load balancer.', { format: hostName }),
+    ports: list(4, 'The status of each port.', ingressPortStatus, atomicList),
   },
 });
 
@@ -153,9 +153,9 @@ export interface IngressLoadBalancerStatus {
 
 const ingressLoadBalancerStatus: Message<IngressLoadBalancerStatus> = message({
   name: 'networking.v1.IngressLoadBalancerStatus',
-  description: 'Where requests come in.',
+  description: 'The load balancer addresses of the Ingress.',
   fields: {
-    ingress: list(1, 'The places.', ingressLoadBalancerIngress, atomicList),
+    ingress: list(1, 'The addresses of the load balancer.', ingressLoadBalancerIngress, atomicList),
   },
 });
 
@@ -165,9 +165,9 @@ export interface IngressStatus {
 
 const ingressStatus: Message<IngressStatus> = message({
   name: 'networking.v1.IngressStatus',
-  description: 'What its controller has made of it.',
+  description: 'The state reported by the ingress controller.',
   fields: {
-    loadBalancer: nested(1, 'Where requests come in.', ingressLoadBalancerStatus, { default: {} }),
+    loadBalancer: nested(1, 'The load balancer addresses of the Ingress.', ingressLoadBalancerStatus, { default: {} }),
   },
 });
 
@@ -178,11 +178,11 @@ export interface Ingress extends ApiObject {
 
 const ingressMessage: Message<Ingress> = message({
   name: 'networking.v1.Ingress',
-  description: 'Lets requests from outside in, by host and path.',
+  description: 'Routes external HTTP and HTTPS requests to Services by host and path.',
   fields: {
     ...apiObjectFields,
-    spec: nested(2, 'Which requests go where.', ingressSpec, { default: {} }),
-    status: nested(3, 'What its controller has made of it.', ingressStatus, { default: {} }),
+    spec: nested(2, 'The routing rules and TLS settings.', ingressSpec, { default: {} }),
+    status: nested(3, 'The state reported by the ingress controller.', ingressStatus, { default: {} }),
   },
 });
 
@@ -231,12 +231,12 @@ export const ingress: Kind<Ingress> = kind({
   },
   columns: [
     nameColumn,
-    textColumn('Class', 'Which controller it is for.', ({ spec }) => orNone(spec?.ingressClassName)),
-    textColumn('Hosts', 'The hosts of its rules.', ({ spec }) => hostsOf(spec?.rules ?? [])),
-    textColumn('Address', 'Where requests come in.', ({ status }) =>
+    textColumn('Class', 'The name of the IngressClass.', ({ spec }) => orNone(spec?.ingressClassName)),
+    textColumn('Hosts', 'The hosts in the rules.', ({ spec }) => hostsOf(spec?.rules ?? [])),
+    textColumn('Address', 'The load balancer addresses of the Ingress.', ({ status }) =>
       (status?.loadBalancer?.ingress ?? []).map(({ hostname, ip }) => ip ?? hostname ?? '').join(','),
     ),
-    textColumn('Ports', 'The ports of its hosts.', ({ spec }) => ((spec?.tls ?? []).length > 0 ? '80, 443' : '80')),
+    textColumn('Ports', 'The ports that the Ingress uses.', ({ spec }) => ((spec?.tls ?? []).length > 0 ? '80, 443' : '80')),
     ageColumn,
   ],
   selectableFields: {},

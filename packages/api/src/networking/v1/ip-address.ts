@@ -15,12 +15,12 @@ export interface ParentReference {
 
 const parentReference: Message<ParentReference> = message({
   name: 'networking.v1.ParentReference',
-  description: 'The object that an address belongs to.',
+  description: 'A reference to the object that an address is allocated to.',
   fields: {
-    group: text(1, 'Its API group; absent for core.'),
-    resource: required(text(2, 'Its resource, in the plural.')),
-    namespace: text(3, 'Its namespace.'),
-    name: required(text(4, 'Its name.')),
+    group: text(1, 'The API group of the object. Absent for the core group.'),
+    resource: required(text(2, 'The plural resource name of the object.')),
+    namespace: text(3, 'The namespace of the object.'),
+    name: required(text(4, 'The name of the object.')),
   },
 });
 
@@ -30,9 +30,9 @@ export interface IPAddressSpec {
 
 const ipAddressSpec: Message<IPAddressSpec> = message({
   name: 'networking.v1.IPAddressSpec',
-  description: 'Whose address it is.',
+  description: 'The owner of an IP address.',
   fields: {
-    parentRef: required(nested(1, 'The object that it belongs to.', parentReference, { immutable: true })),
+    parentRef: required(nested(1, 'The object that the address is allocated to.', parentReference, { immutable: true })),
   },
 });
 
@@ -42,10 +42,10 @@ export interface IPAddress extends ApiObject {
 
 const ipAddressMessage: Message<IPAddress> = message({
   name: 'networking.v1.IPAddress',
-  description: 'An address that an object has taken.',
+  description: 'An IP address that is allocated to an object.',
   fields: {
     ...apiObjectFields,
-    spec: required(nested(2, 'Whose it is.', ipAddressSpec)),
+    spec: required(nested(2, 'The owner of the address.', ipAddressSpec)),
   },
 });
 
@@ -62,10 +62,10 @@ export const ipAddressKind: Kind<IPAddress> = kind({
   verbs: allVerbs,
   subresources: [],
   nameFault: checkIpAddress,
-  unheeded: 'those of services come and go with them; others keep no address free',
+  unheeded: 'the IPAddresses of Services are managed automatically, and others do not reserve an address',
   columns: [
     nameColumn,
-    textColumn('ParentRef', 'The object that it belongs to.', ({ spec }) => {
+    textColumn('ParentRef', 'The object that the address is allocated to.', ({ spec }) => {
       const { group, name, namespace, resource } = spec?.parentRef ?? { name: '', resource: '' };
       const place = namespace === undefined ? name : `${namespace}/${name}`;
       return `${group === undefined ? resource : `${resource}.${group}`}/${place}`;

@@ -22,10 +22,10 @@ export interface NetworkPolicyPort {
 
 const networkPolicyPort: Message<NetworkPolicyPort> = message({
   name: 'networking.v1.NetworkPolicyPort',
-  description: 'A port, or a range of ports, of the pods.',
+  description: 'A port or port range to allow.',
   fields: {
     protocol: text(1, 'TCP, UDP or SCTP.', { keepZero: true, default: 'TCP', values: ['SCTP', 'TCP', 'UDP'] }),
-    port: intOrString(2, 'Its number or name; every port when absent.', { keepZero: true }),
+    port: intOrString(2, 'The port number or name. If absent, all ports match.', { keepZero: true }),
     endPort: int32(3, 'The last port of a range that begins with port.', { keepZero: true, min: 1, max: 65_535 }),
   },
   check: checkPort,
@@ -38,10 +38,10 @@ export interface IPBlock {
 
 const ipBlock: Message<IPBlock> = message({
   name: 'networking.v1.IPBlock',
-  description: 'A range of addresses.',
+  description: 'A range of IP addresses.',
   fields: {
-    cidr: required(text(1, 'The range.', { format: cidr })),
-    except: texts(2, 'Ranges within it that do not belong to it.', { ...atomicList, each: { format: cidr } }),
+    cidr: required(text(1, 'The range in CIDR notation.', { format: cidr })),
+    except: texts(2, 'Subranges to exclude.', { ...atomicList, each: { format: cidr } }),
   },
   check: checkIpBlock,
   warn({ cidr: range, except = [] }, warnings) {
@@ -58,11 +58,11 @@ export interface NetworkPolicyPeer {
 
 const networkPolicyPeer: Message<NetworkPolicyPeer> = message({
   name: 'networking.v1.NetworkPolicyPeer',
-  description: 'Who is at the other end.',
+  description: 'The source or destination of allowed traffic.',
   fields: {
     podSelector: nested(1, 'Pods with these labels.', labelSelector),
-    namespaceSelector: nested(2, 'Pods of namespaces with these labels.', labelSelector),
-    ipBlock: nested(3, 'Addresses.', ipBlock),
+    namespaceSelector: nested(2, 'Pods in namespaces with these labels.', labelSelector),
+    ipBlock: nested(3, 'A range of IP addresses.', ipBlock),
   },
   check: checkPeer,
 });
@@ -74,10 +74,10 @@ export interface NetworkPolicyIngressRule {
 
 const networkPolicyIngressRule: Message<NetworkPolicyIngressRule> = message({
   name: 'networking.v1.NetworkPolicyIngressRule',
-  description: 'What may come in.',
+  description: 'A rule that allows incoming traffic.',
   fields: {
-    ports: list(1, 'On which ports; on all when empty.', networkPolicyPort, atomicList),
-    from: list(2, 'From whom; from everybody when empty.', networkPolicyPeer, atomicList),
+    ports: list(1, 'The allowed ports. Empty allows all.', networkPolicyPort, atomicList),
+    from: list(2, 'The allowed sources. Empty allows all.', networkPolicyPeer, atomicList),
   },
 });
 
@@ -88,10 +88,10 @@ export interface NetworkPolicyEgressRule {
 
 const networkPolicyEgressRule: Message<NetworkPolicyEgressRule> = message({
   name: 'networking.v1.NetworkPolicyEgressRule',
-  description: 'What may go out.',
+  description: 'A rule that allows outgoing traffic.',
   fields: {
-    ports: list(1, 'To which ports; to all when empty.', networkPolicyPort, atomicList),
-    to: list(2, 'To whom; to everybody when empty.', networkPolicyPeer, atomicList),
+    ports: list(1, 'The allowed destination ports. Empty allows all.', networkPolicyPort, atomicList),
+    to: list(2, 'The allowed destinations. Empty allows all.', networkPolicyPeer, atomicList),
   },
 });
 
@@ -104,12 +104,12 @@ export interface NetworkPolicySpec {
 
 const networkPolicySpec: Message<NetworkPolicySpec> = message({
   name: 'networking.v1.NetworkPolicySpec',
-  description: 'Who may talk to the selected pods, and to whom they may talk.',
+  description: 'The traffic that is allowed to and from the selected pods.',
   fields: {
-    podSelector: filled(nested(1, 'The pods that it is about; all of the namespace when it is empty.', labelSelector)),
-    ingress: list(2, 'What may come in.', networkPolicyIngressRule, atomicList),
-    egress: list(3, 'What may go out.', networkPolicyEgressRule, atomicList),
-    policyTypes: texts(4, 'Whether it is about what comes in, what goes out, or both.', {
+    podSelector: filled(nested(1, 'Selects the pods. Empty selects all pods in the namespace.', labelSelector)),
+    ingress: list(2, 'Rules for incoming traffic.', networkPolicyIngressRule, atomicList),
+    egress: list(3, 'Rules for outgoing traffic.', networkPolicyEgressRule, atomicList),
+    policyTypes: texts(4, 'The directions that the policy restricts: Ingress, Egress or both.', {
       ...atomicList,
       each: { values: ['Egress', 'Ingress'] },
       itemsMax: 2,
@@ -124,10 +124,10 @@ export interface NetworkPolicy extends ApiObject {
 
 const networkPolicyMessage: Message<NetworkPolicy> = message({
   name: 'networking.v1.NetworkPolicy',
-  description: 'Limits the connections of pods.',
+  description: 'Restricts the network traffic of pods.',
   fields: {
     ...apiObjectFields,
-    spec: nested(2, 'Who may talk to whom.', networkPolicySpec, { default: { podSelector: {} } }),
+    spec: nested(2, 'The allowed traffic.', networkPolicySpec, { default: { podSelector: {} } }),
   },
 });
 
@@ -175,11 +175,11 @@ export const networkPolicy: Kind<NetworkPolicy> = kind({
   verbs: allVerbs,
   subresources: [],
   nameFault: checkDnsSubdomain,
-  unheeded: 'connections are not limited yet',
+  unheeded: 'network policies are not enforced yet',
   specChanged: specDiffers,
   columns: [
     nameColumn,
-    textColumn('Pod-Selector', 'The pods that it is about.', ({ spec }) =>
+    textColumn('Pod-Selector', 'The pods that the policy applies to.', ({ spec }) =>
       orNone(printLabelRequirements(labelSelectorTerms(spec?.podSelector ?? {}))),
     ),
     ageColumn,

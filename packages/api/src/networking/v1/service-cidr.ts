@@ -14,9 +14,9 @@ export interface ServiceCIDRSpec {
 
 const serviceCIDRSpec: Message<ServiceCIDRSpec> = message({
   name: 'networking.v1.ServiceCIDRSpec',
-  description: 'Ranges for the addresses of services.',
+  description: 'The IP ranges for Services.',
   fields: {
-    cidrs: texts(1, 'The ranges.', { ...atomicList, immutable: true, each: { format: cidr }, itemsMax: 2 }),
+    cidrs: texts(1, 'The IP ranges in CIDR notation.', { ...atomicList, immutable: true, each: { format: cidr }, itemsMax: 2 }),
   },
 });
 
@@ -26,9 +26,9 @@ export interface ServiceCIDRStatus {
 
 const serviceCIDRStatus: Message<ServiceCIDRStatus> = message({
   name: 'networking.v1.ServiceCIDRStatus',
-  description: 'Whether the ranges are in use.',
+  description: 'The observed state of a ServiceCIDR.',
   fields: {
-    conditions: list(1, 'Observations.', condition, mergedBy('type')),
+    conditions: list(1, 'The current conditions.', condition, mergedBy('type')),
   },
 });
 
@@ -39,11 +39,11 @@ export interface ServiceCIDR extends ApiObject {
 
 const serviceCIDRMessage: Message<ServiceCIDR> = message({
   name: 'networking.v1.ServiceCIDR',
-  description: 'Further addresses for services.',
+  description: 'A range of IP addresses for the cluster IPs of Services.',
   fields: {
     ...apiObjectFields,
-    spec: nested(2, 'The ranges.', serviceCIDRSpec, { default: {} }),
-    status: nested(3, 'Whether they are in use.', serviceCIDRStatus, { default: {} }),
+    spec: nested(2, 'The IP ranges in CIDR notation.', serviceCIDRSpec, { default: {} }),
+    status: nested(3, 'The observed state of the ranges.', serviceCIDRStatus, { default: {} }),
   },
 });
 
@@ -60,10 +60,10 @@ export const serviceCidr: Kind<ServiceCIDR> = kind({
   verbs: allVerbs,
   subresources: [statusSubresource],
   nameFault: checkDnsSubdomain,
-  unheeded: 'services get addresses of the range that the cluster began with, which is the one named kubernetes',
+  unheeded: "Services get addresses only from the cluster's initial range, the ServiceCIDR named kubernetes",
   prepareForCreate: (object) => {
     object.status = {};
   },
-  columns: [nameColumn, textColumn('CIDRs', 'The ranges.', ({ spec }) => (spec?.cidrs ?? []).join(',')), ageColumn],
+  columns: [nameColumn, textColumn('CIDRs', 'The IP ranges in CIDR notation.', ({ spec }) => (spec?.cidrs ?? []).join(',')), ageColumn],
   selectableFields: {},
 });

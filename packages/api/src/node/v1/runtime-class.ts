@@ -18,9 +18,9 @@ export interface Overhead {
 
 const overhead: Message<Overhead> = message({
   name: 'node.v1.Overhead',
-  description: 'What a container runtime takes besides the containers.',
+  description: 'The resources that a runtime uses in addition to the containers.',
   fields: {
-    podFixed: quantityMap(1, 'Amounts that are added to those of each pod.'),
+    podFixed: quantityMap(1, 'The amounts added to the resources of each pod.'),
   },
   check: ({ podFixed }, faults) => checkOverhead('podFixed', podFixed, faults),
 });
@@ -32,10 +32,10 @@ export interface Scheduling {
 
 const scheduling: Message<Scheduling> = message({
   name: 'node.v1.Scheduling',
-  description: 'The nodes that have the runtime.',
+  description: 'Schedules pods on the nodes that support the runtime.',
   fields: {
-    nodeSelector: textMap(1, 'Labels of those nodes.', { atomic: true }),
-    tolerations: list(2, 'Added to those of the pods.', toleration, atomicList),
+    nodeSelector: textMap(1, 'The labels of the nodes that support the runtime.', { atomic: true }),
+    tolerations: list(2, 'Tolerations that are added to the pods.', toleration, atomicList),
   },
   check({ nodeSelector, tolerations = [] }, faults) {
     checkLabels('nodeSelector', nodeSelector, faults);
@@ -52,12 +52,12 @@ export interface RuntimeClass extends ApiObject {
 
 const runtimeClassMessage: Message<RuntimeClass> = message({
   name: 'node.v1.RuntimeClass',
-  description: 'A way to run containers that pods can ask for.',
+  description: 'A container runtime configuration that pods can select.',
   fields: {
     ...apiObjectFields,
     handler: required(text(2, 'The name of the runtime on the nodes.', { immutable: true, format: dnsLabel })),
-    overhead: nested(3, 'What it takes besides the containers.', overhead),
-    scheduling: nested(4, 'The nodes that have it.', scheduling),
+    overhead: nested(3, 'The resource overhead of each pod.', overhead),
+    scheduling: nested(4, 'Selects the nodes that support the runtime.', scheduling),
   },
 });
 

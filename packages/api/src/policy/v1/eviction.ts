@@ -10,9 +10,9 @@ export interface Eviction extends ApiObject {
 export const evictionMessage: Message<Eviction> = message({
   name: 'policy.v1.Eviction',
   description:
-    'Asks for the end of a pod, unless a disruption budget is against it; posted to the sub-resource eviction of a pod.',
+    "Deletes a pod unless that would violate a PodDisruptionBudget. Posted to the pod's eviction subresource.",
   fields: {
     ...apiObjectFields,
-    deleteOptions: nested(2, 'How the pod is to be deleted.', deleteOptionsMessage),
+    deleteOptions: nested(2, 'Options for deleting the pod.', deleteOptionsMessage),
   },
 });

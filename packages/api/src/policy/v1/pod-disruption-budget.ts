@@ -28,18 +28,18 @@ export interface PodDisruptionBudgetSpec {
 
 const podDisruptionBudgetSpec: Message<PodDisruptionBudgetSpec> = message({
   name: 'policy.v1.PodDisruptionBudgetSpec',
-  description: 'How many pods may be missing at a time.',
+  description: 'The pods that a budget protects and how many can be unavailable.',
   fields: {
-    minAvailable: intOrString(1, 'How many of the pods must stay, as a number or a percentage.', { keepZero: true }),
-    selector: nested(2, 'The pods that it is about; all of the namespace when it is empty.', labelSelector, {
+    minAvailable: intOrString(1, 'The number or percentage of pods that must stay available.', { keepZero: true }),
+    selector: nested(2, 'Selects the pods. Empty selects all pods in the namespace.', labelSelector, {
       patchStrategy: 'replace',
     }),
-    maxUnavailable: intOrString(3, 'How many of the pods may be missing, as a number or a percentage.', {
+    maxUnavailable: intOrString(3, 'The maximum number or percentage of unavailable pods.', {
       keepZero: true,
     }),
     unhealthyPodEvictionPolicy: text(
       4,
-      'Whether pods that are not ready may always be evicted, or only while the budget holds.',
+      'Whether pods that are not ready can always be evicted, or only while the budget is met.',
       { keepZero: true, values: ['AlwaysAllow', 'IfHealthyBudget'] },
     ),
   },
@@ -58,15 +58,15 @@ export interface PodDisruptionBudgetStatus {
 
 const podDisruptionBudgetStatus: Message<PodDisruptionBudgetStatus> = message({
   name: 'policy.v1.PodDisruptionBudgetStatus',
-  description: 'Whether a pod may be evicted now.',
+  description: 'The observed state of a PodDisruptionBudget.',
   fields: {
-    observedGeneration: int64(1, 'Generation that this status is about.'),
-    disruptedPods: timeMap(2, 'Pods that were evicted and are still there, and when.'),
-    disruptionsAllowed: filled(int32(3, 'Pods that may be evicted now.', { min: 0 })),
-    currentHealthy: filled(int32(4, 'Pods that are healthy.', { min: 0 })),
-    desiredHealthy: filled(int32(5, 'Pods that must be healthy.', { min: 0 })),
-    expectedPods: filled(int32(6, 'Pods that it is about.', { min: 0 })),
-    conditions: list(7, 'Observations.', condition, mergedBy('type')),
+    observedGeneration: int64(1, 'The generation that this status describes.'),
+    disruptedPods: timeMap(2, 'Evicted pods that still exist, with the time of their eviction.'),
+    disruptionsAllowed: filled(int32(3, 'The number of evictions currently allowed.', { min: 0 })),
+    currentHealthy: filled(int32(4, 'The number of healthy pods.', { min: 0 })),
+    desiredHealthy: filled(int32(5, 'The minimum number of healthy pods.', { min: 0 })),
+    expectedPods: filled(int32(6, 'The number of pods that the budget covers.', { min: 0 })),
+    conditions: list(7, 'The current conditions.', condition, mergedBy('type')),
   },
 });
 
@@ -77,11 +77,11 @@ export interface PodDisruptionBudget extends ApiObject {
 
 const podDisruptionBudgetMessage: Message<PodDisruptionBudget> = message({
   name: 'policy.v1.PodDisruptionBudget',
-  description: 'Limits how many pods of an application are missing at a time because of evictions.',
+  description: 'Limits how many pods of an application can be unavailable because of evictions.',
   fields: {
     ...apiObjectFields,
-    spec: nested(2, 'How many may be missing.', podDisruptionBudgetSpec, { default: {} }),
-    status: nested(3, 'Whether a pod may go now.', podDisruptionBudgetStatus, { default: noBudget }),
+    spec: nested(2, 'The selected pods and the budget.', podDisruptionBudgetSpec, { default: {} }),
+    status: nested(3, 'The observed state of the budget.', podDisruptionBudgetStatus, { default: noBudget }),
   },
 });
 
@@ -113,9 +113,9 @@ export const podDisruptionBudget: Kind<PodDisruptionBudget> = kind({
   specChanged: specDiffers,
   columns: [
     nameColumn,
-    textColumn('Min Available', 'Pods that must stay.', ({ spec }) => String(spec?.minAvailable ?? 'N/A')),
-    textColumn('Max Unavailable', 'Pods that may be missing.', ({ spec }) => String(spec?.maxUnavailable ?? 'N/A')),
-    numberColumn('Allowed Disruptions', 'Pods that may go now.', ({ status }) => status?.disruptionsAllowed ?? 0),
+    textColumn('Min Available', 'The minimum of available pods.', ({ spec }) => String(spec?.minAvailable ?? 'N/A')),
+    textColumn('Max Unavailable', 'The maximum of unavailable pods.', ({ spec }) => String(spec?.maxUnavailable ?? 'N/A')),
+    numberColumn('Allowed Disruptions', 'The evictions currently allowed.', ({ status }) => status?.disruptionsAllowed ?? 0),
     ageColumn,
   ],
   selectableFields: {},

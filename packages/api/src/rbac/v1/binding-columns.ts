@@ -7,14 +7,14 @@ interface Binding extends ApiObject {
   readonly subjects?: readonly Subject[];
 }
 
-/** Who gets which role. */
+/** The columns of RoleBindings and ClusterRoleBindings. */
 export const bindingColumns: readonly Column<Binding>[] = [
   nameColumn,
-  textColumn('Role', 'The role.', ({ roleRef }) => `${roleRef.kind}/${roleRef.name}`),
+  textColumn('Role', 'The role that is granted.', ({ roleRef }) => `${roleRef.kind}/${roleRef.name}`),
   ageColumn,
-  wide(textColumn('Users', 'Users who get it.', (binding) => namesOf(binding, 'User'))),
-  wide(textColumn('Groups', 'Groups that get it.', (binding) => namesOf(binding, 'Group'))),
-  wide(textColumn('ServiceAccounts', 'Service accounts that get it.', (binding) => namesOf(binding, 'ServiceAccount'))),
+  wide(textColumn('Users', 'The bound users.', (binding) => namesOf(binding, 'User'))),
+  wide(textColumn('Groups', 'The bound groups.', (binding) => namesOf(binding, 'Group'))),
+  wide(textColumn('ServiceAccounts', 'The bound service accounts.', (binding) => namesOf(binding, 'ServiceAccount'))),
 ];
 
 function namesOf({ subjects = [] }: Binding, kind: string): string {

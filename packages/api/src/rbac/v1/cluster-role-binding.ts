@@ -16,16 +16,16 @@ export interface ClusterRoleBinding extends ApiObject {
 
 const clusterRoleBindingMessage: Message<ClusterRoleBinding> = message({
   name: 'rbac.v1.ClusterRoleBinding',
-  description: 'Gives a role to somebody, in the whole cluster.',
+  description: 'Grants a ClusterRole to users, groups or service accounts in the whole cluster.',
   fields: {
     ...apiObjectFields,
-    subjects: list(2, 'Who gets it.', subject, atomicList),
-    roleRef: required(nested(3, 'The role.', roleRef, { immutable: true })),
+    subjects: list(2, 'The users, groups and service accounts that are granted the role.', subject, atomicList),
+    roleRef: required(nested(3, 'The role that is granted.', roleRef, { immutable: true })),
   },
   check: checkAccounts,
 });
 
-/** A binding of the whole cluster has no namespace that an account could be in unsaid. */
+/** ServiceAccount subjects need a namespace, because a ClusterRoleBinding has none to default to. */
 function checkAccounts({ subjects = [] }: ClusterRoleBinding, faults: FaultList): void {
   for (const [at, { kind, namespace = '' }] of subjects.entries())
     if (kind === 'ServiceAccount' && namespace === '')

@@ -14,11 +14,11 @@ export interface AggregationRule {
 
 const aggregationRule: Message<AggregationRule> = message({
   name: 'rbac.v1.AggregationRule',
-  description: 'Which roles another one is made of.',
+  description: 'Selects the ClusterRoles whose rules are aggregated into this one.',
   fields: {
     clusterRoleSelectors: list(
       1,
-      'A role with labels that match one of them is part of it.',
+      'ClusterRoles that match any of these selectors are aggregated.',
       labelSelector,
       atomicList,
     ),
@@ -38,11 +38,11 @@ export interface ClusterRole extends ApiObject {
 
 const clusterRoleMessage: Message<ClusterRole> = message({
   name: 'rbac.v1.ClusterRole',
-  description: 'Rights in the whole cluster, or in each namespace where it is bound.',
+  description: 'A set of permissions that can be granted cluster-wide or in a namespace.',
   fields: {
     ...apiObjectFields,
-    rules: list(2, 'What may be done.', policyRule, { ...atomicList, keepZero: true, mayBeEmpty: true }),
-    aggregationRule: nested(3, 'Other roles whose rules it has; its own are replaced then.', aggregationRule),
+    rules: list(2, 'The permissions of the role.', policyRule, { ...atomicList, keepZero: true, mayBeEmpty: true }),
+    aggregationRule: nested(3, 'Aggregates the rules of other ClusterRoles. If set, rules is overwritten.', aggregationRule),
   },
 });
 

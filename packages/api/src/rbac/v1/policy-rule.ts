@@ -14,13 +14,13 @@ export interface PolicyRule {
 
 export const policyRule: Message<PolicyRule> = message({
   name: 'rbac.v1.PolicyRule',
-  description: 'What may be done to which resources, or to which paths.',
+  description: 'Allows verbs on a set of resources or non-resource paths.',
   fields: {
-    verbs: required(texts(1, 'What may be done, e.g. get, list, update; * for everything.', atomicList)),
-    apiGroups: texts(2, 'Groups of the resources; "" is core, * every group.', atomicList),
-    resources: texts(3, 'Resources and sub-resources, e.g. pods, pods/log; * for all.', atomicList),
-    resourceNames: texts(4, 'Only objects of these names.', atomicList),
-    nonResourceURLs: texts(5, 'Paths that are no resources, e.g. /healthz; a * may end one.', atomicList),
+    verbs: required(texts(1, 'The allowed verbs, e.g. get, list, update; * for all.', atomicList)),
+    apiGroups: texts(2, 'The API groups of the resources; "" is the core group, * is all.', atomicList),
+    resources: texts(3, 'Resources and subresources, e.g. pods, pods/log; * for all.', atomicList),
+    resourceNames: texts(4, 'Restricts the rule to objects with these names.', atomicList),
+    nonResourceURLs: texts(5, 'Non-resource paths, e.g. /healthz. A trailing * is a wildcard.', atomicList),
   },
   check: checkPolicyRule,
 });

@@ -15,11 +15,11 @@ export interface RoleBinding extends ApiObject {
 
 const roleBindingMessage: Message<RoleBinding> = message({
   name: 'rbac.v1.RoleBinding',
-  description: 'Gives a role to somebody, within a namespace.',
+  description: 'Grants a role to users, groups or service accounts within a namespace.',
   fields: {
     ...apiObjectFields,
-    subjects: list(2, 'Who gets it.', subject, atomicList),
-    roleRef: required(nested(3, 'The role.', roleRef, { immutable: true })),
+    subjects: list(2, 'The users, groups and service accounts that are granted the role.', subject, atomicList),
+    roleRef: required(nested(3, 'The role that is granted.', roleRef, { immutable: true })),
   },
 });
 

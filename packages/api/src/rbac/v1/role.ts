@@ -14,10 +14,10 @@ export interface Role extends ApiObject {
 
 const roleMessage: Message<Role> = message({
   name: 'rbac.v1.Role',
-  description: 'Rights within a namespace.',
+  description: 'A set of permissions within a namespace.',
   fields: {
     ...apiObjectFields,
-    rules: list(2, 'What may be done.', policyRule, { ...atomicList, keepZero: true, mayBeEmpty: true }),
+    rules: list(2, 'The permissions of the role.', policyRule, { ...atomicList, keepZero: true, mayBeEmpty: true }),
   },
 });
 

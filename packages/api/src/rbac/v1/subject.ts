@@ -16,13 +16,13 @@ export interface Subject {
 
 export const subject: Message<Subject> = message({
   name: 'rbac.v1.Subject',
-  description: 'Somebody who is given a role.',
+  description: 'A user, group or service account that is granted a role.',
   atomic: true,
   fields: {
     kind: required(text(1, 'User, Group or ServiceAccount.', { values: ['Group', 'ServiceAccount', 'User'] })),
-    apiGroup: text(2, 'The group of the kind; filled in when absent.'),
+    apiGroup: text(2, 'The API group of the subject. The default depends on the kind.'),
     name: required(text(3, 'The name of the user, group or account.')),
-    namespace: text(4, 'Where a service account lives; in a RoleBinding its own namespace when absent.'),
+    namespace: text(4, 'The namespace of a ServiceAccount. Defaults to that of the RoleBinding.'),
   },
   fill: fillSubject,
   check: checkSubject,
@@ -36,7 +36,7 @@ export interface RoleRef {
 
 export const roleRef: Message<RoleRef> = message({
   name: 'rbac.v1.RoleRef',
-  description: 'Names a role.',
+  description: 'A reference to a Role or ClusterRole.',
   atomic: true,
   fields: {
     apiGroup: text(1, 'Always rbac.authorization.k8s.io.', { default: rbacGroup, values: [rbacGroup] }),

@@ -21,18 +21,18 @@ export interface DeviceRequestAllocationResult {
 
 const deviceRequestAllocationResult: Message<DeviceRequestAllocationResult> = message({
   name: 'resource.v1.DeviceRequestAllocationResult',
-  description: 'A device that a request got.',
+  description: 'A device that was allocated for a request.',
   fields: {
-    request: required(text(1, 'The request, or REQUEST/CHOICE.')),
+    request: required(text(1, 'The name of the request, or REQUEST/SUBREQUEST.')),
     driver: required(text(2, 'The driver of the device.')),
-    pool: required(text(3, 'The pool that it is in.')),
-    device: required(text(4, 'Its name there.')),
-    adminAccess: flag(5, 'Others may have it too.', { keepZero: true }),
-    tolerations: list(6, 'Taints that did not matter.', deviceToleration, atomicList),
-    bindingConditions: texts(7, 'What must be true of it before pods are bound.', { ...atomicList, itemsMax: 4 }),
-    bindingFailureConditions: texts(8, 'What tells that it failed.', { ...atomicList, itemsMax: 4 }),
-    shareID: text(9, 'Which share of the device it is.'),
-    consumedCapacity: quantityMap(10, 'How much of it was given.'),
+    pool: required(text(3, 'The pool of the device.')),
+    device: required(text(4, 'The name of the device in its pool.')),
+    adminAccess: flag(5, 'Whether the device was allocated for administrative access.', { keepZero: true }),
+    tolerations: list(6, 'The tolerations of the request.', deviceToleration, atomicList),
+    bindingConditions: texts(7, 'Device conditions that must be true before a pod is bound.', { ...atomicList, itemsMax: 4 }),
+    bindingFailureConditions: texts(8, 'Device conditions that indicate a binding failure.', { ...atomicList, itemsMax: 4 }),
+    shareID: text(9, 'The ID of this share of the device.'),
+    consumedCapacity: quantityMap(10, 'The capacity allocated from the device.'),
   },
 });
 
@@ -43,10 +43,10 @@ export interface DeviceAllocationConfiguration extends DeviceConfiguration {
 
 const deviceAllocationConfiguration: Message<DeviceAllocationConfiguration> = message({
   name: 'resource.v1.DeviceAllocationConfiguration',
-  description: 'Settings that count for the devices of a claim.',
+  description: 'Configuration that applies to the allocated devices.',
   fields: {
-    source: required(text(1, 'Who made them.', { values: ['FromClaim', 'FromClass'] })),
-    requests: texts(2, 'For which requests; none means all.', { ...atomicList, itemsMax: 32 }),
+    source: required(text(1, 'Whether it comes from the claim or the class.', { values: ['FromClaim', 'FromClass'] })),
+    requests: texts(2, 'The requests that this applies to. Empty means all.', { ...atomicList, itemsMax: 32 }),
     ...embedded(3, deviceConfiguration),
   },
   check: checkConfiguration,
@@ -59,10 +59,10 @@ export interface DeviceAllocationResult {
 
 const deviceAllocationResult: Message<DeviceAllocationResult> = message({
   name: 'resource.v1.DeviceAllocationResult',
-  description: 'The devices of a claim.',
+  description: 'The devices allocated to a claim and their configuration.',
   fields: {
-    results: list(1, 'The devices.', deviceRequestAllocationResult, { ...atomicList, itemsMax: 32 }),
-    config: list(2, 'Their settings.', deviceAllocationConfiguration, { ...atomicList, itemsMax: 64 }),
+    results: list(1, 'The allocated devices.', deviceRequestAllocationResult, { ...atomicList, itemsMax: 32 }),
+    config: list(2, 'The configuration of the devices.', deviceAllocationConfiguration, { ...atomicList, itemsMax: 64 }),
   },
 });
 
@@ -74,10 +74,10 @@ export interface AllocationResult {
 
 export const allocationResult: Message<AllocationResult> = message({
   name: 'resource.v1.AllocationResult',
-  description: 'What a claim was given.',
+  description: 'The result of allocating a claim.',
   fields: {
-    devices: nested(1, 'The devices.', deviceAllocationResult, { default: {} }),
-    nodeSelector: nested(3, 'Where they can be used; absent means everywhere.', nodeSelector),
-    allocationTimestamp: time(5, 'When.'),
+    devices: nested(1, 'The allocated devices.', deviceAllocationResult, { default: {} }),
+    nodeSelector: nested(3, 'The nodes that can use the devices. Absent means all.', nodeSelector),
+    allocationTimestamp: time(5, 'The time of the allocation.'),
   },
 });

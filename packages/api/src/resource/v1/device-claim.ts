@@ -15,9 +15,9 @@ export interface DeviceConstraint {
 
 const deviceConstraint: Message<DeviceConstraint> = message({
   name: 'resource.v1.DeviceConstraint',
-  description: 'What devices of several requests must have in common, or not.',
+  description: 'Requires an attribute to be equal, or distinct, across the allocated devices.',
   fields: {
-    requests: texts(1, 'Names of requests; none means all.', requestNames),
+    requests: texts(1, 'The requests that this applies to. Empty means all.', requestNames),
     matchAttribute: text(2, 'An attribute that must be the same, e.g. gpu.example.com/numa.'),
     distinctAttribute: text(3, 'An attribute that must differ.'),
   },
@@ -29,7 +29,7 @@ const deviceConstraint: Message<DeviceConstraint> = message({
   },
 });
 
-/** A name with the domain of the driver before it. */
+/** An attribute name must be prefixed with the driver's domain. */
 function checkAttribute(field: string, name: string, faults: FaultList): void {
   if (!/^[a-z0-9.-]+\/[A-Za-z_][A-Za-z0-9_]{0,31}$/.test(name))
     faults.invalid(field, name, 'must be a domain and an identifier, separated by a slash, e.g. gpu.example.com/numa');
@@ -41,9 +41,9 @@ export interface DeviceClaimConfiguration extends DeviceConfiguration {
 
 const deviceClaimConfiguration: Message<DeviceClaimConfiguration> = message({
   name: 'resource.v1.DeviceClaimConfiguration',
-  description: 'Settings for the devices of some requests.',
+  description: 'Configuration for the devices of some requests.',
   fields: {
-    requests: texts(1, 'Names of requests; none means all.', requestNames),
+    requests: texts(1, 'The requests that this applies to. Empty means all.', requestNames),
     ...embedded(2, deviceConfiguration),
   },
   check: checkConfiguration,
@@ -57,11 +57,11 @@ export interface DeviceClaim {
 
 export const deviceClaim: Message<DeviceClaim> = message({
   name: 'resource.v1.DeviceClaim',
-  description: 'Which devices are wanted.',
+  description: 'The devices that a claim requests.',
   fields: {
-    requests: list(1, 'Every one has to be met.', deviceRequest, { ...atomicList, itemsMax: 32, unique: 'name' }),
-    constraints: list(2, 'What the devices must have in common.', deviceConstraint, { ...atomicList, itemsMax: 32 }),
-    config: list(3, 'Settings for their drivers.', deviceClaimConfiguration, { ...atomicList, itemsMax: 32 }),
+    requests: list(1, 'The requests. All must be satisfied.', deviceRequest, { ...atomicList, itemsMax: 32, unique: 'name' }),
+    constraints: list(2, 'Constraints across the allocated devices.', deviceConstraint, { ...atomicList, itemsMax: 32 }),
+    config: list(3, 'Configuration for the device drivers.', deviceClaimConfiguration, { ...atomicList, itemsMax: 32 }),
   },
   check({ requests = [], constraints = [], config = [] }, faults) {
     const names = new Set(requests.flatMap(requestNamesOf));
@@ -70,7 +70,7 @@ export const deviceClaim: Message<DeviceClaim> = message({
   },
 });
 
-/** A request by its name, and each of its choices as `REQUEST/CHOICE`. */
+/** The name of a request, and each of its subrequests as `REQUEST/SUBREQUEST`. */
 function requestNamesOf({ firstAvailable = [], name }: DeviceRequest): readonly string[] {
   return [name, ...firstAvailable.map((choice) => `${name}/${choice.name}`)];
 }

@@ -14,7 +14,7 @@ export interface DeviceClassConfiguration extends DeviceConfiguration {}
 
 const deviceClassConfiguration: Message<DeviceClassConfiguration> = message({
   name: 'resource.v1.DeviceClassConfiguration',
-  description: 'Settings for all devices of a class.',
+  description: 'Configuration for all devices of a class.',
   fields: { ...embedded(1, deviceConfiguration) },
   check: checkConfiguration,
 });
@@ -27,11 +27,11 @@ export interface DeviceClassSpec {
 
 const deviceClassSpec: Message<DeviceClassSpec> = message({
   name: 'resource.v1.DeviceClassSpec',
-  description: 'What the devices of a class are like.',
+  description: 'The selectors and configuration of a DeviceClass.',
   fields: {
-    selectors: list(1, 'All must be true of a device.', deviceSelector, { ...atomicList, itemsMax: 32 }),
-    config: list(2, 'Settings for their drivers.', deviceClassConfiguration, { ...atomicList, itemsMax: 32 }),
-    extendedResourceName: text(4, 'Pods that ask for this resource get such a device.', { format: qualifiedName }),
+    selectors: list(1, 'Selectors that each device must match.', deviceSelector, { ...atomicList, itemsMax: 32 }),
+    config: list(2, 'Configuration for the device drivers.', deviceClassConfiguration, { ...atomicList, itemsMax: 32 }),
+    extendedResourceName: text(4, 'Pods that request this extended resource get a device of this class.', { format: qualifiedName }),
   },
 });
 
@@ -41,10 +41,10 @@ export interface DeviceClass extends ApiObject {
 
 const deviceClassMessage: Message<DeviceClass> = message({
   name: 'resource.v1.DeviceClass',
-  description: 'A sort of devices that claims ask for by name.',
+  description: 'A category of devices that claims can request by name.',
   fields: {
     ...apiObjectFields,
-    spec: filled(nested(2, 'What they are like.', deviceClassSpec)),
+    spec: filled(nested(2, 'The selectors and configuration of the class.', deviceClassSpec)),
   },
 });
 
@@ -62,7 +62,7 @@ export const deviceClass: Kind<DeviceClass> = kind({
   subresources: [],
   deletionShowsObject: true,
   nameFault: checkDnsSubdomain,
-  unheeded: 'devices are not given to claims yet',
+  unheeded: 'dynamic resource allocation is not supported yet',
   specChanged: specDiffers,
   columns: [nameColumn, ageColumn],
   selectableFields: {},

@@ -11,10 +11,10 @@ export interface OpaqueDeviceConfiguration {
 
 const opaqueDeviceConfiguration: Message<OpaqueDeviceConfiguration> = message({
   name: 'resource.v1.OpaqueDeviceConfiguration',
-  description: 'Settings that only one driver understands.',
+  description: 'Driver-specific configuration.',
   fields: {
-    driver: required(text(1, 'The driver.', { format: dnsSubdomain })),
-    parameters: required(json(2, 'The settings: an object with apiVersion and kind, as a rule.')),
+    driver: required(text(1, 'The name of the driver.', { format: dnsSubdomain })),
+    parameters: required(json(2, 'The parameters, usually an object with apiVersion and kind.')),
   },
 });
 
@@ -24,13 +24,13 @@ export interface DeviceConfiguration {
 
 export const deviceConfiguration: Message<DeviceConfiguration> = message({
   name: 'resource.v1.DeviceConfiguration',
-  description: 'Settings of devices.',
+  description: 'Configuration for devices.',
   fields: {
-    opaque: nested(1, 'Settings for one driver.', opaqueDeviceConfiguration),
+    opaque: nested(1, 'Configuration for one driver.', opaqueDeviceConfiguration),
   },
 });
 
-/** Settings that are for nobody are a mistake. */
+/** A configuration entry must not be empty. */
 export function checkConfiguration({ opaque }: DeviceConfiguration, faults: FaultList): void {
   if (opaque === undefined) faults.required('opaque');
 }

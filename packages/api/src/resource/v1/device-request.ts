@@ -17,13 +17,13 @@ export interface DeviceToleration {
 
 export const deviceToleration: Message<DeviceToleration> = message({
   name: 'resource.v1.DeviceToleration',
-  description: 'Takes devices in spite of a taint.',
+  description: 'Allows devices with a matching taint to be allocated.',
   fields: {
     key: text(1, "The taint's key; empty with Exists means every taint.", { format: qualifiedName }),
     operator: text(2, 'Equal compares the value, Exists does not.', { values: ['Equal', 'Exists'], default: 'Equal' }),
     value: text(3, "The taint's value.", { format: labelValue }),
     effect: text(4, "The taint's effect; empty means every effect.", { values: ['NoExecute', 'NoSchedule'] }),
-    tolerationSeconds: int64(5, 'For NoExecute: how long; absent means for ever.', { keepZero: true }),
+    tolerationSeconds: int64(5, 'For NoExecute: seconds until eviction. If unset, there is none.', { keepZero: true }),
   },
   check({ key, operator, value }, faults) {
     if (operator === 'Exists' && value !== undefined)
@@ -38,11 +38,11 @@ export interface CapacityRequirements {
 
 const capacityRequirements: Message<CapacityRequirements> = message({
   name: 'resource.v1.CapacityRequirements',
-  description: 'How much of a device that several may share.',
-  fields: { requests: quantityMap(1, 'Amounts by the names that the driver gives them.') },
+  description: 'The capacity required from a shareable device.',
+  fields: { requests: quantityMap(1, "The amounts, by the driver's capacity names.") },
 });
 
-/** What a request for devices of one class says, whether it is the only one or one of several choices. */
+/** The fields common to an exact request and a subrequest. */
 interface DeviceChoice {
   readonly deviceClassName: string;
   readonly selectors?: readonly DeviceSelector[];
@@ -61,15 +61,15 @@ export interface ExactDeviceRequest extends DeviceChoice {
 
 const exactDeviceRequest: Message<ExactDeviceRequest> = message({
   name: 'resource.v1.ExactDeviceRequest',
-  description: 'Devices of one class.',
+  description: 'A request for devices of one class.',
   fields: {
-    deviceClassName: required(text(1, 'The DeviceClass.', { format: dnsSubdomain })),
-    selectors: list(2, 'What each must be like, besides what the class says.', deviceSelector, selectorsMax),
-    allocationMode: text(3, 'All that fit, or as many as count says.', allocationMode),
-    count: int64(4, 'How many; 1 when nothing is said.'),
-    adminAccess: flag(5, 'For administration: also devices that others use.', { keepZero: true }),
-    tolerations: list(6, 'Taints that do not matter.', deviceToleration, atomicList),
-    capacity: nested(7, 'How much of each.', capacityRequirements),
+    deviceClassName: required(text(1, 'The name of the DeviceClass.', { format: dnsSubdomain })),
+    selectors: list(2, 'Selectors that each device must match, in addition to those of the class.', deviceSelector, selectorsMax),
+    allocationMode: text(3, 'Whether to allocate all matching devices or exactly count devices.', allocationMode),
+    count: int64(4, 'The number of devices. Defaults to 1.'),
+    adminAccess: flag(5, 'Requests administrative access, including to devices that are in use.', { keepZero: true }),
+    tolerations: list(6, 'The device taints to tolerate.', deviceToleration, atomicList),
+    capacity: nested(7, 'The capacity required from each device.', capacityRequirements),
   },
   fill: fillCount,
   check: checkCount,
@@ -81,15 +81,15 @@ export interface DeviceSubRequest extends DeviceChoice {
 
 const deviceSubRequest: Message<DeviceSubRequest> = message({
   name: 'resource.v1.DeviceSubRequest',
-  description: 'One of several choices.',
+  description: 'One alternative of a device request.',
   fields: {
-    name: required(text(1, 'Its name within the request.', { format: dnsLabel })),
-    deviceClassName: required(text(2, 'The DeviceClass.', { format: dnsSubdomain })),
-    selectors: list(3, 'What each must be like, besides what the class says.', deviceSelector, selectorsMax),
-    allocationMode: text(4, 'All that fit, or as many as count says.', allocationMode),
-    count: int64(5, 'How many; 1 when nothing is said.'),
-    tolerations: list(6, 'Taints that do not matter.', deviceToleration, atomicList),
-    capacity: nested(7, 'How much of each.', capacityRequirements),
+    name: required(text(1, 'The name of the subrequest within the request.', { format: dnsLabel })),
+    deviceClassName: required(text(2, 'The name of the DeviceClass.', { format: dnsSubdomain })),
+    selectors: list(3, 'Selectors that each device must match, in addition to those of the class.', deviceSelector, selectorsMax),
+    allocationMode: text(4, 'Whether to allocate all matching devices or exactly count devices.', allocationMode),
+    count: int64(5, 'The number of devices. Defaults to 1.'),
+    tolerations: list(6, 'The device taints to tolerate.', deviceToleration, atomicList),
+    capacity: nested(7, 'The capacity required from each device.', capacityRequirements),
   },
   fill: fillCount,
   check: checkCount,
@@ -103,11 +103,11 @@ export interface DeviceRequest {
 
 export const deviceRequest: Message<DeviceRequest> = message({
   name: 'resource.v1.DeviceRequest',
-  description: 'Asks for devices: for those of one class, or for the first of several choices that there is.',
+  description: 'Requests devices of one class, or the first available of several alternatives.',
   fields: {
-    name: required(text(1, 'By which constraints, settings and containers know it.', { format: dnsLabel })),
-    exactly: nested(2, 'Devices of one class.', exactDeviceRequest),
-    firstAvailable: list(3, 'Choices, the best first.', deviceSubRequest, {
+    name: required(text(1, 'The name by which constraints, configuration and containers refer to the request.', { format: dnsLabel })),
+    exactly: nested(2, 'A request for devices of one class.', exactDeviceRequest),
+    firstAvailable: list(3, 'Alternatives, in order of preference.', deviceSubRequest, {
       ...atomicList,
       itemsMax: 8,
       unique: 'name',

@@ -11,16 +11,16 @@ export interface CELDeviceSelector {
 
 const celDeviceSelector: Message<CELDeviceSelector> = message({
   name: 'resource.v1.CELDeviceSelector',
-  description: 'Chooses devices by an expression.',
+  description: 'Selects devices with a CEL expression.',
   fields: {
     expression: required(
-      text(1, 'True for devices that fit, e.g. device.driver == "gpu.example.com".', { bytesMax: 10 * 2 ** 10 }),
+      text(1, 'True for matching devices, e.g. device.driver == "gpu.example.com".', { bytesMax: 10 * 2 ** 10 }),
     ),
   },
   check: ({ expression }, faults) => checkSyntax(expression, faults),
 });
 
-/** Whether it makes sense is for whoever runs it to say: drivers bring words that are not known here. */
+/** Checks only the syntax: drivers define attributes that are unknown here. */
 function checkSyntax(expression: string, faults: FaultList): void {
   try {
     readExpression(expression);
@@ -36,9 +36,9 @@ export interface DeviceSelector {
 
 export const deviceSelector: Message<DeviceSelector> = message({
   name: 'resource.v1.DeviceSelector',
-  description: 'What a device must be like.',
+  description: 'A criterion that a device must meet.',
   fields: {
-    cel: nested(1, 'An expression about it.', celDeviceSelector),
+    cel: nested(1, 'A CEL expression that selects devices.', celDeviceSelector),
   },
   check({ cel }, faults) {
     if (cel === undefined) faults.required('cel');

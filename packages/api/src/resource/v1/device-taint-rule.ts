@@ -19,11 +19,11 @@ export interface DeviceTaintSelector {
 
 const deviceTaintSelector: Message<DeviceTaintSelector> = message({
   name: 'resource.v1.DeviceTaintSelector',
-  description: 'Devices for which all of this is true.',
+  description: 'Selects the devices that match all specified fields.',
   fields: {
-    driver: text(2, 'Their driver.', { keepZero: true, format: dnsSubdomain }),
-    pool: text(3, 'The pool that they are in.', { keepZero: true, format: poolName }),
-    device: text(4, 'Their name there.', { keepZero: true, format: dnsLabel }),
+    driver: text(2, 'The driver of the devices.', { keepZero: true, format: dnsSubdomain }),
+    pool: text(3, 'The pool of the devices.', { keepZero: true, format: poolName }),
+    device: text(4, 'The name of the device in its pool.', { keepZero: true, format: dnsLabel }),
   },
 });
 
@@ -34,10 +34,10 @@ export interface DeviceTaintRuleSpec {
 
 const deviceTaintRuleSpec: Message<DeviceTaintRuleSpec> = message({
   name: 'resource.v1.DeviceTaintRuleSpec',
-  description: 'Which devices get which taint.',
+  description: 'A taint and the devices that it applies to.',
   fields: {
-    deviceSelector: nested(1, 'The devices; absent means none, empty means all.', deviceTaintSelector),
-    taint: required(nested(2, 'The taint.', deviceTaint)),
+    deviceSelector: nested(1, 'Selects the devices. Absent matches none; empty matches all.', deviceTaintSelector),
+    taint: required(nested(2, 'The taint to apply.', deviceTaint)),
   },
 });
 
@@ -47,9 +47,9 @@ export interface DeviceTaintRuleStatus {
 
 const deviceTaintRuleStatus: Message<DeviceTaintRuleStatus> = message({
   name: 'resource.v1.DeviceTaintRuleStatus',
-  description: 'What came of a rule.',
+  description: 'The observed state of a DeviceTaintRule.',
   fields: {
-    conditions: list(1, 'Observations, e.g. EvictionInProgress.', condition, { ...mergedBy('type'), itemsMax: 8 }),
+    conditions: list(1, 'The current conditions, e.g. EvictionInProgress.', condition, { ...mergedBy('type'), itemsMax: 8 }),
   },
 });
 
@@ -60,11 +60,11 @@ export interface DeviceTaintRule extends ApiObject {
 
 const deviceTaintRuleMessage: Message<DeviceTaintRule> = message({
   name: 'resource.v1.DeviceTaintRule',
-  description: 'Gives devices a taint, whatever their driver says.',
+  description: 'Applies a taint to devices, independently of their driver.',
   fields: {
     ...apiObjectFields,
     spec: required(nested(2, 'The taint and the devices.', deviceTaintRuleSpec)),
-    status: filled(nested(3, 'What came of it.', deviceTaintRuleStatus)),
+    status: filled(nested(3, 'The observed state of the rule.', deviceTaintRuleStatus)),
   },
 });
 
@@ -82,7 +82,7 @@ export const deviceTaintRule: Kind<DeviceTaintRule> = kind({
   subresources: [statusSubresource],
   deletionShowsObject: true,
   nameFault: checkDnsSubdomain,
-  unheeded: 'taints of devices keep no pods away yet',
+  unheeded: 'device taints are not enforced yet',
   prepareForCreate: (object) => {
     object.status = {};
   },

@@ -15,10 +15,10 @@ export interface ResourceClaimTemplateSpec {
 
 const resourceClaimTemplateSpec: Message<ResourceClaimTemplateSpec> = message({
   name: 'resource.v1.ResourceClaimTemplateSpec',
-  description: 'What the claims are like.',
+  description: 'The template for the claims.',
   fields: {
     metadata: nested(1, 'Labels and annotations of the claims.', objectMeta),
-    spec: filled(nested(2, 'What they claim.', resourceClaimSpec)),
+    spec: filled(nested(2, 'The spec of the claims.', resourceClaimSpec)),
   },
 });
 
@@ -28,10 +28,10 @@ export interface ResourceClaimTemplate extends ApiObject {
 
 const resourceClaimTemplateMessage: Message<ResourceClaimTemplate> = message({
   name: 'resource.v1.ResourceClaimTemplate',
-  description: 'Makes a claim for each pod that names it.',
+  description: 'A template from which a ResourceClaim is created for each pod that refers to it.',
   fields: {
     ...apiObjectFields,
-    spec: filled(nested(2, 'What the claims are like.', resourceClaimTemplateSpec, { immutable: true })),
+    spec: filled(nested(2, 'The template for the claims.', resourceClaimTemplateSpec, { immutable: true })),
   },
 });
 
@@ -49,7 +49,7 @@ export const resourceClaimTemplate: Kind<ResourceClaimTemplate> = kind({
   subresources: [],
   deletionShowsObject: true,
   nameFault: checkDnsSubdomain,
-  unheeded: 'no claims are made of it yet',
+  unheeded: 'ResourceClaims are not created from templates yet',
   columns: [nameColumn, ageColumn],
   selectableFields: {},
 });

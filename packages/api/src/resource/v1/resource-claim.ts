@@ -16,8 +16,8 @@ export interface ResourceClaimSpec {
 
 export const resourceClaimSpec: Message<ResourceClaimSpec> = message({
   name: 'resource.v1.ResourceClaimSpec',
-  description: 'What is claimed.',
-  fields: { devices: nested(1, 'Devices.', deviceClaim, { default: {} }) },
+  description: 'The devices that a ResourceClaim requests.',
+  fields: { devices: nested(1, 'The requested devices.', deviceClaim, { default: {} }) },
 });
 
 export interface ResourceClaimConsumerReference {
@@ -29,12 +29,12 @@ export interface ResourceClaimConsumerReference {
 
 const resourceClaimConsumerReference: Message<ResourceClaimConsumerReference> = message({
   name: 'resource.v1.ResourceClaimConsumerReference',
-  description: 'Who may use what was given to a claim.',
+  description: 'A reference to an object that may use the allocated devices.',
   fields: {
-    apiGroup: text(1, 'Group of its kind; empty for pods.'),
-    resource: required(text(3, 'Its resource, e.g. pods.')),
-    name: required(text(4, 'Its name.')),
-    uid: required(text(5, 'Its uid.')),
+    apiGroup: text(1, 'The API group of the object. Empty for pods.'),
+    resource: required(text(3, 'The resource of the object, e.g. pods.')),
+    name: required(text(4, 'The name of the object.')),
+    uid: required(text(5, 'The UID of the object.')),
   },
 });
 
@@ -46,11 +46,11 @@ export interface NetworkDeviceData {
 
 const networkDeviceData: Message<NetworkDeviceData> = message({
   name: 'resource.v1.NetworkDeviceData',
-  description: 'What a network device is like within a pod.',
+  description: 'The network configuration of a device within a pod.',
   fields: {
-    interfaceName: text(1, 'Its name there.', { bytesMax: 256 }),
-    ips: texts(2, 'Its addresses, with the lengths of their networks.', { ...atomicList, itemsMax: 16 }),
-    hardwareAddress: text(3, 'Its hardware address.', { bytesMax: 128 }),
+    interfaceName: text(1, 'The name of the network interface.', { bytesMax: 256 }),
+    ips: texts(2, 'The IP addresses, in CIDR notation.', { ...atomicList, itemsMax: 16 }),
+    hardwareAddress: text(3, 'The hardware (MAC) address.', { bytesMax: 128 }),
   },
 });
 
@@ -66,15 +66,15 @@ export interface AllocatedDeviceStatus {
 
 const allocatedDeviceStatus: Message<AllocatedDeviceStatus> = message({
   name: 'resource.v1.AllocatedDeviceStatus',
-  description: 'What a driver says of a device that a claim was given.',
+  description: 'The status of an allocated device, as reported by its driver.',
   fields: {
-    driver: required(text(1, 'The driver.')),
+    driver: required(text(1, 'The name of the driver.')),
     pool: required(text(2, 'The pool of the device.')),
-    device: required(text(3, 'Its name there.')),
-    conditions: list(4, 'Observations.', condition, { listType: 'map', mapKeys: ['type'], itemsMax: 8 }),
-    data: json(5, 'Whatever the driver has to say.'),
-    networkData: nested(6, 'What it is like within the pod.', networkDeviceData),
-    shareID: text(7, 'Which share of the device it is.'),
+    device: required(text(3, 'The name of the device in its pool.')),
+    conditions: list(4, 'The current conditions.', condition, { listType: 'map', mapKeys: ['type'], itemsMax: 8 }),
+    data: json(5, 'Driver-specific data.'),
+    networkData: nested(6, 'The network configuration within the pod.', networkDeviceData),
+    shareID: text(7, 'The ID of this share of the device.'),
   },
 });
 
@@ -86,10 +86,10 @@ export interface ResourceClaimStatus {
 
 const resourceClaimStatus: Message<ResourceClaimStatus> = message({
   name: 'resource.v1.ResourceClaimStatus',
-  description: 'What became of a claim.',
+  description: 'The observed state of a ResourceClaim.',
   fields: {
-    allocation: nested(1, 'What it was given; absent while it waits.', allocationResult),
-    reservedFor: list(2, 'Who may use it.', resourceClaimConsumerReference, {
+    allocation: nested(1, 'The allocation. Absent while the claim is pending.', allocationResult),
+    reservedFor: list(2, 'The objects that may use the claim.', resourceClaimConsumerReference, {
       listType: 'map',
       mapKeys: ['uid'],
       patchStrategy: 'merge',
@@ -97,7 +97,7 @@ const resourceClaimStatus: Message<ResourceClaimStatus> = message({
       itemsMax: 256,
       unique: 'uid',
     }),
-    devices: list(4, 'What drivers say of the devices.', allocatedDeviceStatus, {
+    devices: list(4, 'The status of each device, as reported by its driver.', allocatedDeviceStatus, {
       listType: 'map',
       mapKeys: ['driver', 'device', 'pool', 'shareID'],
     }),
@@ -111,11 +111,11 @@ export interface ResourceClaim extends ApiObject {
 
 const resourceClaimMessage: Message<ResourceClaim> = message({
   name: 'resource.v1.ResourceClaim',
-  description: 'Asks for devices that pods can use.',
+  description: 'A request for devices that pods can use.',
   fields: {
     ...apiObjectFields,
-    spec: filled(nested(2, 'What is claimed.', resourceClaimSpec, { immutable: true })),
-    status: filled(nested(3, 'What became of it.', resourceClaimStatus)),
+    spec: filled(nested(2, 'The requested devices.', resourceClaimSpec, { immutable: true })),
+    status: filled(nested(3, 'The observed state of the claim.', resourceClaimStatus)),
   },
 });
 
@@ -133,11 +133,11 @@ export const resourceClaim: Kind<ResourceClaim> = kind({
   subresources: [statusSubresource],
   deletionShowsObject: true,
   nameFault: checkDnsSubdomain,
-  unheeded: 'it waits until devices are given to claims',
+  unheeded: 'the claim stays pending, because dynamic resource allocation is not supported yet',
   prepareForCreate: (object) => {
     object.status = {};
   },
-  columns: [nameColumn, textColumn('State', 'What became of it.', ({ status }) => stateOf(status)), ageColumn],
+  columns: [nameColumn, textColumn('State', 'The allocation state of the claim.', ({ status }) => stateOf(status)), ageColumn],
   selectableFields: {},
 });
 

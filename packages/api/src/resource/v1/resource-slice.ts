@@ -35,11 +35,11 @@ export const poolName: TextFormat = {
 
 const resourcePool: Message<ResourcePool> = message({
   name: 'resource.v1.ResourcePool',
-  description: 'Devices that are told of together, in one slice or several.',
+  description: 'A set of devices that a driver publishes in one or more slices.',
   fields: {
-    name: required(text(1, 'Its name; that of the node for devices of one.', { format: poolName, immutable: true })),
-    generation: required(int64(2, 'Slices with a lower one are out of date.', { min: 0 })),
-    resourceSliceCount: required(int64(3, 'How many slices it has.', { min: 1, rule: 'must be greater than zero' })),
+    name: required(text(1, 'The name of the pool. For node-local devices, usually the node name.', { format: poolName, immutable: true })),
+    generation: required(int64(2, 'The generation of the pool. Slices with a lower one are outdated.', { min: 0 })),
+    resourceSliceCount: required(int64(3, 'How many slices it has.', { min: 1, rule: 'The number of slices in the pool.' })),
   },
 });
 
@@ -56,21 +56,21 @@ export interface ResourceSliceSpec {
 
 const resourceSliceSpec: Message<ResourceSliceSpec> = message({
   name: 'resource.v1.ResourceSliceSpec',
-  description: 'What a driver has to offer.',
+  description: 'The devices that a driver publishes.',
   fields: {
-    driver: required(text(1, 'The driver.', { format: dnsSubdomain, immutable: true })),
+    driver: required(text(1, 'The name of the driver.', { format: dnsSubdomain, immutable: true })),
     pool: required(nested(2, 'The pool that the devices belong to.', resourcePool)),
-    nodeName: text(3, 'The node where they are.', { keepZero: true, immutable: true }),
-    nodeSelector: nested(4, 'Nodes that reach them.', nodeSelector),
-    allNodes: flag(5, 'All nodes reach them.', { keepZero: true }),
-    devices: list(6, 'The devices.', sliceDevice, { ...atomicList, itemsMax: 128, unique: 'name' }),
-    perDeviceNodeSelection: flag(7, 'Each device says which nodes reach it.', { keepZero: true }),
-    sharedCounters: list(8, 'Amounts that devices share.', counterSet, { ...atomicList, itemsMax: 8, unique: 'name' }),
+    nodeName: text(3, 'The node that has the devices.', { keepZero: true, immutable: true }),
+    nodeSelector: nested(4, 'Selects the nodes that can access the devices.', nodeSelector),
+    allNodes: flag(5, 'Whether all nodes can access the devices.', { keepZero: true }),
+    devices: list(6, 'The devices in this slice.', sliceDevice, { ...atomicList, itemsMax: 128, unique: 'name' }),
+    perDeviceNodeSelection: flag(7, 'Whether each device specifies the nodes that can access it.', { keepZero: true }),
+    sharedCounters: list(8, 'Counters that the devices share.', counterSet, { ...atomicList, itemsMax: 8, unique: 'name' }),
   },
   check: checkPlace,
 });
 
-/** Whoever looks for a device must know where it can be used. */
+/** A slice must specify which nodes can access its devices. */
 function checkPlace(spec: ResourceSliceSpec, faults: FaultList): void {
   const { allNodes, nodeName, nodeSelector: selector, perDeviceNodeSelection } = spec;
   const given = Object.entries({ nodeName, nodeSelector: selector, allNodes, perDeviceNodeSelection })
@@ -87,10 +87,10 @@ export interface ResourceSlice extends ApiObject {
 
 const resourceSliceMessage: Message<ResourceSlice> = message({
   name: 'resource.v1.ResourceSlice',
-  description: 'Devices that a driver offers.',
+  description: 'A set of devices that a driver makes available.',
   fields: {
     ...apiObjectFields,
-    spec: required(nested(2, 'What it offers.', resourceSliceSpec)),
+    spec: required(nested(2, 'The published devices.', resourceSliceSpec)),
   },
 });
 
@@ -108,13 +108,13 @@ export const resourceSlice: Kind<ResourceSlice> = kind({
   subresources: [],
   deletionShowsObject: true,
   nameFault: checkDnsSubdomain,
-  unheeded: 'its devices are not given to claims yet',
+  unheeded: 'dynamic resource allocation is not supported yet',
   specChanged: specDiffers,
   columns: [
     nameColumn,
-    textColumn('Node', 'The node where the devices are.', ({ spec }) => spec.nodeName ?? '<unset>'),
-    textColumn('Driver', 'The driver.', ({ spec }) => spec.driver),
-    textColumn('Pool', 'The pool.', ({ spec }) => spec.pool.name),
+    textColumn('Node', 'The node that has the devices.', ({ spec }) => spec.nodeName ?? '<unset>'),
+    textColumn('Driver', 'The name of the driver.', ({ spec }) => spec.driver),
+    textColumn('Pool', 'The pool of the devices.', ({ spec }) => spec.pool.name),
     ageColumn,
   ],
   selectableFields: {

@@ -26,11 +26,11 @@ export interface DeviceAttribute {
 
 const deviceAttribute: Message<DeviceAttribute> = message({
   name: 'resource.v1.DeviceAttribute',
-  description: 'One fact about a device, of one type.',
+  description: 'An attribute of a device. Exactly one field must be set.',
   fields: {
-    int: int64(2, 'A number.', { keepZero: true }),
-    bool: flag(3, 'Yes or no.', { keepZero: true }),
-    string: text(4, 'A text.', { keepZero: true, bytesMax: 64 }),
+    int: int64(2, 'An integer value.', { keepZero: true }),
+    bool: flag(3, 'A boolean value.', { keepZero: true }),
+    string: text(4, 'A string value.', { keepZero: true, bytesMax: 64 }),
     version: text(5, 'A semantic version.', { keepZero: true, bytesMax: 64 }),
   },
   check(attribute, faults) {
@@ -48,11 +48,11 @@ export interface CapacityRequestPolicyRange {
 
 const capacityRequestPolicyRange: Message<CapacityRequestPolicyRange> = message({
   name: 'resource.v1.CapacityRequestPolicyRange',
-  description: 'Amounts between two others.',
+  description: 'A range of valid amounts.',
   fields: {
-    min: quantity(1, 'The least.'),
-    max: quantity(2, 'The most.'),
-    step: quantity(3, 'They are multiples of it, counted from the least.'),
+    min: quantity(1, 'The minimum amount.'),
+    max: quantity(2, 'The maximum amount.'),
+    step: quantity(3, 'The step between valid amounts, starting from min.'),
   },
 });
 
@@ -64,11 +64,11 @@ export interface CapacityRequestPolicy {
 
 const capacityRequestPolicy: Message<CapacityRequestPolicy> = message({
   name: 'resource.v1.CapacityRequestPolicy',
-  description: 'Which amounts may be asked for.',
+  description: 'The amounts of a capacity that can be requested.',
   fields: {
-    default: quantity(1, 'For who asks for none.'),
-    validValues: quantities(3, 'These alone.', { ...atomicList, itemsMax: 10 }),
-    validRange: nested(4, 'All within a range.', capacityRequestPolicyRange),
+    default: quantity(1, 'The amount for requests that specify none.'),
+    validValues: quantities(3, 'The list of valid amounts.', { ...atomicList, itemsMax: 10 }),
+    validRange: nested(4, 'The range of valid amounts.', capacityRequestPolicyRange),
   },
 });
 
@@ -79,10 +79,10 @@ export interface DeviceCapacity {
 
 const deviceCapacity: Message<DeviceCapacity> = message({
   name: 'resource.v1.DeviceCapacity',
-  description: 'How much of something a device has.',
+  description: 'One capacity of a device.',
   fields: {
-    value: required(quantity(1, 'The amount.')),
-    requestPolicy: nested(2, 'Which parts of it may be asked for.', capacityRequestPolicy),
+    value: required(quantity(1, 'The total capacity.')),
+    requestPolicy: nested(2, 'The amounts that can be requested.', capacityRequestPolicy),
   },
 });
 
@@ -92,8 +92,8 @@ export interface Counter {
 
 const counter: Message<Counter> = message({
   name: 'resource.v1.Counter',
-  description: 'An amount that devices share.',
-  fields: { value: required(quantity(1, 'The amount.')) },
+  description: 'A quantity that devices share.',
+  fields: { value: required(quantity(1, 'The value of the counter.')) },
 });
 
 export interface CounterSet {
@@ -103,10 +103,10 @@ export interface CounterSet {
 
 export const counterSet: Message<CounterSet> = message({
   name: 'resource.v1.CounterSet',
-  description: 'Amounts out of which several devices are made.',
+  description: 'A named set of counters that several devices consume.',
   fields: {
-    name: required(text(1, 'By which devices name it.', { format: dnsLabel })),
-    counters: required(nestedMap(2, 'The amounts by name.', counter)),
+    name: required(text(1, 'The name by which devices refer to the set.', { format: dnsLabel })),
+    counters: required(nestedMap(2, 'The counters, by name.', counter)),
   },
 });
 
@@ -117,10 +117,10 @@ export interface DeviceCounterConsumption {
 
 const deviceCounterConsumption: Message<DeviceCounterConsumption> = message({
   name: 'resource.v1.DeviceCounterConsumption',
-  description: 'What a device takes of shared amounts.',
+  description: 'The shared counters that a device consumes.',
   fields: {
-    counterSet: required(text(1, 'The set.', { format: dnsLabel })),
-    counters: required(nestedMap(2, 'How much of each.', counter)),
+    counterSet: required(text(1, 'The name of the counter set.', { format: dnsLabel })),
+    counters: required(nestedMap(2, 'The amount consumed from each counter.', counter)),
   },
 });
 
@@ -133,16 +133,16 @@ export interface DeviceTaint {
 
 export const deviceTaint: Message<DeviceTaint> = message({
   name: 'resource.v1.DeviceTaint',
-  description: 'Keeps claims away that do not tolerate it.',
+  description: 'Prevents a device from being used by claims that do not tolerate the taint.',
   fields: {
-    key: required(text(1, 'Its key.', { format: qualifiedName })),
-    value: text(2, 'Its value.', { format: labelValue }),
+    key: required(text(1, 'The key of the taint.', { format: qualifiedName })),
+    value: text(2, 'The value of the taint.', { format: labelValue }),
     effect: required(
-      text(3, 'NoSchedule keeps new pods away, NoExecute also ends those that run, None only tells.', {
+      text(3, 'NoSchedule blocks new pods, NoExecute also evicts running pods, and None is informational.', {
         values: ['NoExecute', 'NoSchedule', 'None'],
       }),
     ),
-    timeAdded: time(4, 'When it was added.'),
+    timeAdded: time(4, 'The time at which the taint was added.'),
   },
 });
 
@@ -163,19 +163,19 @@ export interface SliceDevice {
 
 export const sliceDevice: Message<SliceDevice> = message({
   name: 'resource.v1.Device',
-  description: 'A device that claims can get.',
+  description: 'A device that can be allocated to claims.',
   fields: {
-    name: required(text(1, 'Its name in the pool.', { format: dnsLabel })),
-    attributes: nestedMap(2, 'What it is like.', deviceAttribute),
-    capacity: nestedMap(3, 'How much it has.', deviceCapacity),
-    consumesCounters: list(4, 'What it takes of shared amounts.', deviceCounterConsumption, atomicList),
-    nodeName: text(5, 'The node where it is.', { keepZero: true }),
-    nodeSelector: nested(6, 'Nodes that reach it.', nodeSelector),
-    allNodes: flag(7, 'All nodes reach it.', { keepZero: true }),
-    taints: list(8, 'What claims have to tolerate.', deviceTaint, { ...atomicList, itemsMax: 16 }),
-    bindsToNode: flag(9, 'Who gets it stays on the node that was chosen.', { keepZero: true }),
-    bindingConditions: texts(10, 'What must be true of it before pods are bound.', { ...atomicList, itemsMax: 4 }),
-    bindingFailureConditions: texts(11, 'What tells that it failed.', { ...atomicList, itemsMax: 4 }),
-    allowMultipleAllocations: flag(12, 'Several claims may share it.', { keepZero: true }),
+    name: required(text(1, 'The name of the device in its pool.', { format: dnsLabel })),
+    attributes: nestedMap(2, 'The attributes of the device.', deviceAttribute),
+    capacity: nestedMap(3, 'The capacities of the device.', deviceCapacity),
+    consumesCounters: list(4, 'The shared counters that the device consumes.', deviceCounterConsumption, atomicList),
+    nodeName: text(5, 'The node that has the device.', { keepZero: true }),
+    nodeSelector: nested(6, 'Selects the nodes that can access the device.', nodeSelector),
+    allNodes: flag(7, 'Whether all nodes can access the device.', { keepZero: true }),
+    taints: list(8, 'The taints that claims must tolerate.', deviceTaint, { ...atomicList, itemsMax: 16 }),
+    bindsToNode: flag(9, 'Whether an allocation is restricted to the node chosen for it.', { keepZero: true }),
+    bindingConditions: texts(10, 'Device conditions that must be true before a pod is bound.', { ...atomicList, itemsMax: 4 }),
+    bindingFailureConditions: texts(11, 'Device conditions that indicate a binding failure.', { ...atomicList, itemsMax: 4 }),
+    allowMultipleAllocations: flag(12, 'Whether several claims can share the device.', { keepZero: true }),
   },
 });

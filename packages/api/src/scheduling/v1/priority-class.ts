@@ -6,7 +6,7 @@ import { flag, int32, text } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 
-/** The classes that every cluster has, for what it cannot do without. */
+/** The built-in priority classes for critical system pods. */
 export const systemPriorities: Readonly<Record<string, number>> = {
   'system-node-critical': 2_000_001_000,
   'system-cluster-critical': 2_000_000_000,
@@ -21,13 +21,13 @@ export interface PriorityClass extends ApiObject {
 
 const priorityClassMessage: Message<PriorityClass> = message({
   name: 'scheduling.v1.PriorityClass',
-  description: 'Says how important pods are that name it.',
+  description: 'A named priority for pods.',
   fields: {
     ...apiObjectFields,
-    value: filled(int32(2, 'The higher, the more important.', { immutable: true })),
-    globalDefault: flag(3, 'Whether pods without a class get this one.'),
-    description: text(4, 'When to use it.'),
-    preemptionPolicy: text(5, 'Whether such pods may end less important ones to get room.', {
+    value: filled(int32(2, 'The priority. Pods with a higher value are more important.', { immutable: true })),
+    globalDefault: flag(3, 'Whether this is the default for pods without a priority class.'),
+    description: text(4, 'Guidance on when to use the class.'),
+    preemptionPolicy: text(5, 'Whether pods of this class can preempt pods with a lower priority.', {
       keepZero: true,
       default: 'PreemptLowerPriority',
       values: ['Never', 'PreemptLowerPriority'],
@@ -36,7 +36,7 @@ const priorityClassMessage: Message<PriorityClass> = message({
   },
 });
 
-/** Higher ones belong to what runs the cluster. */
+/** Higher priorities are reserved for system pods. */
 const userPriorityMax = 1_000_000_000;
 
 export const priorityClass: Kind<PriorityClass> = kind({
@@ -52,7 +52,7 @@ export const priorityClass: Kind<PriorityClass> = kind({
   verbs: allVerbs,
   subresources: [],
   nameFault: checkDnsSubdomain,
-  // The generation stays 1: what a class means cannot change.
+  // The generation stays 1, because the value and the preemption policy are immutable.
   specChanged: () => false,
   checkCreate: ({ metadata: { name = '' }, value }, faults) => {
     if (name.startsWith('system-')) {
@@ -67,12 +67,12 @@ export const priorityClass: Kind<PriorityClass> = kind({
   },
   columns: [
     nameColumn,
-    numberColumn('Value', 'The higher, the more important.', ({ value }) => value),
-    textColumn('Global-Default', 'Whether pods without a class get this one.', (object) =>
+    numberColumn('Value', 'The priority. Pods with a higher value are more important.', ({ value }) => value),
+    textColumn('Global-Default', 'Whether this is the default class.', (object) =>
       String(object.globalDefault === true),
     ),
     ageColumn,
-    textColumn('PreemptionPolicy', 'Whether such pods may end others.', (object) => object.preemptionPolicy ?? ''),
+    textColumn('PreemptionPolicy', 'Whether the pods can preempt others.', (object) => object.preemptionPolicy ?? ''),
   ],
   selectableFields: {},
 });

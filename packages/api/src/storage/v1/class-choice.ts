@@ -1,10 +1,10 @@
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 
-/** Of the class that claims get which name none. */
+/** Marks the default class for claims that name none. */
 export const defaultClassAnnotation = 'storageclass.kubernetes.io/is-default-class';
-/** Older manifests and charts still say it so. */
+/** Older manifests and charts still use this name. */
 const oldDefaultAnnotation = 'storageclass.beta.kubernetes.io/is-default-class';
-/** Where claims and volumes named their class before there was a field for it. */
+/** The annotation that selected a class before `storageClassName` existed. */
 export const oldClassAnnotation = 'volume.beta.kubernetes.io/storage-class';
 
 interface Described {
@@ -15,7 +15,7 @@ interface ClaimOrVolume extends Described {
   readonly spec?: { readonly storageClassName?: string } | undefined;
 }
 
-/** The class that a claim or volume names. Empty: it asks for none; undefined: it leaves that to the cluster. */
+/** The class that a claim or volume names. An empty string means no class; undefined means the default class. */
 export function namedStorageClass({ metadata, spec }: ClaimOrVolume): string | undefined {
   return metadata.annotations?.[oldClassAnnotation] ?? spec?.storageClassName;
 }
@@ -24,7 +24,7 @@ export function wantsToBeDefault({ metadata: { annotations } }: Described): bool
   return annotations?.[defaultClassAnnotation] === 'true' || annotations?.[oldDefaultAnnotation] === 'true';
 }
 
-/** Of several classes that want to be the default, the newest is; of those of one second the first by name. */
+/** If several classes are marked as the default, the newest wins. Ties are broken by name. */
 export function defaultAmong<T extends Described>(
   classes: readonly T[],
   isDefault: (each: T) => boolean = wantsToBeDefault,

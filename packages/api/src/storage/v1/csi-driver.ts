@@ -15,10 +15,10 @@ export interface TokenRequest {
 
 const tokenRequest: Message<TokenRequest> = message({
   name: 'storage.v1.TokenRequest',
-  description: "A token that the driver wants of the pods' accounts.",
+  description: 'A service account token that the driver needs for each pod.',
   fields: {
-    audience: filled(text(1, 'Whom the token is for.', { mayBeEmpty: true })),
-    expirationSeconds: int64(2, 'How long it is good.', { keepZero: true, min: 600, max: 2 ** 32 }),
+    audience: filled(text(1, 'The audience of the token.', { mayBeEmpty: true })),
+    expirationSeconds: int64(2, 'The lifetime of the token, in seconds.', { keepZero: true, min: 600, max: 2 ** 32 }),
   },
 });
 
@@ -36,34 +36,34 @@ export interface CSIDriverSpec {
 
 const csiDriverSpec: Message<CSIDriverSpec> = message({
   name: 'storage.v1.CSIDriverSpec',
-  description: 'What a storage driver can do and wants.',
+  description: 'The capabilities and requirements of a CSI driver.',
   fields: {
     attachRequired: flag(1, 'Whether volumes must be attached to a node first.', {
       keepZero: true,
       default: true,
       immutable: true,
     }),
-    podInfoOnMount: flag(2, 'Whether it is told of the pod when it mounts.', { keepZero: true, default: false }),
-    volumeLifecycleModes: texts(3, 'Whether it serves lasting volumes, such as live with a pod, or both.', {
+    podInfoOnMount: flag(2, 'Whether pod information is passed to the driver on mount.', { keepZero: true, default: false }),
+    volumeLifecycleModes: texts(3, 'Whether the driver supports persistent volumes, ephemeral inline volumes or both.', {
       listType: 'set',
       mayRepeat: true,
       each: { values: ['Ephemeral', 'Persistent'] },
       default: ['Persistent'],
       immutable: true,
     }),
-    storageCapacity: flag(4, 'Whether the scheduler asks how much room is left.', { keepZero: true, default: false }),
-    fsGroupPolicy: text(5, "When the group of a volume's files is changed.", {
+    storageCapacity: flag(4, "Whether the scheduler considers the driver's storage capacity.", { keepZero: true, default: false }),
+    fsGroupPolicy: text(5, "Whether the ownership of a volume is changed to the pod's fsGroup.", {
       keepZero: true,
       default: 'ReadWriteOnceWithFSType',
       values: ['File', 'None', 'ReadWriteOnceWithFSType'],
     }),
-    tokenRequests: list(6, "Tokens that it wants of the pods' accounts.", tokenRequest, {
+    tokenRequests: list(6, 'The service account tokens to pass to the driver.', tokenRequest, {
       ...atomicList,
       unique: 'audience',
     }),
-    requiresRepublish: flag(7, 'Whether mounts are renewed now and then.', { keepZero: true, default: false }),
+    requiresRepublish: flag(7, 'Whether volumes are republished periodically.', { keepZero: true, default: false }),
     seLinuxMount: flag(8, 'Whether volumes can be mounted with an SELinux label.', { keepZero: true, default: false }),
-    nodeAllocatableUpdatePeriodSeconds: int64(9, 'How often the number of volumes for a node is asked anew.', {
+    nodeAllocatableUpdatePeriodSeconds: int64(9, "The interval at which a node's volume limit is refreshed.", {
       keepZero: true,
       min: 10,
     }),
@@ -76,10 +76,10 @@ export interface CSIDriver extends ApiObject {
 
 const csiDriverMessage: Message<CSIDriver> = message({
   name: 'storage.v1.CSIDriver',
-  description: 'A storage driver.',
+  description: 'Describes a CSI driver that is installed in the cluster.',
   fields: {
     ...apiObjectFields,
-    spec: required(nested(2, 'What it can do and wants.', csiDriverSpec, { default: {} })),
+    spec: required(nested(2, 'The capabilities and requirements of the driver.', csiDriverSpec, { default: {} })),
   },
 });
 
@@ -99,7 +99,7 @@ export const csiDriver: Kind<CSIDriver> = kind({
   nameFault: checkDnsSubdomain,
   specChanged: specDiffers,
   prepareForCreate: ({ metadata }) => {
-    // Kubernetes begins to count with the first change.
+    // In Kubernetes, the generation is unset until the first change.
     delete metadata.generation;
   },
   columns: [
@@ -107,17 +107,17 @@ export const csiDriver: Kind<CSIDriver> = kind({
     textColumn('AttachRequired', 'Whether volumes are attached first.', ({ spec }) =>
       String(spec?.attachRequired !== false),
     ),
-    textColumn('PodInfoOnMount', 'Whether it is told of the pod.', ({ spec }) => String(spec?.podInfoOnMount === true)),
-    textColumn('StorageCapacity', 'Whether it tells how much room is left.', ({ spec }) =>
+    textColumn('PodInfoOnMount', 'Whether the driver gets pod information.', ({ spec }) => String(spec?.podInfoOnMount === true)),
+    textColumn('StorageCapacity', 'Whether the driver reports its capacity.', ({ spec }) =>
       String(spec?.storageCapacity === true),
     ),
-    textColumn('TokenRequests', 'Tokens that it wants.', ({ spec }) =>
+    textColumn('TokenRequests', 'The audiences of the requested tokens.', ({ spec }) =>
       orNone((spec?.tokenRequests ?? []).map(({ audience }) => audience).join(',')),
     ),
-    textColumn('RequiresRepublish', 'Whether mounts are renewed.', ({ spec }) =>
+    textColumn('RequiresRepublish', 'Whether volumes are republished.', ({ spec }) =>
       String(spec?.requiresRepublish === true),
     ),
-    textColumn('Modes', 'What volumes it serves.', ({ spec }) => (spec?.volumeLifecycleModes ?? []).join(',')),
+    textColumn('Modes', 'The supported volume lifecycle modes.', ({ spec }) => (spec?.volumeLifecycleModes ?? []).join(',')),
     ageColumn,
   ],
   selectableFields: {},

@@ -15,9 +15,9 @@ export interface VolumeNodeResources {
 
 const volumeNodeResources: Message<VolumeNodeResources> = message({
   name: 'storage.v1.VolumeNodeResources',
-  description: 'How much of a driver a node can take.',
+  description: 'The volume limit of a driver on a node.',
   fields: {
-    count: int32(1, 'The most volumes.', { keepZero: true, min: 0 }),
+    count: int32(1, 'The maximum number of volumes.', { keepZero: true, min: 0 }),
   },
 });
 
@@ -30,15 +30,15 @@ export interface CSINodeDriver {
 
 const csiNodeDriver: Message<CSINodeDriver> = message({
   name: 'storage.v1.CSINodeDriver',
-  description: 'A storage driver on a node.',
+  description: 'A CSI driver on a node.',
   fields: {
-    name: required(text(1, 'The driver.', { format: driverName })),
-    nodeID: required(text(2, 'How the driver calls the node.', { bytesMax: 256 })),
-    topologyKeys: texts(3, 'Labels of nodes by which the driver tells places apart.', {
+    name: required(text(1, 'The name of the driver.', { format: driverName })),
+    nodeID: required(text(2, 'The ID by which the driver identifies the node.', { bytesMax: 256 })),
+    topologyKeys: texts(3, "The node label keys that define the driver's topology.", {
       ...atomicList,
       each: { format: qualifiedName },
     }),
-    allocatable: nested(4, 'How much of it the node can take.', volumeNodeResources),
+    allocatable: nested(4, 'The volume limit on this node.', volumeNodeResources),
   },
   check({ topologyKeys = [] }, faults) {
     for (const index of repeatedIndexes(topologyKeys)) faults.duplicate(`topologyKeys[${index}]`, topologyKeys[index]);
@@ -51,9 +51,9 @@ export interface CSINodeSpec {
 
 const csiNodeSpec: Message<CSINodeSpec> = message({
   name: 'storage.v1.CSINodeSpec',
-  description: 'The storage drivers of a node.',
+  description: 'The CSI drivers of a node.',
   fields: {
-    drivers: filled(list(1, 'The drivers.', csiNodeDriver, { ...mergedBy('name'), unique: 'name' })),
+    drivers: filled(list(1, 'The CSI drivers on the node.', csiNodeDriver, { ...mergedBy('name'), unique: 'name' })),
   },
 });
 
@@ -63,10 +63,10 @@ export interface CSINode extends ApiObject {
 
 const csiNodeMessage: Message<CSINode> = message({
   name: 'storage.v1.CSINode',
-  description: "What storage drivers say of a node; it has the node's name.",
+  description: 'The CSI drivers installed on a node. It has the same name as the node.',
   fields: {
     ...apiObjectFields,
-    spec: required(nested(2, 'The drivers.', csiNodeSpec, { default: { drivers: [] } })),
+    spec: required(nested(2, 'The CSI drivers on the node.', csiNodeSpec, { default: { drivers: [] } })),
   },
 });
 
@@ -86,7 +86,7 @@ export const csiNode: Kind<CSINode> = kind({
   nameFault: checkDnsSubdomain,
   columns: [
     nameColumn,
-    numberColumn('Drivers', 'How many there are.', ({ spec }) => spec?.drivers.length ?? 0),
+    numberColumn('Drivers', 'The number of drivers.', ({ spec }) => spec?.drivers.length ?? 0),
     ageColumn,
   ],
   selectableFields: {},

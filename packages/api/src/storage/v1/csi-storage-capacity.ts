@@ -18,13 +18,13 @@ export interface CSIStorageCapacity extends ApiObject {
 
 const csiStorageCapacityMessage: Message<CSIStorageCapacity> = message({
   name: 'storage.v1.CSIStorageCapacity',
-  description: 'How much room a storage driver has left, for some nodes.',
+  description: 'The storage capacity that a CSI driver has available for a set of nodes.',
   fields: {
     ...apiObjectFields,
-    nodeTopology: nested(2, 'The nodes; all when absent.', labelSelector, { immutable: true }),
-    storageClassName: required(text(3, 'The class that it is about.', { immutable: true, format: dnsSubdomain })),
-    capacity: quantity(4, 'The room that is left.', { keepZero: true }),
-    maximumVolumeSize: quantity(5, 'The largest volume that could be made.', { keepZero: true }),
+    nodeTopology: nested(2, 'Selects the nodes. Absent means all.', labelSelector, { immutable: true }),
+    storageClassName: required(text(3, 'The name of the StorageClass.', { immutable: true, format: dnsSubdomain })),
+    capacity: quantity(4, 'The available capacity.', { keepZero: true }),
+    maximumVolumeSize: quantity(5, 'The size of the largest volume that can be created.', { keepZero: true }),
   },
   check: ({ capacity = '0' }, faults) => checkNonNegative({ capacity }, (name) => name, faults),
 });
@@ -44,8 +44,8 @@ export const csiStorageCapacity: Kind<CSIStorageCapacity> = kind({
   nameFault: checkDnsSubdomain,
   columns: [
     nameColumn,
-    textColumn('StorageClassName', 'The class that it is about.', (object) => object.storageClassName),
-    textColumn('Capacity', 'The room that is left.', ({ capacity }) => capacity ?? ''),
+    textColumn('StorageClassName', 'The name of the StorageClass.', (object) => object.storageClassName),
+    textColumn('Capacity', 'The available capacity.', ({ capacity }) => capacity ?? ''),
   ],
   selectableFields: {},
 });

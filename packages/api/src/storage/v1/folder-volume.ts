@@ -1,16 +1,16 @@
 import type { PersistentVolume } from '../../core/v1/persistent-volume.ts';
 
-/** Makes volumes that are folders in the data directory of a node's agent: provisioner of classes, and driver of the volumes. */
+/** The provisioner and driver name for local volumes, which are directories in the data directory of a node's agent. */
 export const folderDriver = 'folder.berth.dev';
-/** Keeps the volume's object until its agent has removed the folder. */
+/** Blocks the deletion of a PersistentVolume until the agent has removed its directory. */
 export const folderFinalizer = 'folder.berth.dev/data';
-/** On volumes whose folder was made: from then on a missing folder is lost data, and no new one takes its place. */
+/** Set once the directory has been created. From then on, a missing directory means data loss and is not recreated. */
 export const folderMadeAnnotation = 'folder.berth.dev/made';
 
-/** Where a volume of `folderDriver` lies. */
+/** The location of a local volume. */
 export interface VolumeFolder {
   readonly nodeName: string;
-  /** Name of the folder below `<data-dir>/volumes`. */
+  /** The name of the directory in `<data-dir>/volumes`. */
   readonly folder: string;
 }
 

@@ -19,8 +19,8 @@ const topologySelectorLabelRequirement: Message<TopologySelectorLabelRequirement
   name: 'core.v1.TopologySelectorLabelRequirement',
   description: 'A label that a node must have.',
   fields: {
-    key: required(text(1, 'The label.', { format: qualifiedName })),
-    values: required(texts(2, 'One of these values.', atomicList)),
+    key: required(text(1, 'The label key.', { format: qualifiedName })),
+    values: required(texts(2, 'The label must have one of these values.', atomicList)),
   },
   check({ values }, faults) {
     for (const index of repeatedIndexes(values)) faults.duplicate(`values[${index}]`, values[index]);
@@ -33,10 +33,10 @@ export interface TopologySelectorTerm {
 
 const topologySelectorTerm: Message<TopologySelectorTerm> = message({
   name: 'core.v1.TopologySelectorTerm',
-  description: 'Labels that a node must have, all of them.',
+  description: 'Label requirements that a node must all meet.',
   atomic: true,
   fields: {
-    matchLabelExpressions: list(1, 'The labels.', topologySelectorLabelRequirement, { ...atomicList, unique: 'key' }),
+    matchLabelExpressions: list(1, 'The label requirements.', topologySelectorLabelRequirement, { ...atomicList, unique: 'key' }),
   },
 });
 
@@ -52,26 +52,26 @@ export interface StorageClass extends ApiObject {
 
 const storageClassMessage: Message<StorageClass> = message({
   name: 'storage.v1.StorageClass',
-  description: 'A kind of volume that can be made when it is claimed.',
+  description: 'A class of storage for which volumes can be provisioned dynamically.',
   fields: {
     ...apiObjectFields,
-    provisioner: required(text(2, 'Who makes the volumes.', { immutable: true })),
-    parameters: textMap(3, 'What the provisioner is told.', { immutable: true }),
-    reclaimPolicy: text(4, 'What becomes of a volume whose claim is gone.', {
+    provisioner: required(text(2, 'The provisioner that creates the volumes.', { immutable: true })),
+    parameters: textMap(3, 'Parameters for the provisioner.', { immutable: true }),
+    reclaimPolicy: text(4, 'What happens to a volume after its claim is deleted.', {
       keepZero: true,
       default: 'Delete',
       values: ['Delete', 'Retain'],
       immutable: true,
     }),
     mountOptions: texts(5, 'Options for mounting the volumes.', atomicList),
-    allowVolumeExpansion: flag(6, 'Whether claims may grow.', { keepZero: true }),
-    volumeBindingMode: text(7, 'Whether a volume is made at once, or only for the node of the first pod.', {
+    allowVolumeExpansion: flag(6, 'Whether volumes of this class can be expanded.', { keepZero: true }),
+    volumeBindingMode: text(7, 'Whether a volume is provisioned immediately, or when the first pod that uses it is scheduled.', {
       keepZero: true,
       default: 'Immediate',
       values: ['Immediate', 'WaitForFirstConsumer'],
       immutable: true,
     }),
-    allowedTopologies: list(8, 'Where volumes may be.', topologySelectorTerm, atomicList),
+    allowedTopologies: list(8, 'The topologies in which volumes can be provisioned.', topologySelectorTerm, atomicList),
   },
   fill(storage) {
     if (storage.reclaimPolicy === '') delete storage.reclaimPolicy;
@@ -108,14 +108,14 @@ export const storageClass: Kind<StorageClass> = kind({
   nameFault: checkDnsSubdomain,
   columns: [
     storageNameColumn,
-    textColumn('Provisioner', 'Who makes the volumes.', ({ provisioner }) => provisioner),
+    textColumn('Provisioner', 'The provisioner that creates the volumes.', ({ provisioner }) => provisioner),
     textColumn(
       'ReclaimPolicy',
-      'What becomes of a volume whose claim is gone.',
+      'What happens to a volume after its claim is deleted.',
       (object) => object.reclaimPolicy ?? '',
     ),
-    textColumn('VolumeBindingMode', 'When a volume is made.', (object) => object.volumeBindingMode ?? ''),
-    textColumn('AllowVolumeExpansion', 'Whether claims may grow.', (object) =>
+    textColumn('VolumeBindingMode', 'When volumes are provisioned and bound.', (object) => object.volumeBindingMode ?? ''),
+    textColumn('AllowVolumeExpansion', 'Whether volumes of this class can be expanded.', (object) =>
       String(object.allowVolumeExpansion === true),
     ),
     ageColumn,

@@ -15,10 +15,10 @@ export interface VolumeAttachmentSource {
 
 const volumeAttachmentSource: Message<VolumeAttachmentSource> = message({
   name: 'storage.v1.VolumeAttachmentSource',
-  description: 'The volume that is to be attached.',
+  description: 'The volume to attach.',
   fields: {
-    persistentVolumeName: text(1, 'A PersistentVolume.', { keepZero: true, format: dnsSubdomain }),
-    inlineVolumeSpec: nested(2, 'One that has no object of its own.', persistentVolumeSpec),
+    persistentVolumeName: text(1, 'The name of a PersistentVolume.', { keepZero: true, format: dnsSubdomain }),
+    inlineVolumeSpec: nested(2, 'The spec of an inline volume, which has no PersistentVolume.', persistentVolumeSpec),
   },
   check(source, faults) {
     if (Object.keys(source).length === 1) return;
@@ -35,11 +35,11 @@ export interface VolumeAttachmentSpec {
 
 const volumeAttachmentSpec: Message<VolumeAttachmentSpec> = message({
   name: 'storage.v1.VolumeAttachmentSpec',
-  description: 'What is to be attached where.',
+  description: 'The volume to attach and its target node.',
   fields: {
-    attacher: required(text(1, 'The driver that does it.', { format: driverName })),
-    source: required(nested(2, 'The volume.', volumeAttachmentSource)),
-    nodeName: required(text(3, 'The node.', { format: dnsSubdomain })),
+    attacher: required(text(1, 'The CSI driver that attaches the volume.', { format: driverName })),
+    source: required(nested(2, 'The volume to attach.', volumeAttachmentSource)),
+    nodeName: required(text(3, 'The name of the node.', { format: dnsSubdomain })),
   },
 });
 
@@ -51,11 +51,11 @@ export interface VolumeError {
 
 const volumeError: Message<VolumeError> = message({
   name: 'storage.v1.VolumeError',
-  description: 'Something that went wrong.',
+  description: 'An error from attaching or detaching a volume.',
   fields: {
-    time: time(1, 'When.'),
-    message: text(2, 'What.'),
-    errorCode: int32(3, "The driver's number for it.", { keepZero: true }),
+    time: time(1, 'The time of the error.'),
+    message: text(2, 'The error message.'),
+    errorCode: int32(3, 'The error code from the driver.', { keepZero: true }),
   },
 });
 
@@ -70,8 +70,8 @@ const volumeAttachmentStatus: Message<VolumeAttachmentStatus> = message({
   name: 'storage.v1.VolumeAttachmentStatus',
   description: 'Whether a volume is attached.',
   fields: {
-    attached: required(flag(1, 'Whether it is.')),
-    attachmentMetadata: textMap(2, 'What the driver says for later steps.'),
+    attached: required(flag(1, 'Whether the volume is attached.')),
+    attachmentMetadata: textMap(2, 'Information from the driver that is passed to later mount calls.'),
     attachError: nested(3, 'Why attaching failed.', volumeError),
     detachError: nested(4, 'Why detaching failed.', volumeError),
   },
@@ -84,11 +84,11 @@ export interface VolumeAttachment extends ApiObject {
 
 const volumeAttachmentMessage: Message<VolumeAttachment> = message({
   name: 'storage.v1.VolumeAttachment',
-  description: 'Asks a storage driver to attach a volume to a node.',
+  description: 'Requests that a CSI driver attach a volume to a node.',
   fields: {
     ...apiObjectFields,
-    spec: required(nested(2, 'What is to be attached where.', volumeAttachmentSpec, { immutable: true })),
-    status: nested(3, 'Whether it is.', volumeAttachmentStatus, { default: { attached: false } }),
+    spec: required(nested(2, 'The volume to attach and its target node.', volumeAttachmentSpec, { immutable: true })),
+    status: nested(3, 'Whether the volume is attached.', volumeAttachmentStatus, { default: { attached: false } }),
   },
 });
 
@@ -111,10 +111,10 @@ export const volumeAttachment: Kind<VolumeAttachment> = kind({
   },
   columns: [
     nameColumn,
-    textColumn('Attacher', 'The driver that does it.', ({ spec }) => spec.attacher),
-    textColumn('PV', 'The volume.', ({ spec }) => spec.source.persistentVolumeName ?? ''),
-    textColumn('Node', 'The node.', ({ spec }) => spec.nodeName),
-    textColumn('Attached', 'Whether it is.', ({ status }) => String(status?.attached === true)),
+    textColumn('Attacher', 'The CSI driver that attaches the volume.', ({ spec }) => spec.attacher),
+    textColumn('PV', 'The name of the volume.', ({ spec }) => spec.source.persistentVolumeName ?? ''),
+    textColumn('Node', 'The name of the node.', ({ spec }) => spec.nodeName),
+    textColumn('Attached', 'Whether the volume is attached.', ({ status }) => String(status?.attached === true)),
     ageColumn,
   ],
   selectableFields: {},

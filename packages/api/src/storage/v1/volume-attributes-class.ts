@@ -16,8 +16,8 @@ const volumeAttributesClassMessage: Message<VolumeAttributesClass> = message({
   description: 'Attributes of volumes that can change while they are in use.',
   fields: {
     ...apiObjectFields,
-    driverName: required(text(2, 'The driver that they are for.', { immutable: true })),
-    parameters: textMap(3, 'What the driver is told.', { immutable: true }),
+    driverName: required(text(2, 'The CSI driver that the attributes apply to.', { immutable: true })),
+    parameters: textMap(3, 'Options that are passed to the driver.', { immutable: true }),
   },
 });
 
@@ -35,10 +35,10 @@ export const volumeAttributesClass: Kind<VolumeAttributesClass> = kind({
   subresources: [],
   deletionShowsObject: true,
   nameFault: checkDnsSubdomain,
-  unheeded: 'the attributes of volumes are not changed yet',
+  unheeded: 'modifying volume attributes is not supported yet',
   columns: [
     nameColumn,
-    textColumn('DriverName', 'The driver that they are for.', ({ driverName }) => driverName),
+    textColumn('DriverName', 'The CSI driver that the attributes apply to.', ({ driverName }) => driverName),
     ageColumn,
   ],
   selectableFields: {},

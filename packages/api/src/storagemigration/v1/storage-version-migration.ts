@@ -17,8 +17,8 @@ const migratedResource: Message<MigratedResource> = message({
   name: 'meta.v1.GroupResource',
   description: 'A resource, in any version.',
   fields: {
-    group: filled(text(1, 'Its API group; empty for the core group.')),
-    resource: required(text(2, 'Its plural name.')),
+    group: filled(text(1, 'The API group. Empty for the core group.')),
+    resource: required(text(2, 'The plural resource name.')),
   },
 });
 
@@ -59,7 +59,7 @@ const migrationMessage: Message<StorageVersionMigration> = message({
   fields: {
     ...apiObjectFields,
     spec: filled(nested(2, 'What to migrate.', migrationSpec)),
-    status: nested(3, 'Its progress.', migrationStatus, { default: {} }),
+    status: nested(3, 'The progress of the migration.', migrationStatus, { default: {} }),
   },
 });
 
