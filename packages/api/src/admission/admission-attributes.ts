@@ -42,7 +42,7 @@ const optionKinds: Partial<Record<AdmissionOperation, string>> = {
  * Builds the `request` of an AdmissionReview and of CEL expressions. `asked` is the client's original request if
  * `attributes` were converted to another version.
  */
-export function admissionRequest(attributes: AdmissionAttributes, asked: AdmissionAttributes = attributes): Fields {
+export function admissionRequest(attributes: AdmissionAttributes, original: AdmissionAttributes = attributes): Fields {
   const { dryRun, kind, name, namespace, operation, resource, subresource, user } = attributes;
   const options = optionKinds[operation];
   const gvk = { group: kind.group, version: kind.version, kind: kind.kind };
@@ -51,8 +51,8 @@ export function admissionRequest(attributes: AdmissionAttributes, asked: Admissi
     kind: gvk,
     resource,
     ...part,
-    requestKind: { group: asked.kind.group, version: asked.kind.version, kind: asked.kind.kind },
-    requestResource: asked.resource,
+    requestKind: { group: original.kind.group, version: original.kind.version, kind: original.kind.kind },
+    requestResource: original.resource,
     name,
     ...(namespace === undefined ? {} : { namespace }),
     operation,

@@ -6,11 +6,11 @@ import type { Access } from '../rbac/access.ts';
 /** Decides whether the requesting user, or the service account `account`, is authorized for an action. */
 export type Authority = (access: Access, account?: string) => { readonly allowed: boolean; readonly reason?: string };
 
-const family = 'kubernetes.authorization.';
+const typePrefix = 'kubernetes.authorization.';
 
 /** The CEL variable `authorizer`: `authorizer.group('apps').resource('deployments').check('create').allowed()`. */
 export class Authorizer extends OpaqueValue {
-  readonly type: string = `${family}Authorizer`;
+  readonly type: string = `${typePrefix}Authorizer`;
   readonly identity: string;
   readonly authority: Authority;
 
@@ -34,7 +34,7 @@ abstract class NamedCheck extends OpaqueValue {
 }
 
 class PathCheck extends NamedCheck {
-  readonly type = `${family}PathCheck`;
+  readonly type = `${typePrefix}PathCheck`;
 }
 
 interface CheckedResource {
@@ -46,32 +46,32 @@ interface CheckedResource {
 }
 
 class GroupCheck extends NamedCheck {
-  readonly type = `${family}GroupCheck`;
+  readonly type = `${typePrefix}GroupCheck`;
 }
 
 /** Also the type of `authorizer.requestResource`. */
 export class ResourceCheck extends OpaqueValue {
-  readonly type: string = `${family}ResourceCheck`;
-  readonly about: CheckedResource;
+  readonly type: string = `${typePrefix}ResourceCheck`;
+  readonly attributes: CheckedResource;
   readonly authority: Authority;
 
-  constructor(authority: Authority, about: CheckedResource) {
+  constructor(authority: Authority, attributes: CheckedResource) {
     super();
-    this.about = about;
+    this.attributes = attributes;
     this.authority = authority;
   }
 
   get identity(): string {
-    return JSON.stringify(this.about);
+    return JSON.stringify(this.attributes);
   }
 
   with(more: Partial<CheckedResource>): ResourceCheck {
-    return new ResourceCheck(this.authority, { ...this.about, ...more });
+    return new ResourceCheck(this.authority, { ...this.attributes, ...more });
   }
 }
 
 class Decision extends OpaqueValue {
-  readonly type = `${family}Decision`;
+  readonly type = `${typePrefix}Decision`;
   readonly allowed: boolean;
   readonly reason: string;
 
@@ -86,11 +86,11 @@ class Decision extends OpaqueValue {
   }
 }
 
-const authorizer = opaque(`${family}Authorizer`, Authorizer);
-const path = opaque(`${family}PathCheck`, PathCheck);
-const group = opaque(`${family}GroupCheck`, GroupCheck);
-const resource = opaque(`${family}ResourceCheck`, ResourceCheck);
-const decision = opaque(`${family}Decision`, Decision);
+const authorizer = opaque(`${typePrefix}Authorizer`, Authorizer);
+const path = opaque(`${typePrefix}PathCheck`, PathCheck);
+const group = opaque(`${typePrefix}GroupCheck`, GroupCheck);
+const resource = opaque(`${typePrefix}ResourceCheck`, ResourceCheck);
+const decision = opaque(`${typePrefix}Decision`, Decision);
 
 export const authorizerType: CelType = authorizer.type;
 export const resourceCheckType: CelType = resource.type;
@@ -122,8 +122,8 @@ export const authorizerFunctions: readonly Overload[] = [
     decision.type,
     ({ authority, identity }, verb) => new Decision(authority({ verb, path: identity })),
   ),
-  method('check', [resource, text], decision.type, ({ about, authority }, verb) => {
-    const { resource: plural = '', ...others } = about;
+  method('check', [resource, text], decision.type, ({ attributes, authority }, verb) => {
+    const { resource: plural = '', ...others } = attributes;
     return new Decision(authority({ verb, path: '', resource: { version: '*', plural, ...others } }));
   }),
   method('allowed', [decision], boolType, ({ allowed }) => allowed),

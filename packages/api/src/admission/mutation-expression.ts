@@ -25,7 +25,7 @@ const jsonPatchStep: MadeObject = {
 };
 
 /** The types `Object`, `Object.spec` and so on: the type of a nested object is named after its field path. */
-function partOfObject(name: string): MadeObject | undefined {
+function nestedObjectType(name: string): MadeObject | undefined {
   if (name !== 'Object' && !name.startsWith('Object.')) return undefined;
   return {
     type: { kind: 'object', name, fields: emptyFields },
@@ -46,7 +46,7 @@ export function compileMutation(
   const isPatch = patchType === 'JSONPatch';
   const objects = (name: string): MadeObject | undefined => {
     if (isPatch && name === 'JSONPatch') return jsonPatchStep;
-    return partOfObject(name);
+    return nestedObjectType(name);
   };
   return compileAdmissionExpression(expression, variables, { objects });
 }

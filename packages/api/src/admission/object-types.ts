@@ -39,9 +39,9 @@ export function expressionObject(
 }
 
 /** Recursive fields get the type `dyn`. */
-function messageType(message: Message<object>, around: readonly Message<object>[]): CelType {
-  if (around.includes(message)) return dynType;
-  const within = [...around, message];
+function messageType(message: Message<object>, ancestors: readonly Message<object>[]): CelType {
+  if (ancestors.includes(message)) return dynType;
+  const within = [...ancestors, message];
   return objectType(
     message.name,
     message.fieldList.map(({ name, type }) => [name, valueType(type, within)]),
@@ -49,7 +49,7 @@ function messageType(message: Message<object>, around: readonly Message<object>[
 }
 
 /** Timestamps and bytes get the type `dyn`: they are strings during admission but have richer types elsewhere. */
-function valueType(type: ValueType, around: readonly Message<object>[]): CelType {
+function valueType(type: ValueType, ancestors: readonly Message<object>[]): CelType {
   switch (type.kind) {
     case 'text':
     case 'quantity':
@@ -59,11 +59,11 @@ function valueType(type: ValueType, around: readonly Message<object>[]): CelType
     case 'boolean':
       return boolType;
     case 'list':
-      return listType(valueType(type.of, around));
+      return listType(valueType(type.of, ancestors));
     case 'map':
-      return mapType(stringType, valueType(type.of, around));
+      return mapType(stringType, valueType(type.of, ancestors));
     case 'message':
-      return messageType(type.message, around);
+      return messageType(type.message, ancestors);
     default:
       return dynType;
   }

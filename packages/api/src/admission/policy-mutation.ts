@@ -33,13 +33,17 @@ export function mutatedByPolicy(
   );
 }
 
-interface Setting {
+interface MutationInputs {
   readonly values: Readonly<Record<string, CelValue>>;
   readonly params: Fields | null | undefined;
   readonly mergeType: MergeType;
 }
 
-function changed(program: PolicyProgram, before: Fields, { mergeType, params, values }: Setting): Fields | Failure {
+function changed(
+  program: PolicyProgram,
+  before: Fields,
+  { mergeType, params, values }: MutationInputs,
+): Fields | Failure {
   let object = before;
   const runOn = (now: Fields): PolicyRun => new PolicyRun(program, { ...values, object: jsonValue(now) }, params);
   const applies = conditionsHold(program.conditions, runOn(object).values);

@@ -23,16 +23,16 @@ type Use = PolicyUse<ValidatingAdmissionPolicyBinding>;
 export async function policyOutcome(
   policies: readonly ValidatingAdmissionPolicy[],
   bindings: readonly ValidatingAdmissionPolicyBinding[],
-  scene: PolicyScene,
+  context: PolicyScene,
 ): Promise<PolicyOutcome> {
   const refusals: PolicyRefusal[] = [];
   const warnings: string[] = [];
   const failures: object[] = [];
-  const notes = new Map<string, string[]>();
+  const annotationValues = new Map<string, string[]>();
   for (const policy of policies) {
     const { name = '' } = policy.metadata;
-    for (const use of policyUses(policy, bindings, scene)) {
-      const { annotations, findings } = await verdictOf(policy, use, scene);
+    for (const use of policyUses(policy, bindings, context)) {
+      const { annotations, findings } = await verdictOf(policy, use, context);
       const { validationActions = [] } = use.binding.spec ?? {};
       const place = `ValidatingAdmissionPolicy '${name}' with binding '${use.binding.metadata.name}'`;
       for (const { expressionIndex, message, reason } of findings) {
@@ -49,20 +49,20 @@ export async function policyOutcome(
           });
       }
       for (const [key, value] of annotations) {
-        const values = notes.get(`${name}/${key}`) ?? [];
-        if (!values.includes(value)) notes.set(`${name}/${key}`, [...values, value]);
+        const values = annotationValues.get(`${name}/${key}`) ?? [];
+        if (!values.includes(value)) annotationValues.set(`${name}/${key}`, [...values, value]);
       }
     }
   }
-  const annotations = new Map([...notes].map(([key, values]) => [key, values.join(', ')]));
+  const annotations = new Map([...annotationValues].map(([key, values]) => [key, values.join(', ')]));
   if (failures.length > 0)
     annotations.set('validation.policy.admission.k8s.io/validation_failure', JSON.stringify(failures));
   return { refusals, warnings, annotations };
 }
 
-async function verdictOf({ spec }: ValidatingAdmissionPolicy, use: Use, scene: PolicyScene): Promise<PolicyVerdict> {
+async function verdictOf({ spec }: ValidatingAdmissionPolicy, use: Use, context: PolicyScene): Promise<PolicyVerdict> {
   if (spec === undefined) return { findings: [], annotations: [] };
-  if (use.fault === undefined) return policyVerdict(spec, await scene.values(use.version), use.params);
+  if (use.fault === undefined) return policyVerdict(spec, await context.values(use.version), use.params);
   const finding: Finding = { message: use.fault, reason: 'Invalid', expressionIndex: 0 };
   return { findings: spec.failurePolicy === 'Ignore' ? [] : [finding], annotations: [] };
 }

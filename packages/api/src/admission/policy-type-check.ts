@@ -22,7 +22,7 @@ export function policyTypeWarnings(
   { spec = {} }: Pick<ValidatingAdmissionPolicy, 'spec'>,
   definitions: readonly CustomResourceDefinition[],
 ): readonly ExpressionWarning[] {
-  const objects = meantObjects(spec.matchConstraints?.resourceRules ?? [], definitions);
+  const objects = matchedKinds(spec.matchConstraints?.resourceRules ?? [], definitions);
   const scopes = objects.map((object) => ({ object, variables: variablesFor(object, spec) }));
   const check = (fieldRef: string, expression = ''): readonly ExpressionWarning[] => {
     if (expression.trim() === '') return [];
@@ -38,7 +38,7 @@ export function policyTypeWarnings(
   ]);
 }
 
-function meantObjects(
+function matchedKinds(
   rules: readonly NamedRuleWithOperations[],
   definitions: readonly CustomResourceDefinition[],
 ): readonly ExpressionObject[] {

@@ -57,20 +57,20 @@ const everything = { apiGroups: ['*'], apiVersions: ['*'], operations: ['*'], re
 export function policyUses<B extends AnyPolicyBinding>(
   { metadata, spec }: AnyPolicy,
   bindings: readonly B[],
-  scene: PolicyScene,
+  context: PolicyScene,
 ): readonly PolicyUse<B>[] {
   const own = bindings.filter((binding) => binding.spec?.policyName === metadata.name);
   if (spec === undefined || own.length === 0) return [];
-  const version = matched(filterOf(spec.matchConstraints ?? {}), scene);
+  const version = matched(filterOf(spec.matchConstraints ?? {}), context);
   if (version === undefined) return [];
   return own.flatMap((binding): readonly PolicyUse<B>[] => {
     const { matchResources = {}, paramRef } = binding.spec ?? {};
     const { resourceRules = [] } = matchResources;
     const filter = { ...filterOf(matchResources), ...(resourceRules.length === 0 ? { rules: [everything] } : {}) };
-    if (matched(filter, scene) === undefined) return [];
+    if (matched(filter, context) === undefined) return [];
     if (spec.paramKind === undefined) return [{ binding, version }];
     if (paramRef === undefined) return [{ binding, version, params: null }];
-    const found = settingsOf(spec.paramKind, paramRef, scene);
+    const found = paramObjects(spec.paramKind, paramRef, context);
     if (typeof found === 'string') return [{ binding, version, fault: `failed to configure binding: ${found}` }];
     return found.map((params) => ({ binding, version, params: params as object as Fields }));
   });
@@ -80,16 +80,16 @@ function filterOf({ excludeResourceRules = [], resourceRules = [], ...rest }: Ma
   return { ...rest, rules: resourceRules, excluded: excludeResourceRules };
 }
 
-function matched(filter: RequestFilter, scene: PolicyScene): GroupVersionResource | undefined {
-  return matchedVersion(filter, scene.attributes, scene.versions, scene.namespaceLabels);
+function matched(filter: RequestFilter, context: PolicyScene): GroupVersionResource | undefined {
+  return matchedVersion(filter, context.attributes, context.versions, context.namespaceLabels);
 }
 
 /** Returns the parameter objects that a binding selects, or an error message. */
-function settingsOf(kind: ParamKind, ref: ParamRef, scene: PolicyScene): readonly ApiObject[] | string {
-  const source = scene.settings(kind);
+function paramObjects(kind: ParamKind, ref: ParamRef, context: PolicyScene): readonly ApiObject[] | string {
+  const source = context.settings(kind);
   if (source === undefined)
     return `failed to find resource referenced by paramKind: '${kind.apiVersion}, Kind=${kind.kind}'`;
-  const namespace = ref.namespace ?? scene.attributes.namespace;
+  const namespace = ref.namespace ?? context.attributes.namespace;
   if (source.namespaced && namespace === undefined)
     return 'cannot use namespaced paramRef in policy binding that matches cluster-scoped resources';
   if (!source.namespaced && ref.namespace !== undefined)

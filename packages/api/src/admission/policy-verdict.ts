@@ -33,18 +33,19 @@ export function policyVerdict(
   const run = new PolicyRun(program, values, params);
   const applies = conditionsHold(program.conditions, run.values);
   if (applies === false) return nothing;
-  const passes = spec.failurePolicy === 'Ignore';
-  if (applies instanceof Failure) return passes ? nothing : { findings: [fault(applies.message, 0)], annotations: [] };
+  const ignoresErrors = spec.failurePolicy === 'Ignore';
+  if (applies instanceof Failure)
+    return ignoresErrors ? nothing : { findings: [fault(applies.message, 0)], annotations: [] };
   const findings: Finding[] = [];
   for (const [index, { holds, message, rule }] of program.validations.entries()) {
     const value = run.value(holds);
     if (value === true) continue;
     if (value instanceof Failure) {
-      if (!passes)
+      if (!ignoresErrors)
         findings.push(fault(`expression '${rule.expression.trim()}' resulted in error: ${value.message}`, index));
       continue;
     }
-    const made = message === undefined ? undefined : madeMessage(run.value(message));
+    const made = message === undefined ? undefined : evaluatedMessage(run.value(message));
     findings.push({
       message: made ?? rule.message?.trim() ?? `failed expression: ${rule.expression.trim()}`,
       reason: rule.reason ?? 'Invalid',
@@ -56,7 +57,8 @@ export function policyVerdict(
     const text = run.value(value);
     if (typeof text === 'string' && text.trim() !== '')
       annotations.push([key, text.trim().slice(0, annotationLengthMax)]);
-    else if (text instanceof Failure && !passes) findings.push(fault(`audit annotation ${key}: ${text.message}`, 0));
+    else if (text instanceof Failure && !ignoresErrors)
+      findings.push(fault(`audit annotation ${key}: ${text.message}`, 0));
   }
   return { findings, annotations };
 }
@@ -65,7 +67,7 @@ function fault(message: string, expressionIndex: number): Finding {
   return { message, reason: 'Invalid', expressionIndex };
 }
 
-function madeMessage(value: CelValue): string | undefined {
+function evaluatedMessage(value: CelValue): string | undefined {
   const text = typeof value === 'string' ? value.trim() : '';
   return text === '' || text.includes('\n') ? undefined : text;
 }

@@ -33,10 +33,10 @@ export function matchedVersion(
   namespaceLabels: Labels | undefined,
 ): GroupVersionResource | undefined {
   const candidates = filter.matchPolicy === 'Exact' ? [attributes.resource] : versions;
-  const isMeant = (rules: readonly NamedRuleWithOperations[]): GroupVersionResource | undefined =>
+  const findMatch = (rules: readonly NamedRuleWithOperations[]): GroupVersionResource | undefined =>
     candidates.find((resource) => rules.some((rule) => ruleMatches(rule, { ...attributes, resource })));
-  const found = isMeant(filter.rules);
-  if (found === undefined || isMeant(filter.excluded ?? []) !== undefined) return undefined;
+  const found = findMatch(filter.rules);
+  if (found === undefined || findMatch(filter.excluded ?? []) !== undefined) return undefined;
   if (namespaceLabels !== undefined && !selects(filter.namespaceSelector, namespaceLabels)) return undefined;
   return selectsObject(filter.objectSelector, attributes) ? found : undefined;
 }
@@ -48,7 +48,7 @@ export function mayMatch(
   versions: readonly GroupVersionResource[],
 ): boolean {
   return rules.some((rule) =>
-    versions.some((resource) => hasWord(rule.operations, operation) && namesResource(rule, resource, subresource)),
+    versions.some((resource) => matchesValue(rule.operations, operation) && namesResource(rule, resource, subresource)),
   );
 }
 
@@ -57,7 +57,7 @@ function ruleMatches(rule: NamedRuleWithOperations, attributes: AdmissionAttribu
   const isOfNamespace = namespace !== undefined && resource.resource !== 'namespaces';
   const { resourceNames = [], scope = '*' } = rule;
   return (
-    hasWord(rule.operations, operation) &&
+    matchesValue(rule.operations, operation) &&
     namesResource(rule, resource, subresource) &&
     (scope === '*' || (scope === 'Namespaced') === isOfNamespace) &&
     (resourceNames.length === 0 || resourceNames.includes(attributes.name))
@@ -66,8 +66,8 @@ function ruleMatches(rule: NamedRuleWithOperations, attributes: AdmissionAttribu
 
 function namesResource(rule: NamedRuleWithOperations, resource: GroupVersionResource, subresource: string): boolean {
   return (
-    hasWord(rule.apiGroups, resource.group) &&
-    hasWord(rule.apiVersions, resource.version) &&
+    matchesValue(rule.apiGroups, resource.group) &&
+    matchesValue(rule.apiVersions, resource.version) &&
     (rule.resources ?? []).some((text) => {
       const [name, part = ''] = text.split('/');
       return (name === '*' || name === resource.resource) && (part === '*' || part === subresource);
@@ -75,7 +75,7 @@ function namesResource(rule: NamedRuleWithOperations, resource: GroupVersionReso
   );
 }
 
-function hasWord(words: readonly string[] | undefined, word: string): boolean {
+function matchesValue(words: readonly string[] | undefined, word: string): boolean {
   return words !== undefined && (words.includes('*') || words.includes(word));
 }
 

@@ -79,7 +79,12 @@ const podRules: readonly AnnotationRule[] = [
     ),
     setBy: 'binding',
   },
-  option('restart.berth.dev/', pod, oneOf('OnFailure'), 'The container counts as complete and ready once it has exited with code 0.'),
+  option(
+    'restart.berth.dev/',
+    pod,
+    oneOf('OnFailure'),
+    'The container counts as complete and ready once it has exited with code 0.',
+  ),
   option(
     'berth.dev/depends-on',
     pod,
@@ -196,7 +201,12 @@ const storageRules: readonly AnnotationRule[] = [
     boolean,
     'Claims without a class get this one.',
   ),
-  option('storageclass.beta.kubernetes.io/is-default-class', ['StorageClass'], boolean, 'Deprecated name of the preceding annotation.'),
+  option(
+    'storageclass.beta.kubernetes.io/is-default-class',
+    ['StorageClass'],
+    boolean,
+    'Deprecated name of the preceding annotation.',
+  ),
   option(
     'volume.beta.kubernetes.io/storage-class',
     [...claim, ...volume],
@@ -251,7 +261,12 @@ const clusterRules: readonly AnnotationRule[] = [
     anyText(),
     'Has no effect. It must match its deprecated name.',
   ),
-  option('service.kubernetes.io/topology-aware-hints', ['Service'], anyText(), 'Deprecated name of the preceding annotation.'),
+  option(
+    'service.kubernetes.io/topology-aware-hints',
+    ['Service'],
+    anyText(),
+    'Deprecated name of the preceding annotation.',
+  ),
   podSecuritySetting('default-enforce', level, 'the level that is enforced in namespaces without a label.'),
   podSecuritySetting('default-warn', level, 'the default level for warnings.'),
   podSecuritySetting('default-audit', level, 'the default level for the audit log.'),

@@ -2,7 +2,7 @@ import type { Status, StatusDetails } from '../meta/v1/status.ts';
 import { type StatusReason, statusReasons } from './status-reason.ts';
 
 /** Overrides for an error that is relayed from another component: the client sees that component's code and reason. */
-export interface ForeignWords extends ErrorOptions {
+export interface ApiErrorOptions extends ErrorOptions {
   readonly code?: number;
   /** An empty string omits the reason. */
   readonly reason?: string;
@@ -14,19 +14,19 @@ export class ApiError extends Error {
   readonly code: number;
   readonly status: Status & { readonly code: number };
 
-  constructor(reason: StatusReason, message: string, details?: StatusDetails, options: ForeignWords = {}) {
+  constructor(reason: StatusReason, message: string, details?: StatusDetails, options: ApiErrorOptions = {}) {
     super(message, 'cause' in options ? { cause: options.cause } : undefined);
     this.name = 'ApiError';
     this.reason = reason;
     this.code = options.code ?? statusReasons[reason].httpCode;
-    const word = options.reason ?? reason;
+    const reportedReason = options.reason ?? reason;
     this.status = {
       kind: 'Status',
       apiVersion: 'v1',
       metadata: {},
       status: 'Failure',
       message,
-      ...(word === '' ? {} : { reason: word }),
+      ...(reportedReason === '' ? {} : { reason: reportedReason }),
       ...(details === undefined ? {} : { details }),
       code: this.code,
     };

@@ -64,7 +64,7 @@ export class FaultList {
   }
 
   invalid(field: string, value: unknown, detail: string): void {
-    this.#add('invalid', field, `Invalid value: ${shown(value)}: ${detail}`);
+    this.#add('invalid', field, `Invalid value: ${displayed(value)}: ${detail}`);
   }
 
   /** Like `invalid`, for values that are too long to include in the message. */
@@ -74,7 +74,7 @@ export class FaultList {
 
   /** Reports a value of the wrong type or format. */
   mistyped(field: string, value: unknown, detail: string): void {
-    this.#add('mistyped', field, `Invalid value: ${shown(value)}: ${detail}`);
+    this.#add('mistyped', field, `Invalid value: ${displayed(value)}: ${detail}`);
   }
 
   /** Reports an error that belongs to no single field. */
@@ -83,12 +83,12 @@ export class FaultList {
   }
 
   duplicate(field: string, value: unknown): void {
-    this.#add('duplicate', field, `Duplicate value: ${shown(value)}`);
+    this.#add('duplicate', field, `Duplicate value: ${displayed(value)}`);
   }
 
   unsupported(field: string, value: unknown, supported: readonly string[]): void {
     const list = supported.map((text) => JSON.stringify(text)).join(', ');
-    this.#add('unsupported', field, `Unsupported value: ${shown(value)}: supported values: ${list}`);
+    this.#add('unsupported', field, `Unsupported value: ${displayed(value)}: supported values: ${list}`);
   }
 
   forbidden(field: string, detail: string): void {
@@ -104,7 +104,7 @@ export class FaultList {
   }
 
   notFound(field: string, value: unknown): void {
-    this.#add('not-found', field, `Not found: ${shown(value)}`);
+    this.#add('not-found', field, `Not found: ${displayed(value)}`);
   }
 
   /** Removes the errors at and below a field. Used for a field that must not be set at all. */
@@ -142,9 +142,9 @@ export function joinPath(steps: readonly (string | number)[]): string {
   return path === '' ? '<root>' : path;
 }
 
-const shownMax = 1000;
+const displayedMax = 1000;
 
-function shown(value: unknown): string {
+function displayed(value: unknown): string {
   const text = value === undefined ? 'null' : JSON.stringify(value);
-  return text.length <= shownMax ? text : `${text.slice(0, shownMax)}...`;
+  return text.length <= displayedMax ? text : `${text.slice(0, displayedMax)}...`;
 }

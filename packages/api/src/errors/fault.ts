@@ -39,7 +39,7 @@ export function faultText(fault: Fault): string {
 }
 
 /** The maximum number of errors reported for one object. The rest are only counted. */
-const faultsShownMax = 100;
+const reportedFaultsMax = 100;
 
 /** 422 for an object that fails validation, e.g. `Pod "x" is invalid: spec.containers: Required value`. */
 export function invalid(
@@ -47,16 +47,16 @@ export function invalid(
   name: string,
   faults: readonly Fault[],
 ): ApiError {
-  const shown = faults.slice(0, faultsShownMax);
-  const texts = shown.map(faultText);
-  if (faults.length > shown.length) texts.push(`and ${faults.length - shown.length} more`);
+  const displayed = faults.slice(0, reportedFaultsMax);
+  const texts = displayed.map(faultText);
+  if (faults.length > displayed.length) texts.push(`and ${faults.length - displayed.length} more`);
   const list = texts.length === 1 ? texts[0] : `[${texts.join(', ')}]`;
   const qualified = subject.group === '' ? subject.kind : `${subject.kind}.${subject.group}`;
   return new ApiError('Invalid', `${qualified} "${name}" is invalid: ${list}`, {
     name,
     ...(subject.group === '' ? {} : { group: subject.group }),
     kind: subject.kind,
-    causes: shown.map((fault) => toCause(fault, kubernetesPath(subject, fault))),
+    causes: displayed.map((fault) => toCause(fault, kubernetesPath(subject, fault))),
   });
 }
 

@@ -1,4 +1,4 @@
-interface Spelling {
+interface PathRewrite {
   readonly path: RegExp;
   readonly to: string;
   /** Only in objects of these kinds. */
@@ -8,7 +8,7 @@ interface Spelling {
 }
 
 /** Paths in which Kubernetes omits an index or a segment, or misspells a field. The first matching entry applies. */
-const spellings: readonly Spelling[] = [
+const pathRewrites: readonly PathRewrite[] = [
   { path: /(\btemplate)\.metadata\.labels$/, to: '$1.labels', unless: /does not match template/ },
   { path: /(\btemplate)\.metadata\.annotations/, to: '$1.annotations' },
   { path: /^(metadata\.ownerReferences)\[\d+\]/, to: '$1' },
@@ -59,7 +59,7 @@ export function kubernetesPath(
   { path, body }: { readonly path: string; readonly body: string },
 ): string {
   if (!builtInGroup.test(subject.group)) return path;
-  const found = spellings.find(
+  const found = pathRewrites.find(
     ({ path: pattern, kinds, unless }) =>
       pattern.test(path) && kinds?.test(subject.kind) !== false && unless?.test(body) !== true,
   );

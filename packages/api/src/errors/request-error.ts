@@ -34,13 +34,13 @@ export function requestEntityTooLarge(limitBytes: number): ApiError {
 }
 
 /** The history needed for a list or watch is gone; the client must list again. */
-export function resourceVersionTooOld(asked: string, oldestKept: string): ApiError {
-  return new ApiError('Expired', `too old resource version: ${asked} (${oldestKept})`);
+export function resourceVersionTooOld(requested: string, oldestKept: string): ApiError {
+  return new ApiError('Expired', `too old resource version: ${requested} (${oldestKept})`);
 }
 
 /** The requested revision does not exist yet and was not reached before the timeout. */
-export function resourceVersionTooLarge(asked: string, current: string): ApiError {
-  const message = `Too large resource version: ${asked}, current: ${current}`;
+export function resourceVersionTooLarge(requested: string, current: string): ApiError {
+  const message = `Too large resource version: ${requested}, current: ${current}`;
   return new ApiError('Timeout', message, {
     causes: [{ reason: 'ResourceVersionTooLarge', message: 'Too large resource version' }],
     retryAfterSeconds: 1,

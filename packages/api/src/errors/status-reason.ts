@@ -46,12 +46,20 @@ export const statusReasons: Readonly<Record<StatusReason, StatusReasonFacts>> = 
     retry: false,
   },
   RequestEntityTooLarge: { httpCode: 413, meaning: 'the request body exceeds the size limit', retry: false },
-  UnsupportedMediaType: { httpCode: 415, meaning: 'the content type of the request body is not supported', retry: false },
+  UnsupportedMediaType: {
+    httpCode: 415,
+    meaning: 'the content type of the request body is not supported',
+    retry: false,
+  },
   Invalid: { httpCode: 422, meaning: 'the object failed validation; the causes list each invalid field', retry: false },
   TooManyRequests: { httpCode: 429, meaning: 'rejected to protect the server or a disruption budget', retry: true },
   InternalError: { httpCode: 500, meaning: 'an error occurred in the server; see its log for details', retry: true },
   ServerTimeout: { httpCode: 500, meaning: 'the server timed out; nothing was changed', retry: true },
-  NotImplemented: { httpCode: 501, meaning: 'Kubernetes has this feature, but Berth does not support it', retry: false },
+  NotImplemented: {
+    httpCode: 501,
+    meaning: 'Kubernetes has this feature, but Berth does not support it',
+    retry: false,
+  },
   ServiceUnavailable: {
     httpCode: 503,
     meaning: 'the server is temporarily unavailable, e.g. without quorum; nothing was changed',

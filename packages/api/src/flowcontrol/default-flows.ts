@@ -54,7 +54,7 @@ const systemAccount = (name: string): FlowSubject => ({
   serviceAccount: { namespace: 'kube-system', name },
 });
 
-const everybody = [group('system:unauthenticated'), group('system:authenticated')];
+const allUsers = [group('system:unauthenticated'), group('system:authenticated')];
 const nodes = [group('system:nodes')];
 const accounts = [group('system:serviceaccounts')];
 const controllerManager = user('system:kube-controller-manager');
@@ -91,7 +91,7 @@ const schemaRows: Readonly<Record<string, SchemaRow>> = {
     level: 'exempt',
     precedence: 2,
     flows: 'none',
-    subjects: everybody,
+    subjects: allUsers,
     requests: { nonResourceRules: [{ verbs: ['get'], nonResourceURLs: ['/healthz', '/readyz', '/livez'] }] },
   },
   'system-leader-election': {
@@ -149,8 +149,8 @@ const schemaRows: Readonly<Record<string, SchemaRow>> = {
     requests: { resourceRules: [leases] },
   },
   'service-accounts': { level: 'workload-low', precedence: 9_000, subjects: accounts },
-  'global-default': { level: 'global-default', precedence: 9_900, subjects: everybody },
-  'catch-all': { level: 'catch-all', precedence: 10_000, subjects: everybody },
+  'global-default': { level: 'global-default', precedence: 9_900, subjects: allUsers },
+  'catch-all': { level: 'catch-all', precedence: 10_000, subjects: allUsers },
 };
 
 export const defaultFlowSchemas: readonly FlowSchema[] = Object.entries(schemaRows).map(

@@ -1,4 +1,4 @@
-import { type Access, type AccessedResource, holds } from '../rbac/access.ts';
+import { type Access, type AccessedResource, matchesValue } from '../rbac/access.ts';
 import type { FlowRule } from './v1/flow-rule.ts';
 import type { FlowSchemaSpec } from './v1/flow-schema.ts';
 import type { FlowSubject } from './v1/flow-subject.ts';
@@ -28,9 +28,9 @@ function coversRequest(
   { path, resource, verb }: Access,
 ): boolean {
   if (resource !== undefined)
-    return resourceRules.some((rule) => holds(rule.verbs, verb) && coversResource(rule, resource));
+    return resourceRules.some((rule) => matchesValue(rule.verbs, verb) && coversResource(rule, resource));
   return nonResourceRules.some(
-    ({ nonResourceURLs, verbs }) => holds(verbs, verb) && nonResourceURLs.some((url) => coversUrl(url, path)),
+    ({ nonResourceURLs, verbs }) => matchesValue(verbs, verb) && nonResourceURLs.some((url) => coversUrl(url, path)),
   );
 }
 
@@ -39,9 +39,9 @@ function coversResource(
   { group, namespace, plural, subresource }: AccessedResource,
 ): boolean {
   return (
-    holds(rule.apiGroups, group) &&
-    holds(rule.resources, subresource === undefined ? plural : `${plural}/${subresource}`) &&
-    (namespace === undefined ? rule.clusterScope === true : holds(rule.namespaces, namespace))
+    matchesValue(rule.apiGroups, group) &&
+    matchesValue(rule.resources, subresource === undefined ? plural : `${plural}/${subresource}`) &&
+    (namespace === undefined ? rule.clusterScope === true : matchesValue(rule.namespaces, namespace))
   );
 }
 

@@ -17,10 +17,10 @@ export interface ObjectDifference {
 }
 
 /** The maximum length of a displayed value. */
-const shownLength = 60;
+const displayedLengthMax = 60;
 
 /** Fields that change on every write or duplicate other information. */
-const bookkeeping = new Set([
+const ignoredFields = new Set([
   'kind',
   'apiVersion',
   'metadata.managedFields',
@@ -52,11 +52,11 @@ export function objectDifference(
   const kind = (after ?? before ?? {}) as { readonly kind?: unknown };
   const show = kind.kind === 'Secret' ? secretText : shortText;
   compare('', before ?? {}, after ?? {}, (field, old, now) => {
-    if (!bookkeeping.has(field) && !field.endsWith('.observedGeneration'))
+    if (!ignoredFields.has(field) && !field.endsWith('.observedGeneration'))
       found.push(difference(field, old, now, show));
   });
-  const telling = found.filter(({ field }) => field === removalField || !/(?:Time|Timestamp)$/.test(field));
-  const fields = (telling.length > 0 ? telling : found).toSorted((a, b) => rank(a.field) - rank(b.field));
+  const significant = found.filter(({ field }) => field === removalField || !/(?:Time|Timestamp)$/.test(field));
+  const fields = (significant.length > 0 ? significant : found).toSorted((a, b) => rank(a.field) - rank(b.field));
   return { fields: fields.slice(0, fieldsMax), more: Math.max(0, fields.length - fieldsMax) };
 }
 
@@ -149,7 +149,7 @@ function rank(field: string): number {
 
 function shortText(value: unknown): string {
   const text = typeof value === 'string' ? value : (conditionText(value) ?? JSON.stringify(value));
-  return text.length <= shownLength ? text : `${text.slice(0, shownLength - 1)}…`;
+  return text.length <= displayedLengthMax ? text : `${text.slice(0, displayedLengthMax - 1)}…`;
 }
 
 /** Formats a condition as `False (Unschedulable)`. Its type is already part of the field path. */

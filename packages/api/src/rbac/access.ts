@@ -24,17 +24,17 @@ const everything = '*';
 
 /** Whether one rule allows the request. The caller checks the namespace in which the rule applies. */
 export function ruleAllows(rule: PolicyRule, { path, resource, verb }: Access): boolean {
-  if (!holds(rule.verbs, verb)) return false;
+  if (!matchesValue(rule.verbs, verb)) return false;
   if (resource === undefined) return (rule.nonResourceURLs ?? []).some((allowed) => coversPath(allowed, path));
   const { group, name = '', plural, subresource } = resource;
   return (
-    holds(rule.apiGroups, group) &&
+    matchesValue(rule.apiGroups, group) &&
     (rule.resources ?? []).some((allowed) => coversResource(allowed, plural, subresource)) &&
     ((rule.resourceNames?.length ?? 0) === 0 || rule.resourceNames?.includes(name) === true)
   );
 }
 
-export function holds(words: readonly string[] | undefined, word: string): boolean {
+export function matchesValue(words: readonly string[] | undefined, word: string): boolean {
   return words !== undefined && (words.includes(word) || words.includes(everything));
 }
 

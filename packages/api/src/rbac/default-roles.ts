@@ -32,14 +32,14 @@ function role(name: string, rules: readonly PolicyRule[], labels: Readonly<Recor
 }
 
 /** Aggregates the roles that are labelled for it, so that extensions can add permissions for their own kinds. */
-function madeOfOthers(level: Level, labels?: Readonly<Record<string, string>>): ClusterRole {
+function aggregatedRole(level: Level, labels?: Readonly<Record<string, string>>): ClusterRole {
   return { ...role(level, [], labels), aggregationRule: { clusterRoleSelectors: [{ matchLabels: partOf(level) }] } };
 }
 
 export const defaultClusterRoles: readonly ClusterRole[] = [
-  madeOfOthers('admin'),
-  madeOfOthers('edit', partOf('admin')),
-  madeOfOthers('view', partOf('edit')),
+  aggregatedRole('admin'),
+  aggregatedRole('edit', partOf('admin')),
+  aggregatedRole('view', partOf('edit')),
   role('berth:node-images', nodeImageRules, partOf('edit')),
   role('system:aggregate-to-admin', adminRules, partOf('admin')),
   role('system:aggregate-to-edit', editRules, partOf('edit')),
@@ -97,9 +97,9 @@ const inSystem = (name: string): Role['metadata'] => ({
   annotations,
   labels: ownLabels,
 });
-const electors = ['kube-controller-manager', 'kube-scheduler'];
+const leaderElectingComponents = ['kube-controller-manager', 'kube-scheduler'];
 
-export const defaultRoles: readonly Role[] = electors.map((component) => ({
+export const defaultRoles: readonly Role[] = leaderElectingComponents.map((component) => ({
   apiVersion,
   kind: 'Role',
   metadata: inSystem(`system::leader-locking-${component}`),
@@ -112,7 +112,7 @@ function roleBinding(name: string, role: string, subjects: readonly Subject[]): 
 }
 
 export const defaultRoleBindings: readonly RoleBinding[] = [
-  ...electors.map((component) => {
+  ...leaderElectingComponents.map((component) => {
     const name = `system::leader-locking-${component}`;
     const others = component === 'kube-controller-manager' ? [account('leader-election-controller')] : [];
     return roleBinding(name, name, [user(`system:${component}`), account(component), ...others]);
@@ -120,6 +120,6 @@ export const defaultRoleBindings: readonly RoleBinding[] = [
   roleBinding(
     'system::extension-apiserver-authentication-reader',
     'extension-apiserver-authentication-reader',
-    electors.map((component) => user(`system:${component}`)),
+    leaderElectingComponents.map((component) => user(`system:${component}`)),
   ),
 ];

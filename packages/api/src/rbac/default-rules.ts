@@ -14,51 +14,51 @@ function onPaths(...nonResourceURLs: readonly string[]): PolicyRule {
 }
 
 /** Lists the resources together with the given subresources. */
-function withParts(resources: readonly string[], parts: readonly string[]): readonly string[] {
+function withSubresources(resources: readonly string[], parts: readonly string[]): readonly string[] {
   return resources.flatMap((resource) => [resource, ...parts.map((part) => `${resource}/${part}`)]);
 }
 
-const intoPods = ['pods/attach', 'pods/exec', 'pods/portforward', 'pods/proxy'];
+const podConnections = ['pods/attach', 'pods/exec', 'pods/portforward', 'pods/proxy'];
 const scaled = ['deployments', 'replicasets', 'statefulsets'];
 
 /** Read access to a namespace, except for Secrets and RBAC objects. */
 export const viewRules: readonly PolicyRule[] = [
   on('', ['configmaps', 'endpoints', 'pods', 'serviceaccounts'], read),
-  on('', withParts(['persistentvolumeclaims', 'services'], ['status']), read),
-  on('', withParts(['replicationcontrollers'], ['scale', 'status']), read),
+  on('', withSubresources(['persistentvolumeclaims', 'services'], ['status']), read),
+  on('', withSubresources(['replicationcontrollers'], ['scale', 'status']), read),
   on('', ['bindings', 'events', 'limitranges', 'namespaces/status', 'pods/log', 'pods/status'], read),
-  on('', withParts(['resourcequotas'], ['status']), read),
+  on('', withSubresources(['resourcequotas'], ['status']), read),
   on('', ['namespaces'], read),
-  on('apps', ['controllerrevisions', ...withParts(['daemonsets'], ['status'])], read),
-  on('apps', withParts(scaled, ['scale', 'status']), read),
-  on('autoscaling', withParts(['horizontalpodautoscalers'], ['status']), read),
-  on('batch', withParts(['cronjobs', 'jobs'], ['status']), read),
+  on('apps', ['controllerrevisions', ...withSubresources(['daemonsets'], ['status'])], read),
+  on('apps', withSubresources(scaled, ['scale', 'status']), read),
+  on('autoscaling', withSubresources(['horizontalpodautoscalers'], ['status']), read),
+  on('batch', withSubresources(['cronjobs', 'jobs'], ['status']), read),
   on('berth.dev', ['healthreports'], read),
   on('discovery.k8s.io', ['endpointslices'], read),
   on('events.k8s.io', ['events'], read),
   on(
     'extensions',
     [
-      ...withParts(['daemonsets', 'ingresses'], ['status']),
-      ...withParts(['deployments', 'replicasets'], ['scale', 'status']),
+      ...withSubresources(['daemonsets', 'ingresses'], ['status']),
+      ...withSubresources(['deployments', 'replicasets'], ['scale', 'status']),
     ],
     read,
   ),
   on('extensions', ['networkpolicies', 'replicationcontrollers/scale'], read),
-  on('networking.k8s.io', [...withParts(['ingresses'], ['status']), 'networkpolicies'], read),
-  on('policy', withParts(['poddisruptionbudgets'], ['status']), read),
-  on('resource.k8s.io', [...withParts(['resourceclaims'], ['status']), 'resourceclaimtemplates'], read),
+  on('networking.k8s.io', [...withSubresources(['ingresses'], ['status']), 'networkpolicies'], read),
+  on('policy', withSubresources(['poddisruptionbudgets'], ['status']), read),
+  on('resource.k8s.io', [...withSubresources(['resourceclaims'], ['status']), 'resourceclaimtemplates'], read),
 ];
 
 /** Write access, reading Secrets, connecting to pods, and impersonating the service accounts of the namespace. */
 export const editRules: readonly PolicyRule[] = [
-  on('', [...intoPods, 'secrets', 'services/proxy'], read),
+  on('', [...podConnections, 'secrets', 'services/proxy'], read),
   on('', ['serviceaccounts'], ['impersonate']),
-  on('', ['pods', ...intoPods], write),
+  on('', ['pods', ...podConnections], write),
   on('', ['pods/eviction', 'serviceaccounts/token'], ['create']),
   on('', ['configmaps', 'events', 'persistentvolumeclaims', 'secrets', 'serviceaccounts'], write),
   on('', ['replicationcontrollers', 'replicationcontrollers/scale', 'services', 'services/proxy'], write),
-  on('apps', ['daemonsets', 'deployments/rollback', ...withParts(scaled, ['scale'])], write),
+  on('apps', ['daemonsets', 'deployments/rollback', ...withSubresources(scaled, ['scale'])], write),
   on('autoscaling', ['horizontalpodautoscalers'], write),
   on('batch', ['cronjobs', 'jobs'], write),
   on('berth.dev', ['healthreports'], write),
@@ -70,7 +70,7 @@ export const editRules: readonly PolicyRule[] = [
     ['daemonsets', 'deployments/rollback', 'ingresses', 'networkpolicies', 'replicationcontrollers/scale'],
     write,
   ),
-  on('extensions', withParts(['deployments', 'replicasets'], ['scale']), write),
+  on('extensions', withSubresources(['deployments', 'replicasets'], ['scale']), write),
   on('networking.k8s.io', ['ingresses', 'networkpolicies'], write),
   on('policy', ['poddisruptionbudgets'], write),
   on('resource.k8s.io', ['resourceclaims', 'resourceclaimtemplates'], write),

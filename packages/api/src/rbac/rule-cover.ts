@@ -1,4 +1,4 @@
-import { coversPath, coversResource, holds } from './access.ts';
+import { coversPath, coversResource, matchesValue } from './access.ts';
 import type { PolicyRule } from './v1/policy-rule.ts';
 
 /**
@@ -6,11 +6,11 @@ import type { PolicyRule } from './v1/policy-rule.ts';
  * Rules are compared literally: listing every verb does not cover `*`.
  */
 export function missingRules(held: readonly PolicyRule[], wanted: readonly PolicyRule[]): readonly PolicyRule[] {
-  return wanted.flatMap(singleRights).filter((right) => !held.some((rule) => covers(rule, right)));
+  return wanted.flatMap(singlePermissions).filter((permission) => !held.some((rule) => covers(rule, permission)));
 }
 
 /** Splits a rule into rules with one verb and one resource or path each. */
-function singleRights(rule: PolicyRule): readonly PolicyRule[] {
+function singlePermissions(rule: PolicyRule): readonly PolicyRule[] {
   const { apiGroups = [], nonResourceURLs = [], resourceNames = [], resources = [], verbs } = rule;
   const names = resourceNames.length === 0 ? [undefined] : resourceNames;
   return verbs.flatMap((verb) => [
@@ -28,12 +28,12 @@ function singleRights(rule: PolicyRule): readonly PolicyRule[] {
   ]);
 }
 
-function covers(held: PolicyRule, right: PolicyRule): boolean {
-  const { apiGroups = [], nonResourceURLs = [], resourceNames = [], resources = [], verbs } = right;
+function covers(held: PolicyRule, permission: PolicyRule): boolean {
+  const { apiGroups = [], nonResourceURLs = [], resourceNames = [], resources = [], verbs } = permission;
   const heldNames = held.resourceNames ?? [];
   return (
-    verbs.every((verb) => holds(held.verbs, verb)) &&
-    apiGroups.every((group) => holds(held.apiGroups, group)) &&
+    verbs.every((verb) => matchesValue(held.verbs, verb)) &&
+    apiGroups.every((group) => matchesValue(held.apiGroups, group)) &&
     resources.every((resource) => coversText(held.resources, resource)) &&
     nonResourceURLs.every((path) => held.nonResourceURLs?.some((allowed) => coversPath(allowed, path)) === true) &&
     (heldNames.length === 0 || (resourceNames.length > 0 && resourceNames.every((name) => heldNames.includes(name))))

@@ -5,12 +5,12 @@ import {
   containersOf,
   containersWhere,
   counted,
-  hasOwnUsers,
   type PodCheck,
   plural,
   quoted,
   settersOf,
   sorted,
+  usesUserNamespace,
 } from './pod-check.ts';
 
 const profileTypes = ['Localhost', 'RuntimeDefault'];
@@ -23,12 +23,15 @@ const appArmor: PodCheck = {
       ({ appArmorProfile }) => appArmorProfile?.type,
       (type) => profileTypes.includes(type),
     );
-    const notes = Object.entries(pod.annotations)
+    const annotationValues = Object.entries(pod.annotations)
       .filter(([key, value]) => key.startsWith(appArmorPrefix) && !/^($|runtime\/default$|localhost\/)/.test(value))
       .map(([key, value]) => `${key}="${value}"`);
-    if (text === undefined && notes.length === 0) return undefined;
-    const who = [...(text === undefined ? [] : [text]), ...(notes.length === 0 ? [] : [plural('annotation', notes)])];
-    return `${who.join(' and ')} must not set AppArmor profile type to ${quoted([...values, ...sorted(notes)])}`;
+    if (text === undefined && annotationValues.length === 0) return undefined;
+    const who = [
+      ...(text === undefined ? [] : [text]),
+      ...(annotationValues.length === 0 ? [] : [plural('annotation', annotationValues)]),
+    ];
+    return `${who.join(' and ')} must not set AppArmor profile type to ${quoted([...values, ...sorted(annotationValues)])}`;
   },
 };
 
@@ -83,7 +86,7 @@ const hostPorts: PodCheck = {
   },
 };
 
-const foreignHosts: PodCheck = {
+const probeHosts: PodCheck = {
   reason: 'probe or lifecycle host',
   since: 34,
   find(pod) {
@@ -114,7 +117,7 @@ export function procMount(lenient: boolean): PodCheck {
   return {
     reason: 'procMount',
     find(pod, version) {
-      if (lenient && hasOwnUsers(pod, version)) return undefined;
+      if (lenient && usesUserNamespace(pod, version)) return undefined;
       const mountOf = ({ securityContext }: Container): string => securityContext?.procMount ?? 'Default';
       const names = containersWhere(pod, (container) => mountOf(container) !== 'Default');
       const kinds = sorted(containersOf(pod.spec).map(mountOf)).filter((kind) => kind !== 'Default');
@@ -155,7 +158,7 @@ const seLinux: PodCheck = {
   },
 };
 
-const seccompNotes: PodCheck = {
+const seccompAnnotations: PodCheck = {
   reason: 'seccompProfile',
   until: 19,
   find({ annotations, spec }) {
@@ -186,7 +189,7 @@ export function forbiddenSeccomp(pod: CheckedPod): string | undefined {
 export const seccompField: PodCheck = { reason: 'seccompProfile', since: 19, find: forbiddenSeccomp };
 
 /** The allowed namespaced sysctls, each with the Kubernetes minor version that first allowed it. */
-const ownSysctls: Readonly<Record<string, number>> = {
+const allowedSysctls: Readonly<Record<string, number>> = {
   'kernel.shm_rmid_forced': 0,
   'net.ipv4.ip_local_port_range': 0,
   'net.ipv4.ip_local_reserved_ports': 27,
@@ -206,7 +209,8 @@ const ownSysctls: Readonly<Record<string, number>> = {
 const sysctls: PodCheck = {
   reason: 'forbidden sysctls',
   find({ spec }, version) {
-    const isAllowed = (name: string): boolean => Object.hasOwn(ownSysctls, name) && (ownSysctls[name] ?? 0) <= version;
+    const isAllowed = (name: string): boolean =>
+      Object.hasOwn(allowedSysctls, name) && (allowedSysctls[name] ?? 0) <= version;
     const names = (spec.securityContext?.sysctls ?? []).map(({ name }) => name).filter((name) => !isAllowed(name));
     return names.length === 0 ? undefined : names.join(', ');
   },
@@ -231,11 +235,11 @@ export const baselineChecks: readonly PodCheck[] = [
   hostNamespaces,
   hostPaths,
   hostPorts,
-  foreignHosts,
+  probeHosts,
   privileged,
   procMount(true),
   seLinux,
-  seccompNotes,
+  seccompAnnotations,
   seccompField,
   sysctls,
   hostProcess,

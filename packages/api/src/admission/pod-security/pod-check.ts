@@ -89,6 +89,6 @@ export function isExemptWindows({ spec }: CheckedPod, version: number): boolean 
 }
 
 /** Since 1.35, some checks are relaxed for pods in a user namespace, where root is unprivileged on the host. */
-export function hasOwnUsers({ spec }: CheckedPod, version: number): boolean {
+export function usesUserNamespace({ spec }: CheckedPod, version: number): boolean {
   return version >= 35 && spec.hostUsers === false;
 }

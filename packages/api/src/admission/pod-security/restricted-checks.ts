@@ -11,12 +11,12 @@ import {
 import {
   containersWhere,
   counted,
-  hasOwnUsers,
   isExemptWindows,
   type PodCheck,
   quoted,
   settersOf,
   sorted,
+  usesUserNamespace,
 } from './pod-check.ts';
 
 const privilegeEscalation: PodCheck = {
@@ -77,7 +77,7 @@ const volumes: PodCheck = {
 const nonRoot: PodCheck = {
   reason: 'runAsNonRoot != true',
   find(pod, version) {
-    if (hasOwnUsers(pod, version)) return undefined;
+    if (usesUserNamespace(pod, version)) return undefined;
     const { text } = settersOf(
       pod,
       ({ runAsNonRoot }) => (runAsNonRoot === undefined ? undefined : String(runAsNonRoot)),
@@ -96,7 +96,7 @@ const rootUser: PodCheck = {
   reason: 'runAsUser=0',
   since: 23,
   find(pod, version) {
-    if (hasOwnUsers(pod, version)) return undefined;
+    if (usesUserNamespace(pod, version)) return undefined;
     const { text } = settersOf(
       pod,
       ({ runAsUser }) => (runAsUser === undefined ? undefined : String(runAsUser)),

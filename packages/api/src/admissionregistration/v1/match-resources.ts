@@ -17,7 +17,9 @@ export const matchResources: Message<MatchResources> = message({
   description: 'Selects the requests that a policy applies to.',
   atomic: true,
   fields: {
-    namespaceSelector: nested(1, 'Matches only objects in namespaces with these labels.', labelSelector, { default: {} }),
+    namespaceSelector: nested(1, 'Matches only objects in namespaces with these labels.', labelSelector, {
+      default: {},
+    }),
     objectSelector: nested(2, 'Matches only objects with these labels.', labelSelector, { default: {} }),
     resourceRules: list(3, 'The operations and resources to match.', namedRuleWithOperations, atomicList),
     excludeResourceRules: list(

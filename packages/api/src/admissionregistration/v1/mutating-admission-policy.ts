@@ -21,7 +21,12 @@ interface PatchExpression {
 const applyConfiguration: Message<PatchExpression> = message({
   name: 'admissionregistration.v1.ApplyConfiguration',
   description: 'A mutation that merges fields into the object.',
-  fields: { expression: text(1, 'A CEL expression that returns the fields to merge, such as Object{spec: Object.spec{replicas: 3}}.') },
+  fields: {
+    expression: text(
+      1,
+      'A CEL expression that returns the fields to merge, such as Object{spec: Object.spec{replicas: 3}}.',
+    ),
+  },
 });
 
 const jsonPatch: Message<PatchExpression> = message({
@@ -69,7 +74,12 @@ const mutatingAdmissionPolicySpec: Message<MutatingAdmissionPolicySpec> = messag
       default: 'Fail',
       values: ['Fail', 'Ignore'],
     }),
-    matchConditions: list(6, 'CEL conditions that must all be true for the policy to apply.', matchCondition, mergedBy('name')),
+    matchConditions: list(
+      6,
+      'CEL conditions that must all be true for the policy to apply.',
+      matchCondition,
+      mergedBy('name'),
+    ),
     reinvocationPolicy: text(7, 'Whether the policy runs again if a later admission step changes the object.', {
       values: ['IfNeeded', 'Never'],
     }),

@@ -53,7 +53,10 @@ export const namedRuleWithOperations: Message<NamedRuleWithOperations> = message
   name: 'admissionregistration.v1.NamedRuleWithOperations',
   description: 'Matches requests by operation, resource and object name.',
   atomic: true,
-  fields: { resourceNames: texts(1, 'Matches only objects with these names.', atomicList), ...embedded(2, ruleWithOperations) },
+  fields: {
+    resourceNames: texts(1, 'Matches only objects with these names.', atomicList),
+    ...embedded(2, ruleWithOperations),
+  },
   check: checkRule,
 });
 

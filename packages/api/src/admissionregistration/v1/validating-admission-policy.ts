@@ -87,7 +87,12 @@ const validatingAdmissionPolicySpec: Message<ValidatingAdmissionPolicySpec> = me
       values: ['Fail', 'Ignore'],
     }),
     auditAnnotations: list(5, 'Annotations to add to the audit event of the request.', auditAnnotation, atomicList),
-    matchConditions: list(6, 'CEL conditions that must all be true for the policy to apply.', matchCondition, mergedBy('name')),
+    matchConditions: list(
+      6,
+      'CEL conditions that must all be true for the policy to apply.',
+      matchCondition,
+      mergedBy('name'),
+    ),
     variables: list(7, 'Named values that other expressions can reuse.', variable, mergedBy('name')),
   },
   check: checkSpec,

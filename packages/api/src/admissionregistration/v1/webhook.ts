@@ -49,7 +49,9 @@ function webhookFields(objectSelector: number, matchConditions: number): FieldsO
       default: 'Equivalent',
       values: ['Equivalent', 'Exact'],
     }),
-    namespaceSelector: nested(5, 'Matches only objects in namespaces with these labels.', labelSelector, { default: {} }),
+    namespaceSelector: nested(5, 'Matches only objects in namespaces with these labels.', labelSelector, {
+      default: {},
+    }),
     objectSelector: nested(objectSelector, 'Matches only objects with these labels.', labelSelector, { default: {} }),
     sideEffects: required(
       text(6, 'Declares that the webhook has no side effects, or none for dry-run requests.', {
@@ -64,9 +66,18 @@ function webhookFields(objectSelector: number, matchConditions: number): FieldsO
       rule: 'the timeout value must be between 1 and 30 seconds',
     }),
     admissionReviewVersions: required(
-      texts(8, 'The AdmissionReview versions that the webhook accepts. The server uses the first one it supports.', atomicList),
+      texts(
+        8,
+        'The AdmissionReview versions that the webhook accepts. The server uses the first one it supports.',
+        atomicList,
+      ),
     ),
-    matchConditions: list(matchConditions, 'CEL conditions that must all be true to call the webhook.', matchCondition, mergedBy('name')),
+    matchConditions: list(
+      matchConditions,
+      'CEL conditions that must all be true to call the webhook.',
+      matchCondition,
+      mergedBy('name'),
+    ),
   };
 }
 

@@ -48,7 +48,14 @@ const customResourceDefinitionSpec: Message<CustomResourceDefinitionSpec> = mess
     group: filled(text(0, 'The API group: a domain name, e.g. example.com.')),
     names: filled(nested(0, 'The names of the resource.', customResourceDefinitionNames)),
     scope: filled(text(0, 'The scope of the resource: Namespaced or Cluster.')),
-    versions: filled(list(0, 'The API versions. Exactly one must be the storage version.', customResourceDefinitionVersion, atomicList)),
+    versions: filled(
+      list(
+        0,
+        'The API versions. Exactly one must be the storage version.',
+        customResourceDefinitionVersion,
+        atomicList,
+      ),
+    ),
     conversion: nested(0, 'How custom resources are converted between versions.', customResourceConversion, {
       default: { strategy: 'None' },
     }),
@@ -68,7 +75,9 @@ const customResourceDefinitionCondition: Message<CustomResourceDefinitionConditi
   name: 'apiextensions.v1.CustomResourceDefinitionCondition',
   description: 'A condition of a CustomResourceDefinition.',
   fields: {
-    type: required(text(0, 'The type of the condition: NamesAccepted, Established, Terminating or NonStructuralSchema.')),
+    type: required(
+      text(0, 'The type of the condition: NamesAccepted, Established, Terminating or NonStructuralSchema.'),
+    ),
     status: required(text(0, 'The status of the condition.', { values: ['False', 'True', 'Unknown'] })),
     lastTransitionTime: time(0, 'The time at which the status last changed.'),
     reason: text(0, 'A machine-readable reason in CamelCase.'),
@@ -133,9 +142,9 @@ export const customResourceDefinition: Kind<CustomResourceDefinition> = kind({
   },
   prepareForCreate(definition) {
     definition.status = { acceptedNames: { plural: '', kind: '' }, storedVersions: [] };
-    noteStoredVersion(definition);
+    recordStoredVersion(definition);
   },
-  prepareForUpdate: noteStoredVersion,
+  prepareForUpdate: recordStoredVersion,
   checkCreate: checkDefinition,
   checkUpdate: checkDefinitionUpdate,
   checkStatusUpdate: checkDefinitionStatus,
@@ -166,7 +175,7 @@ export function isTerminating(status: CustomResourceDefinitionStatus | undefined
 }
 
 /** Adds the current storage version to `status.storedVersions`. */
-function noteStoredVersion(definition: Draft<CustomResourceDefinition>): void {
+function recordStoredVersion(definition: Draft<CustomResourceDefinition>): void {
   const { spec, status } = definition;
   const stored = spec.versions.filter(({ storage }) => storage).map(({ name }) => name);
   if (status === undefined || stored.length !== 1) return;

@@ -102,7 +102,12 @@ export const customResourceDefinitionVersion: Message<CustomResourceDefinitionVe
     deprecationWarning: text(0, 'The text of the deprecation warning.', { keepZero: true }),
     schema: nested(0, 'The schema of this version.', customResourceValidation),
     subresources: nested(0, 'The subresources of this version.', customResourceSubresources),
-    additionalPrinterColumns: list(0, 'Additional columns for kubectl get.', customResourceColumnDefinition, atomicList),
+    additionalPrinterColumns: list(
+      0,
+      'Additional columns for kubectl get.',
+      customResourceColumnDefinition,
+      atomicList,
+    ),
     selectableFields: list(0, 'The fields that can be used in field selectors.', selectableField, atomicList),
   },
 });

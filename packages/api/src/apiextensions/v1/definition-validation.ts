@@ -40,9 +40,9 @@ export function checkDefinitionUpdate(
   faults.within('spec', () => {
     for (const [part, field, next, was, isFixed] of changes)
       if (next !== was && isFixed === true) {
-        const tell = (): void => faults.invalid(field, next, 'field is immutable');
-        if (part === 'names') faults.within('names', tell);
-        else tell();
+        const report = (): void => faults.invalid(field, next, 'field is immutable');
+        if (part === 'names') faults.within('names', report);
+        else report();
       }
   });
   if (faults.faults.length > before) return;
@@ -177,9 +177,9 @@ function checkVersions(
     isShared(({ additionalPrinterColumns }) => additionalPrinterColumns),
     ({ additionalPrinterColumns = [] }) => checkColumns(additionalPrinterColumns, faults),
   );
-  const isSelectedAlike = isShared(({ selectableFields }) => selectableFields);
-  each(isSelectedAlike, ({ schema, selectableFields = [] }) => {
-    if (selectableFields.length > 0 && hasOneSchema && !isSelectedAlike)
+  const hasSharedSelectableFields = isShared(({ selectableFields }) => selectableFields);
+  each(hasSharedSelectableFields, ({ schema, selectableFields = [] }) => {
+    if (selectableFields.length > 0 && hasOneSchema && !hasSharedSelectableFields)
       faults.invalid(
         'selectableFields',
         selectableFields,

@@ -41,13 +41,21 @@ const apiServiceSpec: Message<APIServiceSpec> = message({
   name: 'apiregistration.v1.APIServiceSpec',
   description: 'An API group version and the server that serves it.',
   fields: {
-    service: nested(1, 'The Service of the aggregated API server. Absent if the API is served locally.', apiServiceReference),
+    service: nested(
+      1,
+      'The Service of the aggregated API server. Absent if the API is served locally.',
+      apiServiceReference,
+    ),
     group: text(2, 'The name of the API group.'),
     version: text(3, 'The API version.'),
     insecureSkipTLSVerify: flag(4, "Whether to skip verification of the server's TLS certificate."),
     caBundle: bytes(5, 'CA certificates for verifying the server, as base64-encoded PEM.'),
-    groupPriorityMinimum: required(int32(7, 'Groups with a higher priority come first in discovery.', { min: 1, max: 20_000 })),
-    versionPriority: required(int32(8, 'Versions with a higher priority come first within their group.', { min: 1, max: 1000 })),
+    groupPriorityMinimum: required(
+      int32(7, 'Groups with a higher priority come first in discovery.', { min: 1, max: 20_000 }),
+    ),
+    versionPriority: required(
+      int32(8, 'Versions with a higher priority come first within their group.', { min: 1, max: 1000 }),
+    ),
   },
 });
 

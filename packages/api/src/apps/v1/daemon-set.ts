@@ -75,7 +75,9 @@ const daemonSetSpec: Message<DaemonSetSpec> = message({
   name: 'apps.v1.DaemonSetSpec',
   description: 'The desired state of a DaemonSet.',
   fields: {
-    selector: required(nested(1, 'A label selector for the managed pods.', labelSelector, { immutable: true, staysAbsent: true })),
+    selector: required(
+      nested(1, 'A label selector for the managed pods.', labelSelector, { immutable: true, staysAbsent: true }),
+    ),
     template: required(nested(2, 'The template for new pods.', podTemplateSpec)),
     updateStrategy: nested(3, 'The strategy for replacing old pods.', daemonSetUpdateStrategy, { default: {} }),
     minReadySeconds: int32(4, 'Seconds that a pod must be ready before it counts as available.', { min: 0 }),
@@ -192,15 +194,27 @@ export const daemonSet: Kind<DaemonSet> = kind({
   checkUpdate: ({ metadata }, old, faults) => checkRolloutAnnotations(metadata, faults, old.metadata),
   columns: [
     nameColumn,
-    numberColumn('Desired', 'The number of nodes that should run the pod.', ({ status }) => status?.desiredNumberScheduled ?? 0),
-    numberColumn('Current', 'The number of nodes that run the pod.', ({ status }) => status?.currentNumberScheduled ?? 0),
+    numberColumn(
+      'Desired',
+      'The number of nodes that should run the pod.',
+      ({ status }) => status?.desiredNumberScheduled ?? 0,
+    ),
+    numberColumn(
+      'Current',
+      'The number of nodes that run the pod.',
+      ({ status }) => status?.currentNumberScheduled ?? 0,
+    ),
     numberColumn('Ready', 'The number of nodes with a ready pod.', ({ status }) => status?.numberReady ?? 0),
     numberColumn(
       'Up-to-date',
       'The number of nodes with an up-to-date pod.',
       ({ status }) => status?.updatedNumberScheduled ?? 0,
     ),
-    numberColumn('Available', 'The number of nodes with an available pod.', ({ status }) => status?.numberAvailable ?? 0),
+    numberColumn(
+      'Available',
+      'The number of nodes with an available pod.',
+      ({ status }) => status?.numberAvailable ?? 0,
+    ),
     textColumn('Node Selector', 'The node selector of the pod template.', ({ spec }) =>
       orNone(
         Object.entries(spec.template.spec?.nodeSelector ?? {})

@@ -61,9 +61,14 @@ export const deploymentSpec: Message<DeploymentSpec> = message({
   description: 'The desired state of a Deployment.',
   fields: {
     replicas: int32(1, 'The desired number of pods.', { keepZero: true, default: 1, min: 0 }),
-    selector: required(nested(2, 'A label selector for the managed pods.', labelSelector, { immutable: true, staysAbsent: true })),
+    selector: required(
+      nested(2, 'A label selector for the managed pods.', labelSelector, { immutable: true, staysAbsent: true }),
+    ),
     template: required(nested(3, 'The template for new pods.', podTemplateSpec)),
-    strategy: nested(4, 'The strategy for replacing old pods.', deploymentStrategy, { patchStrategy: 'retainKeys', default: {} }),
+    strategy: nested(4, 'The strategy for replacing old pods.', deploymentStrategy, {
+      patchStrategy: 'retainKeys',
+      default: {},
+    }),
     minReadySeconds: int32(5, 'Seconds that a pod must be ready before it counts as available.', { min: 0 }),
     revisionHistoryLimit: int32(6, 'The number of old ReplicaSets to keep for rollbacks.', {
       keepZero: true,

@@ -111,7 +111,11 @@ export const deployment: Kind<Deployment> = kind({
   columns: [
     nameColumn,
     textColumn('Ready', 'Ready replicas out of the desired replicas.', readyText),
-    numberColumn('Up-to-date', 'The number of pods with the current template.', ({ status }) => status?.updatedReplicas ?? 0),
+    numberColumn(
+      'Up-to-date',
+      'The number of pods with the current template.',
+      ({ status }) => status?.updatedReplicas ?? 0,
+    ),
     numberColumn('Available', 'The number of available pods.', ({ status }) => status?.availableReplicas ?? 0),
     ageColumn,
     ...templateColumns,

@@ -47,7 +47,9 @@ const replicaSetSpec: Message<ReplicaSetSpec> = message({
   fields: {
     replicas: int32(1, 'The desired number of pods.', { keepZero: true, default: 1, min: 0 }),
     minReadySeconds: int32(4, 'Seconds that a pod must be ready before it counts as available.', { min: 0 }),
-    selector: required(nested(2, 'A label selector for the managed pods.', labelSelector, { immutable: true, staysAbsent: true })),
+    selector: required(
+      nested(2, 'A label selector for the managed pods.', labelSelector, { immutable: true, staysAbsent: true }),
+    ),
     template: nested(3, 'The template for new pods.', podTemplateSpec, { default: {} }),
   },
   check: checkReplicaSetSpec,

@@ -18,8 +18,14 @@ const rollingUpdateStatefulSetStrategy: Message<RollingUpdateStatefulSetStrategy
   name: 'apps.v1.RollingUpdateStatefulSetStrategy',
   description: 'Selects which pods a rolling update replaces, and how many at once.',
   fields: {
-    partition: int32(1, 'Pods with an ordinal below this number are not updated.', { keepZero: true, default: 0, min: 0 }),
-    maxUnavailable: intOrString(2, 'The maximum number or percentage of unavailable pods during an update.', { keepZero: true }),
+    partition: int32(1, 'Pods with an ordinal below this number are not updated.', {
+      keepZero: true,
+      default: 0,
+      min: 0,
+    }),
+    maxUnavailable: intOrString(2, 'The maximum number or percentage of unavailable pods during an update.', {
+      keepZero: true,
+    }),
   },
 });
 
@@ -52,8 +58,14 @@ const statefulSetPersistentVolumeClaimRetentionPolicy: Message<StatefulSetPersis
     name: 'apps.v1.StatefulSetPersistentVolumeClaimRetentionPolicy',
     description: 'Whether the PersistentVolumeClaims of removed pods are kept or deleted.',
     fields: {
-      whenDeleted: text(1, 'The policy when the StatefulSet is deleted.', { default: 'Retain', values: ['Delete', 'Retain'] }),
-      whenScaled: text(2, 'The policy when the StatefulSet is scaled down.', { default: 'Retain', values: ['Delete', 'Retain'] }),
+      whenDeleted: text(1, 'The policy when the StatefulSet is deleted.', {
+        default: 'Retain',
+        values: ['Delete', 'Retain'],
+      }),
+      whenScaled: text(2, 'The policy when the StatefulSet is scaled down.', {
+        default: 'Retain',
+        values: ['Delete', 'Retain'],
+      }),
     },
   });
 

@@ -75,7 +75,9 @@ const statefulSetMessage: Message<StatefulSet> = message({
   fields: {
     ...apiObjectFields,
     spec: filled(nested(2, 'The desired replica count and pod template.', statefulSetSpec)),
-    status: nested(3, 'The observed replica counts.', statefulSetStatus, { default: { replicas: 0, availableReplicas: 0 } }),
+    status: nested(3, 'The observed replica counts.', statefulSetStatus, {
+      default: { replicas: 0, availableReplicas: 0 },
+    }),
   },
 });
 
@@ -119,7 +121,7 @@ export const statefulSet: Kind<StatefulSet> = kind({
   selectableFields: {},
 });
 
-const changeable = [
+const mutableFields = [
   'replicas',
   'ordinals',
   'template',
@@ -131,11 +133,11 @@ const changeable = [
 
 function checkStatefulSetUpdate({ spec }: StatefulSet, { spec: before }: StatefulSet, faults: FaultList): void {
   const fixed = (value: StatefulSetSpec): object =>
-    Object.fromEntries(Object.entries(value).filter(([name]) => !(changeable as readonly string[]).includes(name)));
+    Object.fromEntries(Object.entries(value).filter(([name]) => !(mutableFields as readonly string[]).includes(name)));
   if (!deepEqual(fixed(spec), fixed(before)))
     faults.forbidden(
       'spec',
-      `updates to statefulset spec for fields other than ${changeable
+      `updates to statefulset spec for fields other than ${mutableFields
         .slice(0, -1)
         .map((name) => `'${name}'`)
         .join(', ')} and 'minReadySeconds' are forbidden`,

@@ -32,9 +32,9 @@ export function checkDeploymentStrategy({ type, rollingUpdate }: DeploymentStrat
     return;
   }
   const { maxUnavailable = 0, maxSurge = 0 } = rollingUpdate;
-  checkShare('rollingUpdate.maxUnavailable', maxUnavailable, faults);
+  checkCountOrPercentUpTo100('rollingUpdate.maxUnavailable', maxUnavailable, faults);
   checkCountOrPercent('rollingUpdate.maxSurge', maxSurge, faults);
-  if (isNone(maxUnavailable) && isNone(maxSurge)) {
+  if (isZero(maxUnavailable) && isZero(maxSurge)) {
     faults.invalid('rollingUpdate.maxUnavailable', maxUnavailable, 'may not be 0 when `maxSurge` is 0');
   }
 }
@@ -47,11 +47,11 @@ export function checkDaemonSetSpec({ selector, template }: DaemonSetSpec, faults
 export function checkDaemonSetStrategy({ type, rollingUpdate }: DaemonSetUpdateStrategy, faults: FaultList): void {
   if (rollingUpdate === undefined || type !== 'RollingUpdate') return;
   const { maxSurge = 0, maxUnavailable = 0 } = rollingUpdate;
-  checkShare('rollingUpdate.maxUnavailable', maxUnavailable, faults);
-  checkShare('rollingUpdate.maxSurge', maxSurge, faults);
-  if (isNone(maxUnavailable) && isNone(maxSurge))
+  checkCountOrPercentUpTo100('rollingUpdate.maxUnavailable', maxUnavailable, faults);
+  checkCountOrPercentUpTo100('rollingUpdate.maxSurge', maxSurge, faults);
+  if (isZero(maxUnavailable) && isZero(maxSurge))
     faults.required('rollingUpdate.maxUnavailable', 'cannot be 0 when maxSurge is 0');
-  if (!isNone(maxUnavailable) && !isNone(maxSurge))
+  if (!isZero(maxUnavailable) && !isZero(maxSurge))
     faults.invalid('rollingUpdate.maxSurge', maxSurge, 'may not be set when maxUnavailable is non-zero');
 }
 
@@ -81,8 +81,8 @@ export function checkStatefulSetStrategy({ type, rollingUpdate }: StatefulSetUpd
   if (rollingUpdate === undefined) return;
   if (type === 'OnDelete')
     faults.invalid('rollingUpdate', rollingUpdate, "only allowed for updateStrategy 'RollingUpdate'");
-  checkShare('rollingUpdate.maxUnavailable', rollingUpdate.maxUnavailable, faults);
-  if (rollingUpdate.maxUnavailable !== undefined && isNone(rollingUpdate.maxUnavailable))
+  checkCountOrPercentUpTo100('rollingUpdate.maxUnavailable', rollingUpdate.maxUnavailable, faults);
+  if (rollingUpdate.maxUnavailable !== undefined && isZero(rollingUpdate.maxUnavailable))
     faults.invalid('rollingUpdate.maxUnavailable', rollingUpdate.maxUnavailable, 'cannot be 0');
 }
 
@@ -124,7 +124,7 @@ export function checkTemplate(template: PodTemplateSpec | undefined, faults: Fau
 }
 
 /** A number of pods, or a percentage up to 100. */
-export function checkShare(field: string, value: number | string | undefined, faults: FaultList): void {
+export function checkCountOrPercentUpTo100(field: string, value: number | string | undefined, faults: FaultList): void {
   checkCountOrPercent(field, value, faults);
   if (typeof value === 'string' && (percentOf(value) ?? 0) > 100)
     faults.invalid(field, value, 'must not be greater than 100%');
@@ -141,6 +141,6 @@ function checkCountOrPercent(field: string, value: number | string | undefined, 
   }
 }
 
-function isNone(value: number | string): boolean {
+function isZero(value: number | string): boolean {
   return (typeof value === 'number' ? value : (percentOf(value) ?? (Number(value) || 0))) === 0;
 }

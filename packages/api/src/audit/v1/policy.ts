@@ -90,33 +90,33 @@ export interface AuditedRequest {
 
 /** Returns the rule for a request, or undefined if the request is not logged. */
 export function auditRuleFor({ rules }: AuditPolicy, request: AuditedRequest): AuditRule | undefined {
-  const rule = rules.find((each) => fits(each, request));
+  const rule = rules.find((each) => matchesRule(each, request));
   return rule === undefined || rule.level === 'None' ? undefined : rule;
 }
 
-function fits(rule: AuditRule, { access: { path, resource, verb }, groups, user }: AuditedRequest): boolean {
+function matchesRule(rule: AuditRule, { access: { path, resource, verb }, groups, user }: AuditedRequest): boolean {
   const { namespaces = [], nonResourceURLs = [], resources = [], userGroups = [], users = [], verbs = [] } = rule;
   if (users.length > 0 && !users.includes(user)) return false;
   if (userGroups.length > 0 && !userGroups.some((group) => groups.includes(group))) return false;
   if (verbs.length > 0 && !verbs.includes(verb)) return false;
   if (resource === undefined) {
     if (resources.length > 0 || namespaces.length > 0) return false;
-    return nonResourceURLs.length === 0 || nonResourceURLs.some((pattern) => fitsPath(pattern, path));
+    return nonResourceURLs.length === 0 || nonResourceURLs.some((pattern) => matchesPath(pattern, path));
   }
   if (nonResourceURLs.length > 0) return false;
   if (namespaces.length > 0 && !namespaces.includes(resource.namespace ?? '')) return false;
-  return resources.length === 0 || resources.some((each) => fitsResource(each, resource));
+  return resources.length === 0 || resources.some((each) => matchesResource(each, resource));
 }
 
-function fitsPath(pattern: string, path: string): boolean {
+function matchesPath(pattern: string, path: string): boolean {
   return pattern.endsWith('*') ? path.startsWith(pattern.slice(0, -1)) : pattern === path;
 }
 
-function fitsResource(
+function matchesResource(
   { group = '', resourceNames = [], resources = [] }: AuditedResources,
-  { group: asked, name = '', plural, subresource }: NonNullable<Access['resource']>,
+  { group: requestedGroup, name = '', plural, subresource }: NonNullable<Access['resource']>,
 ): boolean {
-  if (group !== asked || (resourceNames.length > 0 && !resourceNames.includes(name))) return false;
+  if (group !== requestedGroup || (resourceNames.length > 0 && !resourceNames.includes(name))) return false;
   const full = subresource === undefined ? plural : `${plural}/${subresource}`;
   const parts = subresource === undefined ? [] : [`${plural}/*`, `*/${subresource}`];
   return resources.length === 0 || ['*', full, ...parts].some((wanted) => resources.includes(wanted));

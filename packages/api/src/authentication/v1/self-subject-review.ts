@@ -21,7 +21,10 @@ export interface SelfSubjectReview extends ApiObject {
 const selfSubjectReviewMessage: Message<SelfSubjectReview> = message({
   name: 'authentication.v1.SelfSubjectReview',
   description: 'Returns the identity of the requesting user. Used by kubectl auth whoami.',
-  fields: { ...apiObjectFields, status: nested(2, 'The result of the review, set by the server.', selfSubjectReviewStatus) },
+  fields: {
+    ...apiObjectFields,
+    status: nested(2, 'The result of the review, set by the server.', selfSubjectReviewStatus),
+  },
 });
 
 /** Like all reviews, it is evaluated immediately and never stored. */

@@ -44,13 +44,13 @@ export interface AskedAttributes {
 }
 
 /** The first two fields of every access review spec. */
-export const askedFields: FieldsOf<AskedAttributes> = {
+export const accessFields: FieldsOf<AskedAttributes> = {
   resourceAttributes: nested(1, 'The action to check, for a resource request.', resourceAttributes),
   nonResourceAttributes: nested(2, 'The action to check, for a non-resource request.', nonResourceAttributes),
 };
 
-export function checkAsked(asked: AskedAttributes, faults: FaultList): void {
-  const { nonResourceAttributes: path, resourceAttributes: resource } = asked;
+export function checkAccessAttributes(attributes: AskedAttributes, faults: FaultList): void {
+  const { nonResourceAttributes: path, resourceAttributes: resource } = attributes;
   if (resource !== undefined && path !== undefined)
     faults.invalid('nonResourceAttributes', path, 'cannot be specified in combination with resourceAttributes');
   if (resource === undefined && path === undefined)

@@ -7,9 +7,9 @@ import { atomicList } from '../../schema/field-facts.ts';
 import { type Message, message } from '../../schema/message.ts';
 import {
   type AskedAttributes,
+  accessFields,
   accessReviewStatus,
-  askedFields,
-  checkAsked,
+  checkAccessAttributes,
   type SubjectAccessReviewStatus,
 } from './access-attributes.ts';
 
@@ -24,14 +24,14 @@ const subjectAccessReviewSpec: Message<SubjectAccessReviewSpec> = message({
   name: 'authorization.v1.SubjectAccessReviewSpec',
   description: 'The user and the action to check.',
   fields: {
-    ...askedFields,
+    ...accessFields,
     user: text(3, 'The name of the user.'),
     groups: texts(4, 'The groups of the user.', atomicList),
     extra: textListMap(5, 'Additional attributes of the user.'),
     uid: text(6, 'The UID of the user.'),
   },
   check(spec, faults) {
-    checkAsked(spec, faults);
+    checkAccessAttributes(spec, faults);
     if ((spec.user ?? '') === '' && (spec.groups ?? []).length === 0)
       faults.invalid('user', spec.user ?? '', 'at least one of user or group must be specified');
   },
@@ -40,8 +40,8 @@ const subjectAccessReviewSpec: Message<SubjectAccessReviewSpec> = message({
 const selfSubjectAccessReviewSpec: Message<AskedAttributes> = message({
   name: 'authorization.v1.SelfSubjectAccessReviewSpec',
   description: 'The action to check for the requesting user.',
-  fields: askedFields,
-  check: (spec: AskedAttributes, faults: FaultList) => checkAsked(spec, faults),
+  fields: accessFields,
+  check: (spec: AskedAttributes, faults: FaultList) => checkAccessAttributes(spec, faults),
 });
 
 export interface SubjectAccessReview extends ApiObject {
@@ -94,7 +94,10 @@ export const localSubjectAccessReview: Kind<SubjectAccessReview> = kind({
   plural: 'localsubjectaccessreviews',
   singular: 'localsubjectaccessreview',
   namespaced: true,
-  message: reviewMessage('LocalSubjectAccessReview', 'Checks whether a user or group can perform an action in a namespace.'),
+  message: reviewMessage(
+    'LocalSubjectAccessReview',
+    'Checks whether a user or group can perform an action in a namespace.',
+  ),
 });
 
 export const selfSubjectAccessReview: Kind<SelfSubjectAccessReview> = kind({

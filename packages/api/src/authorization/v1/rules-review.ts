@@ -45,14 +45,14 @@ export interface SubjectRulesReviewStatus {
 }
 
 /** Protobuf cannot distinguish an empty list from an absent one. */
-const someOrNone = { ...atomicList, mayBeEmpty: true, default: [] };
+const possiblyEmptyList = { ...atomicList, mayBeEmpty: true, default: [] };
 
 const subjectRulesReviewStatus: Message<SubjectRulesReviewStatus> = message({
   name: 'authorization.v1.SubjectRulesReviewStatus',
   description: 'The permissions of a user in a namespace.',
   fields: {
-    resourceRules: required(list(1, 'The permissions on resources.', resourceRule, someOrNone)),
-    nonResourceRules: required(list(2, 'The permissions on non-resource paths.', nonResourceRule, someOrNone)),
+    resourceRules: required(list(1, 'The permissions on resources.', resourceRule, possiblyEmptyList)),
+    nonResourceRules: required(list(2, 'The permissions on non-resource paths.', nonResourceRule, possiblyEmptyList)),
     incomplete: required(flag(3, 'Whether the user may have permissions that are not listed.')),
     evaluationError: text(4, 'An error that occurred during the authorization check.'),
   },

@@ -15,15 +15,15 @@ const annotation = {
   behavior: 'autoscaling.alpha.kubernetes.io/behavior',
 } as const;
 
-export function shownAutoscaler({ metadata, spec, status, ...rest }: StoredAutoscaler): HorizontalPodAutoscaler {
+export function toV1Autoscaler({ metadata, spec, status, ...rest }: StoredAutoscaler): HorizontalPodAutoscaler {
   const { metrics = [], behavior, ...bounds } = spec;
   const { currentMetrics = [], conditions = [], currentReplicas = 0, ...seen } = status ?? { desiredReplicas: 0 };
-  const share = metrics.find(isCpuShare);
-  const present = currentMetrics.find(isCpuShare);
+  const cpuTarget = metrics.find(isCpuUtilization);
+  const cpuCurrent = currentMetrics.find(isCpuUtilization);
   const texts = given({
     ...metadata.annotations,
-    [annotation.metrics]: listText(metrics.filter((metric) => metric !== share)),
-    [annotation.currentMetrics]: listText(currentMetrics.filter((metric) => metric !== present)),
+    [annotation.metrics]: listText(metrics.filter((metric) => metric !== cpuTarget)),
+    [annotation.currentMetrics]: listText(currentMetrics.filter((metric) => metric !== cpuCurrent)),
     [annotation.conditions]: listText(conditions),
     [annotation.behavior]: behavior === undefined ? undefined : JSON.stringify(behavior),
   });
@@ -32,16 +32,16 @@ export function shownAutoscaler({ metadata, spec, status, ...rest }: StoredAutos
     ...rest,
     apiVersion: 'autoscaling/v1',
     metadata: Object.keys(texts).length === 0 ? names : { ...names, annotations: texts },
-    spec: given({ ...bounds, targetCPUUtilizationPercentage: share?.resource?.target.averageUtilization }),
+    spec: given({ ...bounds, targetCPUUtilizationPercentage: cpuTarget?.resource?.target.averageUtilization }),
     status: given({
       ...seen,
       currentReplicas,
-      currentCPUUtilizationPercentage: present?.resource?.current.averageUtilization,
+      currentCPUUtilizationPercentage: cpuCurrent?.resource?.current.averageUtilization,
     }),
   };
 }
 
-export function storedAutoscaler({ metadata, spec, status, ...rest }: HorizontalPodAutoscaler): StoredAutoscaler {
+export function fromV1Autoscaler({ metadata, spec, status, ...rest }: HorizontalPodAutoscaler): StoredAutoscaler {
   const { targetCPUUtilizationPercentage, ...bounds } = spec;
   const { currentCPUUtilizationPercentage, ...seen } = status ?? { currentReplicas: 0, desiredReplicas: 0 };
   const texts = { ...metadata.annotations };
@@ -50,15 +50,15 @@ export function storedAutoscaler({ metadata, spec, status, ...rest }: Horizontal
     if (value !== undefined) delete texts[name];
     return value;
   };
-  const share = cpuShare(targetCPUUtilizationPercentage, (averageUtilization) => ({
+  const cpuTarget = cpuUtilizationMetric(targetCPUUtilizationPercentage, (averageUtilization) => ({
     target: { type: 'Utilization', averageUtilization },
   }));
-  const present = cpuShare(currentCPUUtilizationPercentage, (averageUtilization) => ({
+  const cpuCurrent = cpuUtilizationMetric(currentCPUUtilizationPercentage, (averageUtilization) => ({
     current: { averageUtilization },
   }));
   // The casts are safe: validation of the storage version checks these values like any other client input.
-  const metrics = [...share, ...(listOf(taken(annotation.metrics)) as readonly MetricSpec[])];
-  const currentMetrics = [...present, ...(listOf(taken(annotation.currentMetrics)) as readonly MetricStatus[])];
+  const metrics = [...cpuTarget, ...(listOf(taken(annotation.metrics)) as readonly MetricSpec[])];
+  const currentMetrics = [...cpuCurrent, ...(listOf(taken(annotation.currentMetrics)) as readonly MetricStatus[])];
   const conditions = listOf(taken(annotation.conditions)) as NonNullable<StoredAutoscaler['status']>['conditions'];
   const behavior = taken(annotation.behavior) as StoredAutoscaler['spec']['behavior'];
   const { annotations: _, ...names } = metadata;
@@ -71,14 +71,14 @@ export function storedAutoscaler({ metadata, spec, status, ...rest }: Horizontal
   };
 }
 
-function isCpuShare(metric: MetricSpec | MetricStatus): boolean {
+function isCpuUtilization(metric: MetricSpec | MetricStatus): boolean {
   const { resource } = metric;
   if (resource?.name !== 'cpu') return false;
   const value = 'target' in resource ? resource.target : resource.current;
   return value.averageUtilization !== undefined;
 }
 
-function cpuShare<Facts extends object>(percent: number | undefined, facts: (percent: number) => Facts) {
+function cpuUtilizationMetric<Facts extends object>(percent: number | undefined, facts: (percent: number) => Facts) {
   return percent === undefined ? [] : [{ type: 'Resource', resource: { name: 'cpu', ...facts(percent) } }];
 }
 

@@ -9,7 +9,7 @@ import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { horizontalPodAutoscaler as preferred } from '../v2/horizontal-pod-autoscaler.ts';
 import { type CrossVersionObjectReference, crossVersionObjectReference } from '../v2/metric.ts';
-import { shownAutoscaler, storedAutoscaler } from './autoscaler-conversion.ts';
+import { fromV1Autoscaler, toV1Autoscaler } from './autoscaler-conversion.ts';
 
 export interface HorizontalPodAutoscalerSpec {
   readonly scaleTargetRef: CrossVersionObjectReference;
@@ -60,8 +60,7 @@ export interface HorizontalPodAutoscaler extends ApiObject {
 
 const horizontalPodAutoscalerMessage: Message<HorizontalPodAutoscaler> = message({
   name: 'autoscaling.v1.HorizontalPodAutoscaler',
-  description:
-    'Scales a workload based on the CPU usage of its pods. Use autoscaling/v2 for other metrics.',
+  description: 'Scales a workload based on the CPU usage of its pods. Use autoscaling/v2 for other metrics.',
   fields: {
     ...apiObjectFields,
     spec: required(nested(2, 'The workload to scale and the metrics to scale on.', horizontalPodAutoscalerSpec)),
@@ -83,10 +82,14 @@ export const horizontalPodAutoscaler: Kind<HorizontalPodAutoscaler> = kind({
   verbs: allVerbs,
   subresources: [statusSubresource],
   nameFault: checkDnsSubdomain,
-  conversion: conversionBetween(preferred, shownAutoscaler, storedAutoscaler),
+  conversion: conversionBetween(preferred, toV1Autoscaler, fromV1Autoscaler),
   columns: [
     nameColumn,
-    textColumn('Reference', 'The workload to scale.', ({ spec }) => `${spec.scaleTargetRef.kind}/${spec.scaleTargetRef.name}`),
+    textColumn(
+      'Reference',
+      'The workload to scale.',
+      ({ spec }) => `${spec.scaleTargetRef.kind}/${spec.scaleTargetRef.name}`,
+    ),
     textColumn('Targets', 'The current and target CPU utilization.', targetText),
     numberColumn('MinPods', 'The minimum number of replicas.', ({ spec }) => spec.minReplicas ?? 1),
     numberColumn('MaxPods', 'The maximum number of replicas.', ({ spec }) => spec.maxReplicas),

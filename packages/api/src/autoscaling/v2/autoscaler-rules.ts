@@ -73,7 +73,7 @@ interface MetricText {
   readonly current?: MetricValueStatus;
 }
 
-const metricsShown = 2;
+const displayedMetricsMax = 2;
 
 /** `cpu: 35%/80%`, as `kubectl get` shows it. Only resources are shown with their names. */
 export function metricTexts({ spec, status }: HorizontalPodAutoscaler): string {
@@ -85,8 +85,8 @@ export function metricTexts({ spec, status }: HorizontalPodAutoscaler): string {
     if (metric.type.endsWith('Resource')) return `${source?.name}: ${values}`;
     return metric.type !== 'Pods' && source?.target?.averageValue !== undefined ? `${values} (avg)` : values;
   });
-  const more = texts.length > metricsShown ? ` + ${texts.length - metricsShown} more...` : '';
-  return texts.length === 0 ? '<none>' : texts.slice(0, metricsShown).join(', ') + more;
+  const more = texts.length > displayedMetricsMax ? ` + ${texts.length - displayedMetricsMax} more...` : '';
+  return texts.length === 0 ? '<none>' : texts.slice(0, displayedMetricsMax).join(', ') + more;
 }
 
 function fieldOf(type: string): 'resource' | 'containerResource' | 'pods' | 'object' | 'external' {

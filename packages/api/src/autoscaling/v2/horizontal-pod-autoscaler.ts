@@ -93,7 +93,9 @@ const horizontalPodAutoscalerMessage: Message<HorizontalPodAutoscaler> = message
   fields: {
     ...apiObjectFields,
     spec: required(nested(2, 'The workload to scale and the metrics to scale on.', horizontalPodAutoscalerSpec)),
-    status: nested(3, 'The observed state of the autoscaler.', horizontalPodAutoscalerStatus, { default: { desiredReplicas: 0 } }),
+    status: nested(3, 'The observed state of the autoscaler.', horizontalPodAutoscalerStatus, {
+      default: { desiredReplicas: 0 },
+    }),
   },
 });
 
@@ -115,7 +117,11 @@ export const horizontalPodAutoscaler: Kind<HorizontalPodAutoscaler> = kind({
   },
   columns: [
     nameColumn,
-    textColumn('Reference', 'The workload to scale.', ({ spec }) => `${spec.scaleTargetRef.kind}/${spec.scaleTargetRef.name}`),
+    textColumn(
+      'Reference',
+      'The workload to scale.',
+      ({ spec }) => `${spec.scaleTargetRef.kind}/${spec.scaleTargetRef.name}`,
+    ),
     textColumn('Targets', 'The current and target values of the metrics.', metricTexts),
     textColumn('MinPods', 'The minimum number of replicas.', ({ spec }) => String(spec.minReplicas ?? '<unset>')),
     numberColumn('MaxPods', 'The maximum number of replicas.', ({ spec }) => spec.maxReplicas),

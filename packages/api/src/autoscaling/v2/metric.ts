@@ -38,7 +38,10 @@ const metricTarget: Message<MetricTarget> = message({
     ),
     value: quantity(2, 'The total value of the metric.', { keepZero: true }),
     averageValue: quantity(3, 'The average value per pod.', { keepZero: true }),
-    averageUtilization: int32(4, 'The average usage as a percentage of the resource requests.', { keepZero: true, min: 1 }),
+    averageUtilization: int32(4, 'The average usage as a percentage of the resource requests.', {
+      keepZero: true,
+      min: 1,
+    }),
   },
   check: checkMetricTarget,
 });

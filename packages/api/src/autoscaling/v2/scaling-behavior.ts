@@ -35,11 +35,15 @@ const hpaScalingRules: Message<HPAScalingRules> = message({
       min: 0,
       max: 3_600,
     }),
-    selectPolicy: text(1, 'Whether to use the policy that allows the largest or smallest change, or to disable scaling.', {
-      keepZero: true,
-      default: 'Max',
-      values: ['Disabled', 'Max', 'Min'],
-    }),
+    selectPolicy: text(
+      1,
+      'Whether to use the policy that allows the largest or smallest change, or to disable scaling.',
+      {
+        keepZero: true,
+        default: 'Max',
+        values: ['Disabled', 'Max', 'Min'],
+      },
+    ),
     policies: list(2, 'Limits on the rate of scaling.', hpaScalingPolicy, { ...atomicList, keepZero: true }),
     tolerance: quantity(4, 'The relative deviation from the target that does not trigger scaling.', { keepZero: true }),
   },

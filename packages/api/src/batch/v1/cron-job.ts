@@ -30,7 +30,10 @@ const cronJobSpec: Message<CronJobSpec> = message({
   description: 'The schedule and Job template of a CronJob.',
   fields: {
     schedule: required(text(1, 'The schedule in cron format, e.g. 0 3 * * *.')),
-    startingDeadlineSeconds: int64(2, 'A run that is more than this many seconds late is skipped.', { keepZero: true, min: 0 }),
+    startingDeadlineSeconds: int64(2, 'A run that is more than this many seconds late is skipped.', {
+      keepZero: true,
+      min: 0,
+    }),
     concurrencyPolicy: text(3, 'What to do if the previous Job is still running.', {
       default: 'Allow',
       values: ['Allow', 'Forbid', 'Replace'],
@@ -116,7 +119,9 @@ export const cronJob: Kind<CronJob> = kind({
     nameColumn,
     textColumn('Schedule', 'The schedule in cron format.', ({ spec }) => spec.schedule),
     textColumn('Timezone', 'The time zone of the schedule.', ({ spec }) => spec.timeZone ?? none),
-    textColumn('Suspend', 'Whether the CronJob is suspended.', ({ spec }) => (spec.suspend === true ? 'True' : 'False')),
+    textColumn('Suspend', 'Whether the CronJob is suspended.', ({ spec }) =>
+      spec.suspend === true ? 'True' : 'False',
+    ),
     numberColumn('Active', 'The number of running Jobs.', ({ status }) => status?.active?.length ?? 0),
     textColumn('Last Schedule', 'The time since a Job was last scheduled.', ({ status }, nowMs) =>
       status?.lastScheduleTime === undefined ? none : formatAge(status.lastScheduleTime, nowMs),

@@ -113,7 +113,7 @@ export function checkIndexedJobName({ metadata: { name = '' }, spec }: Job, faul
     faults.invalid('metadata.name', name, `the host name of the last pod, ${hostname}, must be a DNS label`);
 }
 
-const fixedFields = [
+const immutableFields = [
   'selector',
   'completionMode',
   'podFailurePolicy',
@@ -130,7 +130,7 @@ export function checkJobUpdate({ spec }: Job, { spec: before, status }: Job, fau
   const isElastic = spec.completionMode === 'Indexed' && spec.completions === spec.parallelism;
   if (spec.completions !== before.completions && !isElastic)
     faults.invalid('spec.completions', spec.completions, 'field is immutable');
-  for (const field of fixedFields)
+  for (const field of immutableFields)
     if (!deepEqual(spec[field], before[field])) faults.invalid(`spec.${field}`, spec[field], 'field is immutable');
   const isWaiting = before.suspend === true && status?.startTime === undefined;
   const fixed = (template: PodTemplateSpec): object => {

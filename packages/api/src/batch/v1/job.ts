@@ -33,7 +33,9 @@ const jobCondition: Message<JobCondition> = message({
   name: 'batch.v1.JobCondition',
   description: 'A condition of a Job.',
   fields: {
-    type: filled(text(1, 'The type of the condition: Complete, Failed, Suspended, SuccessCriteriaMet or FailureTarget.')),
+    type: filled(
+      text(1, 'The type of the condition: Complete, Failed, Suspended, SuccessCriteriaMet or FailureTarget.'),
+    ),
     status: filled(text(2, 'The status of the condition: True, False or Unknown.')),
     lastProbeTime: time(3, 'The time at which the condition was last checked.'),
     lastTransitionTime: time(4, 'The time at which the status last changed.'),
@@ -85,7 +87,11 @@ const jobStatus: Message<JobStatus> = message({
     succeeded: int32(5, 'The number of pods that succeeded.', { min: 0 }),
     failed: int32(6, 'The number of pods that failed.', { min: 0 }),
     completedIndexes: text(7, 'The indexes that succeeded, e.g. 0-2,5.'),
-    uncountedTerminatedPods: nested(8, 'Terminated pods that the counters do not include yet.', uncountedTerminatedPods),
+    uncountedTerminatedPods: nested(
+      8,
+      'Terminated pods that the counters do not include yet.',
+      uncountedTerminatedPods,
+    ),
     ready: int32(9, 'The number of ready pods.', { keepZero: true, min: 0 }),
     failedIndexes: text(10, 'The indexes that failed.', { keepZero: true }),
     terminating: int32(11, 'The number of terminating pods.', { keepZero: true, min: 0 }),

@@ -28,7 +28,9 @@ export const successPolicy: Message<SuccessPolicy> = message({
   name: 'batch.v1.SuccessPolicy',
   description: 'Rules that let a Job succeed before all indexes have succeeded.',
   fields: {
-    rules: required(list(1, 'The Job succeeds as soon as any rule is met.', successPolicyRule, { ...atomicList, itemsMax: 20 })),
+    rules: required(
+      list(1, 'The Job succeeds as soon as any rule is met.', successPolicyRule, { ...atomicList, itemsMax: 20 }),
+    ),
   },
 });
 

@@ -69,7 +69,12 @@ const certificateSigningRequestStatus: Message<CertificateSigningRequestStatus> 
   name: 'certificates.v1.CertificateSigningRequestStatus',
   description: 'The approval state of a request and the issued certificate.',
   fields: {
-    conditions: list(1, 'Whether the request was approved, was denied or failed.', certificateSigningRequestCondition, mergedBy('type')),
+    conditions: list(
+      1,
+      'Whether the request was approved, was denied or failed.',
+      certificateSigningRequestCondition,
+      mergedBy('type'),
+    ),
     certificate: bytes(2, 'The issued certificate, PEM-encoded.'),
   },
 });

@@ -43,7 +43,9 @@ const podCertificateRequestSpec: Message<PodCertificateRequestSpec> = message({
     nodeUID: required(text(7, "The UID of the pod's node.", uid)),
     maxExpirationSeconds: int32(8, 'The maximum validity period, in seconds.', { keepZero: true, default: daySeconds }),
     unverifiedUserAnnotations: textMap(11, 'Unverified data that the author of the pod passes to the signer.'),
-    stubPKCS10Request: required(bytes(12, 'A DER-encoded PKCS #10 request, signed with the key. Its names are ignored.')),
+    stubPKCS10Request: required(
+      bytes(12, 'A DER-encoded PKCS #10 request, signed with the key. Its names are ignored.'),
+    ),
   },
   check(spec, faults) {
     const { maxExpirationSeconds: seconds = 0, stubPKCS10Request: request } = spec;
@@ -92,11 +94,11 @@ const podCertificateRequestMessage: Message<PodCertificateRequest> = message({
   },
 });
 
-const answers = ['Issued', 'Denied', 'Failed'];
+const finalConditions = ['Issued', 'Denied', 'Failed'];
 
 /** Returns the type of the request's final condition, or undefined while it is pending. */
 export function podCertificateAnswer({ status }: Pick<PodCertificateRequest, 'status'>): string | undefined {
-  return status?.conditions?.find((each) => answers.includes(each.type) && each.status === 'True')?.type;
+  return status?.conditions?.find((each) => finalConditions.includes(each.type) && each.status === 'True')?.type;
 }
 
 /** A request gets one final condition. The server separately checks the status against the certificate's contents. */
@@ -104,7 +106,7 @@ function checkStatus(next: PodCertificateRequest, old: PodCertificateRequest, fa
   const { conditions = [], ...rest } = next.status;
   for (const [index, { status, type }] of conditions.entries()) {
     const place = `status.conditions[${index}]`;
-    if (!answers.includes(type)) faults.unsupported(`${place}.type`, type, answers);
+    if (!finalConditions.includes(type)) faults.unsupported(`${place}.type`, type, finalConditions);
     else if (status !== 'True') faults.unsupported(`${place}.status`, status, ['True']);
     else if (index > 0)
       faults.invalid(
@@ -114,13 +116,13 @@ function checkStatus(next: PodCertificateRequest, old: PodCertificateRequest, fa
       );
   }
   const hasChanged = !deepEqual(next.status, old.status ?? {});
-  const answer = podCertificateAnswer(next);
+  const outcome = podCertificateAnswer(next);
   if (podCertificateAnswer(old) !== undefined) {
     if (hasChanged) faults.unfit('status', 'immutable after PodCertificateRequest is issued, denied, or failed');
-  } else if (answer === undefined) {
+  } else if (outcome === undefined) {
     if (hasChanged)
       faults.unfit('status', 'status is immutable unless transitioning to "Issued", "Denied", or "Failed"');
-  } else if (answer !== 'Issued' && Object.keys(rest).length > 0) {
+  } else if (outcome !== 'Issued' && Object.keys(rest).length > 0) {
     faults.unfit(
       'status',
       'non-condition status fields must be empty when denying or failing the PodCertificateRequest',

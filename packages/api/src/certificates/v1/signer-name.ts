@@ -38,7 +38,7 @@ export function certificateSecondsMax(signer: string): number {
 }
 
 /** Validates the validity period that a pod requests. */
-export function checkCertificateLife(signer: string, seconds: number, faults: FaultList): void {
+export function checkCertificateLifetime(signer: string, seconds: number, faults: FaultList): void {
   const max = certificateSecondsMax(signer);
   if (seconds < hourSeconds)
     faults.invalid('maxExpirationSeconds', seconds, `if provided, maxExpirationSeconds must be >= ${hourSeconds}`);

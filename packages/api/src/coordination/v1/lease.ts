@@ -63,6 +63,10 @@ export const lease: Kind<Lease> = kind({
   subresources: [],
   createdByUpdate: true,
   nameFault: checkDnsSubdomain,
-  columns: [nameColumn, textColumn('Holder', 'The identity of the current holder.', ({ spec }) => spec.holderIdentity ?? ''), ageColumn],
+  columns: [
+    nameColumn,
+    textColumn('Holder', 'The identity of the current holder.', ({ spec }) => spec.holderIdentity ?? ''),
+    ageColumn,
+  ],
   selectableFields: {},
 });

@@ -7,10 +7,10 @@ import type { PersistentVolumeClaim } from './persistent-volume-claim.ts';
  * resizers report this only through the condition.
  */
 export function pendingNodeSize({ status }: PersistentVolumeClaim, { spec }: PersistentVolume): string | undefined {
-  const isNodesTurn =
+  const isPendingOnNode =
     status?.allocatedResourceStatuses?.['storage']?.startsWith('NodeResize') ??
     status?.conditions?.some(({ type }) => type === 'FileSystemResizePending');
-  if (isNodesTurn !== true) return undefined;
+  if (isPendingOnNode !== true) return undefined;
   const size = spec?.capacity?.['storage'] ?? '0';
   const had = status?.capacity?.['storage'] ?? '0';
   return compareQuantities(parseQuantity(size), parseQuantity(had)) > 0 ? size : undefined;

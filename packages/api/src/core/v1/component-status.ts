@@ -31,7 +31,10 @@ interface ComponentStatus extends ApiObject {
 const componentStatusMessage: Message<ComponentStatus> = message({
   name: 'core.v1.ComponentStatus',
   description: 'The health of the store, the scheduler or the controllers. Deprecated: use /readyz.',
-  fields: { ...apiObjectFields, conditions: list(2, 'The health of the component.', componentCondition, mergedBy('type')) },
+  fields: {
+    ...apiObjectFields,
+    conditions: list(2, 'The health of the component.', componentCondition, mergedBy('type')),
+  },
 });
 
 /** Not stored: computed for each request. */

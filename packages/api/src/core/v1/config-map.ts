@@ -5,7 +5,7 @@ import { bytesMap, flag, textMap } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { checkConfigMap } from './config-map-validation.ts';
-import { checkImmutableData, keepSpelling } from './data-validation.ts';
+import { checkImmutableData, keepStoredEncoding } from './data-validation.ts';
 
 export interface ConfigMap extends ApiObject {
   readonly data?: Readonly<Record<string, string>>;
@@ -38,7 +38,7 @@ export const configMap: Kind<ConfigMap> = kind({
   verbs: allVerbs,
   subresources: [],
   nameFault: checkDnsSubdomain,
-  prepareForUpdate: (object, old) => keepSpelling(object.binaryData, old.binaryData),
+  prepareForUpdate: (object, old) => keepStoredEncoding(object.binaryData, old.binaryData),
   checkUpdate: (next, old, faults) => checkImmutableData(next, old, ['data', 'binaryData'], faults),
   columns: [
     nameColumn,

@@ -58,7 +58,11 @@ export const lifecycle: Message<Lifecycle> = message({
       'Runs after the container starts, in parallel with its entrypoint. If it fails, the container is killed.',
       lifecycleHandler,
     ),
-    preStop: nested(2, 'Runs before the stop signal is sent. Its duration counts toward the grace period.', lifecycleHandler),
+    preStop: nested(
+      2,
+      'Runs before the stop signal is sent. Its duration counts toward the grace period.',
+      lifecycleHandler,
+    ),
     stopSignal: text(3, 'The signal that stops the container.', {
       keepZero: true,
       format: signalName,

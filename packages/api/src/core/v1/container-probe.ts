@@ -123,9 +123,13 @@ export const probe: Message<Probe> = message({
       { default: 1, min: 0 },
     ),
     failureThreshold: int32(6, 'Consecutive failures after which the probe fails.', { default: 3, min: 0 }),
-    terminationGracePeriodSeconds: int64(7, "The grace period when this probe stops the container. Defaults to the pod's.", {
-      keepZero: true,
-    }),
+    terminationGracePeriodSeconds: int64(
+      7,
+      "The grace period when this probe stops the container. Defaults to the pod's.",
+      {
+        keepZero: true,
+      },
+    ),
   },
   check: checkProbe,
 });

@@ -28,8 +28,7 @@ export interface ContainerPort {
 
 const containerPort: Message<ContainerPort> = message({
   name: 'core.v1.ContainerPort',
-  description:
-    'A port on which a container listens. It is only informational unless it has a name or a hostPort.',
+  description: 'A port on which a container listens. It is only informational unless it has a name or a hostPort.',
   fields: {
     name: text(1, 'Name by which services and probes may refer to the port.', { format: portName }),
     hostPort: int32(2, 'The port on the node that is forwarded to this port.', { min: 1, max: 65535 }),
@@ -94,14 +93,23 @@ export const container: Message<Container> = message({
     terminationMessagePath: text(13, 'The file from which the termination message is read.', {
       default: '/dev/termination-log',
     }),
-    imagePullPolicy: text(14, 'When to pull the image. Defaults to Always for the tag latest, otherwise IfNotPresent.', {
-      values: ['Always', 'IfNotPresent', 'Never'],
-    }),
+    imagePullPolicy: text(
+      14,
+      'When to pull the image. Defaults to Always for the tag latest, otherwise IfNotPresent.',
+      {
+        values: ['Always', 'IfNotPresent', 'Never'],
+      },
+    ),
     securityContext: nested(15, 'The security settings of the container.', securityContext),
     stdin: flag(16, 'Whether standard input stays open.'),
     stdinOnce: flag(17, 'Whether standard input closes after the first attached client disconnects.'),
     tty: flag(18, 'Whether to allocate a TTY. Requires stdin.'),
-    envFrom: list(19, 'ConfigMaps and Secrets to import as variables. env takes precedence.', envFromSource, atomicList),
+    envFrom: list(
+      19,
+      'ConfigMaps and Secrets to import as variables. env takes precedence.',
+      envFromSource,
+      atomicList,
+    ),
     terminationMessagePolicy: text(
       20,
       'Whether to use the end of the log as the termination message if the container fails and the file is empty.',

@@ -41,7 +41,7 @@ export function checkImmutableData<T extends { readonly immutable?: boolean }>(
  * Earlier versions stored base64 as it was sent. Unchanged bytes keep their stored encoding; otherwise workloads that
  * watch the data would restart.
  */
-export function keepSpelling(data: Record<string, string> | undefined, old: Data): void {
+export function keepStoredEncoding(data: Record<string, string> | undefined, old: Data): void {
   for (const [key, stored] of Object.entries(old ?? {}))
     if (data !== undefined && data[key] !== stored && data[key] === canonicalBase64(stored)) data[key] = stored;
 }

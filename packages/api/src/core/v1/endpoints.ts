@@ -78,19 +78,19 @@ const endpointsMessage: Message<Endpoints> = message({
   },
 });
 
-const shownMax = 3;
+const displayedMax = 3;
 
 function endpointsText({ subsets = [] }: Endpoints): string {
-  const places = subsets.flatMap(({ addresses = [], ports = [] }) =>
+  const hostPorts = subsets.flatMap(({ addresses = [], ports = [] }) =>
     ports.length === 0
       ? addresses.map(({ ip }) => ip)
       : ports.flatMap(({ port }) =>
           addresses.map(({ ip }) => (ip.includes(':') ? `[${ip}]:${port}` : `${ip}:${port}`)),
         ),
   );
-  if (places.length === 0) return none;
-  const shown = places.slice(0, shownMax).join(',');
-  return places.length > shownMax ? `${shown} + ${places.length - shownMax} more...` : shown;
+  if (hostPorts.length === 0) return none;
+  const displayed = hostPorts.slice(0, displayedMax).join(',');
+  return hostPorts.length > displayedMax ? `${displayed} + ${hostPorts.length - displayedMax} more...` : displayed;
 }
 
 export const endpoints: Kind<Endpoints> = kind({

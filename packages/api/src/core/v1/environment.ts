@@ -36,9 +36,7 @@ export const resourceFieldSelector: Message<ResourceFieldSelector> = message({
   atomic: true,
   fields: {
     containerName: text(1, 'The name of the container. Required in volumes; defaults to this container in env.'),
-    resource: required(
-      text(2, 'The request or limit of cpu, memory or ephemeral-storage to expose, e.g. limits.cpu.'),
-    ),
+    resource: required(text(2, 'The request or limit of cpu, memory or ephemeral-storage to expose, e.g. limits.cpu.')),
     divisor: quantity(3, 'The unit of the value, e.g. 1Mi. The result is rounded up.', { default: '0' }),
   },
 });

@@ -8,12 +8,22 @@ export const eventColumns: readonly Column<Event>[] = [
   textColumn('Reason', 'A machine-readable reason in CamelCase.', ({ reason }) => reason ?? ''),
   textColumn('Object', 'The object that the event is about.', objectText),
   wide(
-    textColumn('Subobject', 'The part of the object concerned.', ({ involvedObject }) => involvedObject.fieldPath ?? ''),
+    textColumn(
+      'Subobject',
+      'The part of the object concerned.',
+      ({ involvedObject }) => involvedObject.fieldPath ?? '',
+    ),
   ),
   wide(textColumn('Source', 'The component that reported the event.', sourceText)),
   textColumn('Message', 'A human-readable description of the event.', ({ message }) => message?.trim() ?? ''),
   wide(textColumn('First Seen', 'Time since the event was first seen.', firstSeen)),
-  wide(numberColumn('Count', 'The number of times that the event occurred.', ({ series, count }) => series?.count ?? (count || 1))),
+  wide(
+    numberColumn(
+      'Count',
+      'The number of times that the event occurred.',
+      ({ series, count }) => series?.count ?? (count || 1),
+    ),
+  ),
   wide({ ...nameColumn }),
 ];
 

@@ -8,14 +8,14 @@ import type { Event } from './event.ts';
  * `eventTime` follows the rules of `events.k8s.io`: its namespace can differ, and more fields are required.
  */
 export function checkEvent(event: Event, faults: FaultList): void {
-  const [about, lives] = [event.involvedObject.namespace ?? '', event.metadata.namespace ?? ''];
-  const isTimed = event.eventTime !== undefined;
-  const fits =
-    about === ''
-      ? lives === '' || lives === 'default' || (isTimed && lives === 'kube-system')
-      : isTimed || about === lives;
-  if (!fits) faults.invalid('involvedObject.namespace', about, 'does not match event.namespace');
-  if (!isTimed) return;
+  const [objectNamespace, eventNamespace] = [event.involvedObject.namespace ?? '', event.metadata.namespace ?? ''];
+  const hasEventTime = event.eventTime !== undefined;
+  const isValidNamespace =
+    objectNamespace === ''
+      ? eventNamespace === '' || eventNamespace === 'default' || (hasEventTime && eventNamespace === 'kube-system')
+      : hasEventTime || objectNamespace === eventNamespace;
+  if (!isValidNamespace) faults.invalid('involvedObject.namespace', objectNamespace, 'does not match event.namespace');
+  if (!hasEventTime) return;
   const { reportingComponent = '' } = event;
   if (reportingComponent === '') faults.required('reportingComponent');
   else faults.invalidIf('reportingComponent', reportingComponent, checkQualifiedName(reportingComponent));

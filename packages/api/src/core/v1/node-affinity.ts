@@ -34,7 +34,12 @@ const nodeSelectorTerm: Message<NodeSelectorTerm> = message({
   atomic: true,
   fields: {
     matchExpressions: list(1, 'Requirements on node labels.', nodeSelectorRequirement, atomicList),
-    matchFields: list(2, 'Requirements on node fields. Only metadata.name is supported.', nodeSelectorRequirement, atomicList),
+    matchFields: list(
+      2,
+      'Requirements on node fields. Only metadata.name is supported.',
+      nodeSelectorRequirement,
+      atomicList,
+    ),
   },
   check: checkNodeSelectorTerm,
   warn: warnOfNodeSelectorTerm,
@@ -77,7 +82,11 @@ export const nodeAffinity: Message<NodeAffinity> = message({
   name: 'core.v1.NodeAffinity',
   description: 'Rules for the nodes on which a pod must or should run.',
   fields: {
-    requiredDuringSchedulingIgnoredDuringExecution: nested(1, 'The pod is scheduled only on matching nodes.', nodeSelector),
+    requiredDuringSchedulingIgnoredDuringExecution: nested(
+      1,
+      'The pod is scheduled only on matching nodes.',
+      nodeSelector,
+    ),
     preferredDuringSchedulingIgnoredDuringExecution: list(
       2,
       'Weighted preferences among the eligible nodes.',

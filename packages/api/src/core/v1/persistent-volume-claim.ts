@@ -15,7 +15,7 @@ import {
   fillClaim,
   warnOfClassAnnotation,
 } from './claim-validation.ts';
-import { protectedBy, shortAccessModes } from './persistent-volume.ts';
+import { shortAccessModes, withFinalizer } from './persistent-volume.ts';
 import { type PersistentVolumeClaimSpec, persistentVolumeClaimSpec } from './volume-claim.ts';
 
 export interface PersistentVolumeClaimCondition {
@@ -114,7 +114,7 @@ export const persistentVolumeClaim: Kind<PersistentVolumeClaim> = kind({
   nameFault: checkDnsSubdomain,
   prepareForCreate: (object) => {
     object.status = { phase: 'Pending' };
-    object.metadata.finalizers = protectedBy(claimFinalizer, object.metadata.finalizers);
+    object.metadata.finalizers = withFinalizer(claimFinalizer, object.metadata.finalizers);
     Object.assign(object, { spec: withBothSources(withoutUnknownSource(object.spec ?? {})) });
   },
   prepareForUpdate: (object, old) => {
@@ -147,7 +147,9 @@ export const persistentVolumeClaim: Kind<PersistentVolumeClaim> = kind({
       'The capacity of the bound volume.',
       ({ spec, status }) => status?.capacity?.['storage'] ?? (spec?.volumeName === undefined ? '' : '0'),
     ),
-    textColumn('Access Modes', 'The access modes of the volume.', ({ status }) => shortAccessModes(status?.accessModes)),
+    textColumn('Access Modes', 'The access modes of the volume.', ({ status }) =>
+      shortAccessModes(status?.accessModes),
+    ),
     textColumn('StorageClass', 'The StorageClass of the claim.', (claim) => namedStorageClass(claim) ?? ''),
     textColumn(
       'VolumeAttributesClass',
@@ -155,7 +157,13 @@ export const persistentVolumeClaim: Kind<PersistentVolumeClaim> = kind({
       ({ spec }) => spec?.volumeAttributesClassName ?? '<unset>',
     ),
     ageColumn,
-    wide(textColumn('VolumeMode', 'Whether the volume is a file system or a raw block device.', ({ spec }) => spec?.volumeMode ?? '<unset>')),
+    wide(
+      textColumn(
+        'VolumeMode',
+        'Whether the volume is a file system or a raw block device.',
+        ({ spec }) => spec?.volumeMode ?? '<unset>',
+      ),
+    ),
   ],
   selectableFields: {},
 });

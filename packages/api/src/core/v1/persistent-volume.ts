@@ -56,7 +56,7 @@ const persistentVolumeMessage: Message<PersistentVolume> = message({
 export const volumeFinalizer = 'kubernetes.io/pv-protection';
 
 /** Adds a protection finalizer, so that a new object is protected from the moment it is created. */
-export function protectedBy(finalizer: string, finalizers: readonly string[] = []): string[] {
+export function withFinalizer(finalizer: string, finalizers: readonly string[] = []): string[] {
   return finalizers.includes(finalizer) ? [...finalizers] : [...finalizers, finalizer];
 }
 
@@ -76,7 +76,7 @@ export const persistentVolume: Kind<PersistentVolume> = kind({
   nameFault: checkDnsSubdomain,
   prepareForCreate: (object) => {
     object.status = given({ phase: 'Pending', lastPhaseTransitionTime: object.metadata.creationTimestamp });
-    object.metadata.finalizers = protectedBy(volumeFinalizer, object.metadata.finalizers);
+    object.metadata.finalizers = withFinalizer(volumeFinalizer, object.metadata.finalizers);
   },
   completedStatus({ status }, { status: before }, now) {
     const [sent, stored] = [status?.lastPhaseTransitionTime, before?.lastPhaseTransitionTime];
@@ -117,7 +117,13 @@ export const persistentVolume: Kind<PersistentVolume> = kind({
     ),
     textColumn('Reason', 'The reason for the phase.', ({ status }) => status?.reason ?? ''),
     ageColumn,
-    wide(textColumn('VolumeMode', 'Whether the volume is a file system or a raw block device.', ({ spec }) => spec?.volumeMode ?? '<unset>')),
+    wide(
+      textColumn(
+        'VolumeMode',
+        'Whether the volume is a file system or a raw block device.',
+        ({ spec }) => spec?.volumeMode ?? '<unset>',
+      ),
+    ),
   ],
   selectableFields: {},
 });

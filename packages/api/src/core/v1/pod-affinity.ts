@@ -21,7 +21,11 @@ const podAffinityTerm: Message<PodAffinityTerm> = message({
   description: 'Selects a set of pods and the topology domain for affinity or anti-affinity.',
   fields: {
     labelSelector: nested(1, 'Selects the pods. If absent, no pods match.', labelSelector),
-    namespaces: texts(2, "The namespaces of the pods. If this and namespaceSelector are absent, the pod's own.", atomicList),
+    namespaces: texts(
+      2,
+      "The namespaces of the pods. If this and namespaceSelector are absent, the pod's own.",
+      atomicList,
+    ),
     topologyKey: required(text(3, 'Nodes with the same value of this label form one topology domain.')),
     namespaceSelector: nested(4, 'Selects the namespaces by label. An empty selector matches all.', labelSelector),
     matchLabelKeys: texts(5, 'Label keys whose values must equal those of the new pod.', atomicList),

@@ -13,16 +13,16 @@ export function qosClass(spec: Partial<Pick<PodSpec, 'containers' | 'initContain
   // A pod without containers is rejected, but validation runs after this function.
   const single = [...(spec.containers ?? []), ...(spec.initContainers ?? [])];
   // Pod-level resources take precedence over those of the containers.
-  const containers = saysSomething(spec) ? [spec] : single;
-  if (containers.every(asksForNothing)) return 'BestEffort';
+  const containers = hasPodLevelResources(spec) ? [spec] : single;
+  if (containers.every(isBestEffort)) return 'BestEffort';
   return containers.every(isGuaranteed) ? 'Guaranteed' : 'Burstable';
 }
 
-function saysSomething({ resources: whole }: Sized): boolean {
+function hasPodLevelResources({ resources: whole }: Sized): boolean {
   return Object.keys({ ...whole?.limits, ...whole?.requests }).length > 0;
 }
 
-function asksForNothing({ resources: given }: Sized): boolean {
+function isBestEffort({ resources: given }: Sized): boolean {
   return resources.every((name) => !isPositive(given?.requests?.[name]) && !isPositive(given?.limits?.[name]));
 }
 

@@ -59,11 +59,12 @@ export function podReferences(
   }
   for (const volume of spec.volumes ?? []) addVolume(volume, add);
   for (const claim of podClaims(pod)) add('PersistentVolumeClaim', { name: claim.name });
-  for (const { name } of bundleProjections(pod)) if (name !== undefined) addHere(found, 'ClusterTrustBundle', name);
-  for (const { csi } of spec.volumes ?? []) if (csi !== undefined) addHere(found, 'CSIDriver', csi.driver);
-  if ((spec.runtimeClassName ?? '') !== '') addHere(found, 'RuntimeClass', spec.runtimeClassName ?? '');
+  for (const { name } of bundleProjections(pod))
+    if (name !== undefined) addClusterScoped(found, 'ClusterTrustBundle', name);
+  for (const { csi } of spec.volumes ?? []) if (csi !== undefined) addClusterScoped(found, 'CSIDriver', csi.driver);
+  if ((spec.runtimeClassName ?? '') !== '') addClusterScoped(found, 'RuntimeClass', spec.runtimeClassName ?? '');
   // The agent uses the UID to distinguish this namespace's images from those of an earlier one with the same name.
-  if (usesNamespaceImages(pod)) addHere(found, 'Namespace', namespace);
+  if (usesNamespaceImages(pod)) addClusterScoped(found, 'Namespace', namespace);
   return [...found.values()];
 }
 
@@ -103,7 +104,7 @@ export function mayConcern(pod: Pod, reference: ConfigReference): boolean {
 }
 
 /** Adds a reference to a cluster-scoped object. */
-function addHere(found: Map<string, ConfigReference>, kind: ConfigKind, name: string): void {
+function addClusterScoped(found: Map<string, ConfigReference>, kind: ConfigKind, name: string): void {
   const reference: ConfigReference = { kind, namespace: '', name };
   found.set(configKey(reference), reference);
 }

@@ -7,7 +7,7 @@ import type { Pod } from './pod.ts';
 import { qosClass } from './pod-qos.ts';
 import { podSizes, withSizes } from './pod-sizes.ts';
 
-const fixed = 'only cpu and memory resources are mutable';
+const immutableRule = 'only cpu and memory resources are mutable';
 const sizes: ReadonlySet<string> = new Set(['cpu', 'memory']);
 
 /** `pods/resize`: changes the CPU and memory of a running pod. All other changes in the request are ignored. */
@@ -51,7 +51,7 @@ function checkSize(now: ResourceRequirements = {}, before: ResourceRequirements 
     if (Object.keys(old).some((name) => next[name] === undefined))
       faults.forbidden(`resources.${part}`, `resource ${part} cannot be removed`);
     for (const name of Object.keys(next))
-      if (!sizes.has(name) && next[name] !== old[name]) faults.forbidden(`resources.${part}[${name}]`, fixed);
+      if (!sizes.has(name) && next[name] !== old[name]) faults.forbidden(`resources.${part}[${name}]`, immutableRule);
   }
-  if (!deepEqual(now.claims ?? [], before.claims ?? [])) faults.forbidden('resources.claims', fixed);
+  if (!deepEqual(now.claims ?? [], before.claims ?? [])) faults.forbidden('resources.claims', immutableRule);
 }

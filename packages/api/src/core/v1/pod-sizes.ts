@@ -41,11 +41,11 @@ export function withSizes(spec: PodSpec, { containers, whole }: PodSizes): PodSp
 /** The resources currently applied to the pod according to its status. Values not reported yet come from the spec. */
 export function sizesInForce({ spec, status = {} }: Pod): PodSizes {
   const { containers, whole } = podSizes(spec);
-  const told = Object.entries(containers).map(([name, resources]) => [
+  const reported = Object.entries(containers).map(([name, resources]) => [
     name,
     statusOf(status, name)?.resources ?? resources,
   ]);
-  return { whole: status.resources ?? whole, containers: Object.fromEntries(told) };
+  return { whole: status.resources ?? whole, containers: Object.fromEntries(reported) };
 }
 
 /**
@@ -54,23 +54,23 @@ export function sizesInForce({ spec, status = {} }: Pod): PodSizes {
  */
 export function countedSpec(pod: Pod): PodSpec {
   const { metadata, spec, status } = pod;
-  const isTold = status?.containerStatuses?.some(({ resources }) => resources !== undefined) === true;
-  if (status === undefined || !isTold || !isChanging(pod)) return spec;
+  const isReported = status?.containerStatuses?.some(({ resources }) => resources !== undefined) === true;
+  if (status === undefined || !isReported || !isChanging(pod)) return spec;
   const pending = status.conditions?.find(({ type }) => type === 'PodResizePending');
-  const isHopeless = pending?.reason === 'Infeasible' && pending.observedGeneration === metadata.generation;
+  const isInfeasible = pending?.reason === 'Infeasible' && pending.observedGeneration === metadata.generation;
   const counted = (wanted: ResourceRequirements, has: readonly (Amounts | undefined)[]): ResourceRequirements => {
     const held = has.filter((amounts) => amounts !== undefined);
     if (held.length === 0) return wanted;
-    const requests = [...(isHopeless ? [] : [parsed(wanted.requests)]), ...held].reduce(largest);
+    const requests = [...(isInfeasible ? [] : [parsed(wanted.requests)]), ...held].reduce(largest);
     return { ...wanted, requests: printed(requests) };
   };
   const { containers, whole } = podSizes(spec);
   return withSizes(spec, {
-    whole: whole && counted(whole, [told(status.allocatedResources), told(status.resources?.requests)]),
+    whole: whole && counted(whole, [reported(status.allocatedResources), reported(status.resources?.requests)]),
     containers: Object.fromEntries(
       Object.entries(containers).map(([name, wanted]) => {
         const { allocatedResources, resources } = statusOf(status, name) ?? {};
-        return [name, counted(wanted, [told(allocatedResources), told(resources?.requests)])];
+        return [name, counted(wanted, [reported(allocatedResources), reported(resources?.requests)])];
       }),
     ),
   });
@@ -82,7 +82,7 @@ function isChanging({ metadata, status }: Pod): boolean {
   return status?.conditions?.some(({ type }) => type === 'PodResizePending' || type === 'PodResizeInProgress') === true;
 }
 
-function told(amounts: Readonly<Record<string, string>> | undefined): Amounts | undefined {
+function reported(amounts: Readonly<Record<string, string>> | undefined): Amounts | undefined {
   return amounts === undefined ? undefined : parsed(amounts);
 }
 

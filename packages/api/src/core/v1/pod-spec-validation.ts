@@ -18,7 +18,7 @@ export function checkPodSpec(spec: PodSpec, faults: FaultList): void {
       faults.within(`${field}[${index}]`, () => {
         checkMounts(container, volumes, faults);
         checkDevices(container, spec, faults);
-        checkPauses(container, spec, faults);
+        checkSleepActions(container, spec, faults);
         checkResizePolicy(container, spec, faults);
       });
     });
@@ -101,7 +101,7 @@ function checkDevices({ volumeDevices = [], volumeMounts = [] }: Container, spec
 }
 
 /** A sleep longer than the grace period would be cut short. */
-function checkPauses(
+function checkSleepActions(
   { lifecycle }: Container,
   { terminationGracePeriodSeconds: grace = 0 }: PodSpec,
   faults: FaultList,

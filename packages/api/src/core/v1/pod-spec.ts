@@ -66,7 +66,9 @@ const podResourceClaim: Message<PodResourceClaim> = message({
   fields: {
     name: required(text(1, 'The name of the claim within the pod.', { format: dnsLabel })),
     resourceClaimName: text(3, 'The name of an existing ResourceClaim.', { keepZero: true }),
-    resourceClaimTemplateName: text(4, 'The name of the ResourceClaimTemplate from which a claim is created.', { keepZero: true }),
+    resourceClaimTemplateName: text(4, 'The name of the ResourceClaimTemplate from which a claim is created.', {
+      keepZero: true,
+    }),
   },
 });
 
@@ -131,11 +133,15 @@ export const podSpec: Message<PodSpec> = message({
       keepZero: true,
       default: 30,
     }),
-    activeDeadlineSeconds: int64(5, 'Seconds after its start at which a pod that is still running is stopped and fails.', {
-      keepZero: true,
-      min: 1,
-      max: 2147483647,
-    }),
+    activeDeadlineSeconds: int64(
+      5,
+      'Seconds after its start at which a pod that is still running is stopped and fails.',
+      {
+        keepZero: true,
+        min: 1,
+        max: 2147483647,
+      },
+    ),
     dnsPolicy: text(6, 'The DNS policy of the pod.', {
       default: 'ClusterFirst',
       values: ['ClusterFirstWithHostNet', 'ClusterFirst', 'Default', 'None'],
@@ -169,7 +175,9 @@ export const podSpec: Message<PodSpec> = message({
     tolerations: list(22, 'The node taints that the pod tolerates.', toleration, atomicList),
     hostAliases: list(23, "Additional entries for the pod's /etc/hosts.", hostAlias, mergedBy('ip')),
     priorityClassName: text(24, 'The PriorityClass of the pod.', { format: dnsSubdomain }),
-    priority: int32(25, 'Pods with a higher priority are scheduled first and can preempt others. Set by the server.', { keepZero: true }),
+    priority: int32(25, 'Pods with a higher priority are scheduled first and can preempt others. Set by the server.', {
+      keepZero: true,
+    }),
     dnsConfig: nested(26, 'DNS settings in addition to those from dnsPolicy.', podDNSConfig),
     shareProcessNamespace: flag(27, 'Whether the containers share one PID namespace.', { keepZero: true }),
     readinessGates: list(

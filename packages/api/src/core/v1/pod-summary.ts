@@ -22,10 +22,10 @@ export function podSummary(pod: Pod): PodSummary {
   const isInitialized = initialization === undefined || hasCondition(pod, 'Initialized');
   // Once the pod is initialized, restarts of completed init containers no longer count.
   const counted = isInitialized ? [...runningSidecars, ...containerStatuses] : initContainerStatuses;
-  const beside = isInitialized ? counted : runningSidecars;
+  const longRunning = isInitialized ? counted : runningSidecars;
   return {
     status: overriding(pod) ?? (isInitialized ? runningText(pod, initialization) : initialization),
-    ready: beside.filter(isReady).length,
+    ready: longRunning.filter(isReady).length,
     total: pod.spec.containers.length + sidecars.size,
     restarts: counted.reduce((sum, container) => sum + container.restartCount, 0),
     lastRestart: lastRestart(counted),
@@ -43,10 +43,10 @@ function isSidecar({ restartPolicy }: { readonly restartPolicy?: string }): bool
 
 /** A status that takes precedence over the container states. */
 function overriding({ metadata, status }: Pod): string | undefined {
-  const isOver = isFinalPhase(status?.phase);
+  const isTerminal = isFinalPhase(status?.phase);
   // The container states on a lost node are unknown.
-  if (status?.reason === 'NodeLost' && !isOver) return 'Unknown';
-  return metadata.deletionTimestamp !== undefined && !isOver ? 'Terminating' : undefined;
+  if (status?.reason === 'NodeLost' && !isTerminal) return 'Unknown';
+  return metadata.deletionTimestamp !== undefined && !isTerminal ? 'Terminating' : undefined;
 }
 
 function phaseText({ status }: Pod): string {
@@ -62,7 +62,7 @@ function initializationOf({ spec, status }: Pod, sidecars: ReadonlySet<string>):
   );
   const current = containers[at]?.state;
   if (current === undefined) return undefined;
-  if (current.terminated !== undefined) return `Init:${endText(current.terminated)}`;
+  if (current.terminated !== undefined) return `Init:${terminationText(current.terminated)}`;
   const waiting = current.waiting?.reason;
   if (waiting !== undefined && waiting !== 'PodInitializing') return `Init:${waiting}`;
   return `Init:${at}/${spec.initContainers?.length ?? 0}`;
@@ -71,24 +71,24 @@ function initializationOf({ spec, status }: Pod, sidecars: ReadonlySet<string>):
 function runningText(pod: Pod, initialization: string | undefined): string {
   const containers = pod.status?.containerStatuses ?? [];
   // The first container that has a reason determines the status.
-  const speaking = containers.map(containerText).find((text) => text !== undefined);
-  const text = speaking ?? initialization ?? phaseText(pod);
+  const containerReason = containers.map(containerText).find((text) => text !== undefined);
+  const text = containerReason ?? initialization ?? phaseText(pod);
   if (text !== 'Completed' || !containers.some(isReady)) return text;
   return hasCondition(pod, 'Ready') ? 'Running' : 'NotReady';
 }
 
 function containerText({ state }: ContainerStatus): string | undefined {
   if (state?.waiting?.reason !== undefined && state.waiting.reason !== '') return state.waiting.reason;
-  return state?.terminated === undefined ? undefined : endText(state.terminated);
+  return state?.terminated === undefined ? undefined : terminationText(state.terminated);
 }
 
-interface End {
+interface Termination {
   readonly reason?: string;
   readonly signal?: number;
   readonly exitCode: number;
 }
 
-function endText({ reason, signal, exitCode }: End): string {
+function terminationText({ reason, signal, exitCode }: Termination): string {
   if (reason !== undefined && reason !== '') return reason;
   return signal === undefined ? `ExitCode:${exitCode}` : `Signal:${signal}`;
 }

@@ -25,7 +25,7 @@ export function checkPodUpdate({ spec }: Pod, { spec: old }: Pod, faults: FaultL
   checkTolerations(spec.tolerations ?? [], old.tolerations ?? [], faults);
   checkGates(spec, old, faults);
   const changed = Object.keys({ ...spec, ...old }).filter(
-    (field) => !deepEqual(fixedPart(spec, field, { isGated }), fixedPart(old, field, { isGated })),
+    (field) => !deepEqual(immutablePart(spec, field, { isGated }), immutablePart(old, field, { isGated })),
   );
   if (changed.length > 0) {
     const list = changed.sort().map((field) => `spec.${field}`);
@@ -34,7 +34,7 @@ export function checkPodUpdate({ spec }: Pod, { spec: old }: Pod, faults: FaultL
 }
 
 /** The part of a field that may not change. */
-function fixedPart(spec: PodSpec, field: string, { isGated }: { readonly isGated: boolean }): unknown {
+function immutablePart(spec: PodSpec, field: string, { isGated }: { readonly isGated: boolean }): unknown {
   switch (field) {
     case 'nodeSelector':
       return isGated ? undefined : spec.nodeSelector;

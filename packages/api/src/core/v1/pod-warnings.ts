@@ -106,9 +106,9 @@ function warnOfPorts(spec: PodSpec, warnings: WarningList): void {
     if (port.hostIP !== undefined && port.hostPort === undefined)
       warnings.add(port.field, 'hostIP set without hostPort');
     for (const other of ports.slice(0, index)) {
-      const clash = clashOf(port, other);
-      if (clash !== undefined)
-        warnings.add(port.field, `${clash} port definition with ${warnings.pathOf(other.field)}`);
+      const conflict = conflictOf(port, other);
+      if (conflict !== undefined)
+        warnings.add(port.field, `${conflict} port definition with ${warnings.pathOf(other.field)}`);
     }
     const named = port.name === undefined ? undefined : ports.find(({ name }) => name === port.name);
     if (named === undefined || named === port) continue;
@@ -120,7 +120,7 @@ function warnOfPorts(spec: PodSpec, warnings: WarningList): void {
   }
 }
 
-function clashOf(port: ContainerPort, other: ContainerPort): string | undefined {
+function conflictOf(port: ContainerPort, other: ContainerPort): string | undefined {
   if (port.containerPort !== other.containerPort || port.protocol !== other.protocol) return undefined;
   if (port.hostPort !== other.hostPort)
     return port.hostPort === undefined || other.hostPort === undefined ? 'overlapping' : undefined;

@@ -5,7 +5,7 @@ import { given, nested } from '../../schema/field-builder.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
-import { debugContainers } from './debug-container-validation.ts';
+import { ephemeralContainersPart } from './ephemeral-container-validation.ts';
 import { podColumns } from './pod-columns.ts';
 import { fillPod, mergeLabelKeys } from './pod-defaults.ts';
 import { schedulingGated } from './pod-dependencies.ts';
@@ -103,7 +103,7 @@ export const pod: Kind<Pod> = kind({
       object.status = { ...object.status, conditions: [...others, target] };
     },
   },
-  specParts: { ephemeralcontainers: debugContainers, resize: podResize },
+  specParts: { ephemeralcontainers: ephemeralContainersPart, resize: podResize },
   columns: podColumns,
   selectableFields: {
     // The name that `spec.nodeName` once had.
@@ -124,9 +124,9 @@ export const pod: Kind<Pod> = kind({
 const defaultGraceSeconds = 30;
 
 /** A pod that is unscheduled or in a terminal phase needs no grace period. */
-function graceSeconds({ metadata, spec, status }: Pod, asked: Int64 | undefined): Int64 {
+function graceSeconds({ metadata, spec, status }: Pod, requested: Int64 | undefined): Int64 {
   if ((spec.nodeName ?? '') === '' || isFinalPhase(status?.phase)) return 0;
   const seconds =
-    asked ?? metadata.deletionGracePeriodSeconds ?? spec.terminationGracePeriodSeconds ?? defaultGraceSeconds;
+    requested ?? metadata.deletionGracePeriodSeconds ?? spec.terminationGracePeriodSeconds ?? defaultGraceSeconds;
   return seconds < 0 ? 1 : seconds;
 }

@@ -3,11 +3,15 @@ import { checkQualifiedName } from '../../text/name-format.ts';
 import type { ResourceQuotaSpec, ScopedResourceSelectorRequirement } from './resource-quota.ts';
 import { checkNonNegative, isExtended, isFractional } from './resource-validation.ts';
 
-const computed = ['cpu', 'ephemeral-storage', 'memory'].flatMap((name) => [name, `limits.${name}`, `requests.${name}`]);
+const computeResources = ['cpu', 'ephemeral-storage', 'memory'].flatMap((name) => [
+  name,
+  `limits.${name}`,
+  `requests.${name}`,
+]);
 
 /** The quota resource names without a domain prefix, excluding huge pages. */
 const standardNames: ReadonlySet<string> = new Set([
-  ...computed,
+  ...computeResources,
   'configmaps',
   'persistentvolumeclaims',
   'pods',
@@ -20,7 +24,7 @@ const standardNames: ReadonlySet<string> = new Set([
   'services.nodeports',
 ]);
 
-interface ScopeFacts {
+interface ScopeRule {
   /** The standard resource names that the scope supports. */
   readonly names: readonly string[];
   /** Whether the scope matches on a class name. The other scopes are boolean. */
@@ -28,8 +32,8 @@ interface ScopeFacts {
   readonly opposite?: string;
 }
 
-const ofPods = ['pods', ...computed];
-const scopeFacts: ReadonlyMap<string, ScopeFacts> = new Map<string, ScopeFacts>([
+const ofPods = ['pods', ...computeResources];
+const scopeRules: ReadonlyMap<string, ScopeRule> = new Map<string, ScopeRule>([
   ['BestEffort', { names: ['pods'], opposite: 'NotBestEffort' }],
   ['CrossNamespacePodAffinity', { names: ofPods }],
   ['NotBestEffort', { names: ofPods }],
@@ -54,7 +58,10 @@ export function checkQuotaAmounts(
   for (const [name, amount] of Object.entries(amounts)) {
     faults.invalidIf(`${field}[${name}]`, name, quotaNameFault(name));
     const isMeasured =
-      computed.includes(name) || name.startsWith('requests.') || name.includes('hugepages-') || name.includes('/');
+      computeResources.includes(name) ||
+      name.startsWith('requests.') ||
+      name.includes('hugepages-') ||
+      name.includes('/');
     const isCount = !isMeasured || (isExtended(name) && !name.startsWith('requests.'));
     if (isCount && isFractional(amount)) faults.invalid(`${field}[${name}]`, amount, 'must be an integer');
   }
@@ -66,11 +73,11 @@ export function checkQuotaSpec(spec: ResourceQuotaSpec, faults: FaultList): void
   const names = Object.keys(hard);
   checkQuotaAmounts('hard', hard, faults);
   const checkScope = (field: string, scope: string, beside: readonly string[], whole = field): void => {
-    const facts = scopeFacts.get(scope);
-    const unfit = names.find((name) => standardNames.has(name) && facts?.names.includes(name) === false);
-    if (facts === undefined) faults.unsupported(field, scope, [...scopeFacts.keys()]);
+    const rule = scopeRules.get(scope);
+    const unfit = names.find((name) => standardNames.has(name) && rule?.names.includes(name) === false);
+    if (rule === undefined) faults.unsupported(field, scope, [...scopeRules.keys()]);
     else if (unfit !== undefined) faults.invalid(whole, scope, `unsupported scope applied to resource ${unfit}`);
-    else if (beside.some((other) => other === facts.opposite)) faults.invalid(whole, scope, 'conflicting scopes');
+    else if (beside.some((other) => other === rule.opposite)) faults.invalid(whole, scope, 'conflicting scopes');
   };
   for (const [index, scope] of scopes.entries()) checkScope(`scopes[${index}]`, scope, scopes);
   const selected = matchExpressions.map(({ scopeName }) => scopeName);
@@ -86,10 +93,11 @@ function checkOperator(
   faults: FaultList,
 ): void {
   const compares = operator === 'In' || operator === 'NotIn';
-  const facts = scopeFacts.get(scopeName);
-  if (operator !== 'Exists' && facts !== undefined && facts.hasValues !== true)
+  const rule = scopeRules.get(scopeName);
+  if (operator !== 'Exists' && rule !== undefined && rule.hasValues !== true)
     faults.invalid('operator', operator, `must be Exists for the scope ${scopeName}`);
-  else if (compares && values.length === 0) faults.required('values', `at least one value is required for the operator ${operator}`);
+  else if (compares && values.length === 0)
+    faults.required('values', `at least one value is required for the operator ${operator}`);
   else if (operator.includes('Exist') && values.length > 0)
     faults.forbidden('values', `must be empty for the operator ${operator}`);
 }

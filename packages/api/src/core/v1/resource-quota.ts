@@ -19,7 +19,9 @@ const scopedResourceSelectorRequirement: Message<ScopedResourceSelectorRequireme
   description: 'A requirement on the scope of the objects that count toward a quota.',
   fields: {
     scopeName: required(text(1, 'The name of the scope, e.g. PriorityClass.')),
-    operator: required(text(2, 'How the scope relates to the values.', { values: ['DoesNotExist', 'Exists', 'In', 'NotIn'] })),
+    operator: required(
+      text(2, 'How the scope relates to the values.', { values: ['DoesNotExist', 'Exists', 'In', 'NotIn'] }),
+    ),
     values: texts(3, 'The values for In and NotIn.', atomicList),
   },
 });

@@ -4,7 +4,7 @@ import { ageColumn, nameColumn, numberColumn, textColumn } from '../../kind/tabl
 import { bytesMap, flag, text, textMap } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
-import { checkImmutableData, keepSpelling } from './data-validation.ts';
+import { checkImmutableData, keepStoredEncoding } from './data-validation.ts';
 import { fillSecret } from './secret-defaults.ts';
 import { checkSecret, warnOfSecret } from './secret-validation.ts';
 
@@ -43,7 +43,7 @@ export const secret: Kind<Secret> = kind({
   verbs: allVerbs,
   subresources: [],
   nameFault: checkDnsSubdomain,
-  prepareForUpdate: (object, old) => keepSpelling(object.data, old.data),
+  prepareForUpdate: (object, old) => keepStoredEncoding(object.data, old.data),
   checkUpdate: (next, old, faults) => checkImmutableData(next, old, ['data'], faults),
   columns: [
     nameColumn,

@@ -37,8 +37,7 @@ function checkSysctlName(field: string, name: string, faults: FaultList): void {
   if (name.length > 253 || !sysctlName.test(name)) {
     faults.invalid(field, name, "must consist of lower case alphanumeric characters, '-', '_', '.' or '/'");
   } else if (!namespacedSysctl.test(name.replaceAll('/', '.'))) {
-    const rule =
-      'only namespaced sysctls may be set (net.*, kernel.shm*, kernel.msg*, kernel.sem, fs.mqueue.*)';
+    const rule = 'only namespaced sysctls may be set (net.*, kernel.shm*, kernel.msg*, kernel.sem, fs.mqueue.*)';
     faults.forbidden(field, rule);
   }
 }

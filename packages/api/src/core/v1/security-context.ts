@@ -190,7 +190,9 @@ export const securityContext: Message<SecurityContext> = message({
   description: 'Security settings for one container. They take precedence over those of the pod.',
   fields: {
     capabilities: nested(1, 'Capabilities to add or drop.', capabilities),
-    privileged: flag(2, 'Whether the container runs privileged, with nearly full access to the host.', { keepZero: true }),
+    privileged: flag(2, 'Whether the container runs privileged, with nearly full access to the host.', {
+      keepZero: true,
+    }),
     seLinuxOptions: nested(3, 'SELinux context; nodes without SELinux ignore it.', seLinuxOptions),
     runAsUser: int64(4, 'The user ID of the container processes.', { keepZero: true, min: 0, max: idMax }),
     runAsNonRoot: flag(5, 'If true, the container fails to start if it would run as root (UID 0).', { keepZero: true }),

@@ -24,7 +24,12 @@ const serviceAccountMessage: Message<ServiceAccount> = message({
   fields: {
     ...apiObjectFields,
     secrets: list(2, 'Secrets that pods of the account may use.', objectReference, mergedBy('name')),
-    imagePullSecrets: list(3, 'Secrets with credentials for pulling the images of the pods.', localObjectReference, atomicList),
+    imagePullSecrets: list(
+      3,
+      'Secrets with credentials for pulling the images of the pods.',
+      localObjectReference,
+      atomicList,
+    ),
     automountServiceAccountToken: flag(4, 'Whether a token of the account is mounted in its pods.', { keepZero: true }),
   },
 });

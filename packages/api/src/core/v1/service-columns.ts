@@ -18,8 +18,8 @@ function externalText({ spec, status }: Service): string {
       return orNone(spec.externalName);
     case 'LoadBalancer': {
       const places = (status?.loadBalancer?.ingress ?? []).map(({ ip, hostname }) => ip ?? hostname ?? '');
-      const shown = [...places.filter((place) => place !== ''), ...own];
-      return shown.length === 0 ? '<pending>' : shown.join(',');
+      const addresses = [...places.filter((place) => place !== ''), ...own];
+      return addresses.length === 0 ? '<pending>' : addresses.join(',');
     }
     default:
       return own.length === 0 ? none : own.join(',');

@@ -98,11 +98,9 @@ export const serviceSpec: Message<ServiceSpec> = message({
     selector: textMap(2, 'Routes traffic to pods with these labels. If unset, you manage the endpoints.', {
       atomic: true,
     }),
-    clusterIP: text(
-      3,
-      'The IP address within the cluster. Allocated if empty. None creates a headless Service.',
-      { format: addressText },
-    ),
+    clusterIP: text(3, 'The IP address within the cluster. Allocated if empty. None creates a headless Service.', {
+      format: addressText,
+    }),
     type: text(
       4,
       'ClusterIP is internal. NodePort also opens a port on every node. LoadBalancer adds an external address. ExternalName is a DNS alias.',
@@ -112,13 +110,15 @@ export const serviceSpec: Message<ServiceSpec> = message({
       ...atomicList,
       each: { format: ipAddress },
     }),
-    sessionAffinity: text(7, 'ClientIP sends each client to the same pod.', { default: 'None', values: ['ClientIP', 'None'] }),
+    sessionAffinity: text(7, 'ClientIP sends each client to the same pod.', {
+      default: 'None',
+      values: ['ClientIP', 'None'],
+    }),
     loadBalancerIP: text(8, 'The requested load balancer address. Ignored unless it is the address of a node.'),
-    loadBalancerSourceRanges: texts(
-      9,
-      'The client IP ranges that the load balancer allows. Empty allows all.',
-      { ...atomicList, each: { format: addressText } },
-    ),
+    loadBalancerSourceRanges: texts(9, 'The client IP ranges that the load balancer allows. Empty allows all.', {
+      ...atomicList,
+      each: { format: addressText },
+    }),
     externalName: text(10, 'The DNS name that an ExternalName Service resolves to.'),
     externalTrafficPolicy: text(
       11,

@@ -47,7 +47,9 @@ export const toleration: Message<Toleration> = message({
     effect: text(4, "The taint's effect; empty means every effect.", {
       values: ['NoExecute', 'NoSchedule', 'PreferNoSchedule'],
     }),
-    tolerationSeconds: int64(5, 'For NoExecute: seconds until the pod is evicted. If unset, it never is.', { keepZero: true }),
+    tolerationSeconds: int64(5, 'For NoExecute: seconds until the pod is evicted. If unset, it never is.', {
+      keepZero: true,
+    }),
   },
   check: checkToleration,
 });

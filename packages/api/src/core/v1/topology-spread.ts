@@ -26,10 +26,14 @@ export const topologySpreadConstraint: Message<TopologySpreadConstraint> = messa
     ),
     topologyKey: required(text(2, 'Nodes with the same value of this label form one topology domain.')),
     whenUnsatisfiable: required(
-      text(3, 'Whether a pod that would violate the constraint stays pending or is scheduled anyway.', { values: ['DoNotSchedule', 'ScheduleAnyway'] }),
+      text(3, 'Whether a pod that would violate the constraint stays pending or is scheduled anyway.', {
+        values: ['DoNotSchedule', 'ScheduleAnyway'],
+      }),
     ),
     labelSelector: nested(4, 'Selects the pods to count.', labelSelector),
-    minDomains: int32(5, 'If there are fewer eligible domains than this, the lowest count is taken to be 0.', { keepZero: true }),
+    minDomains: int32(5, 'If there are fewer eligible domains than this, the lowest count is taken to be 0.', {
+      keepZero: true,
+    }),
     nodeAffinityPolicy: text(
       6,
       "Whether nodes that the pod's node selectors exclude are left out; absent means Honor.",

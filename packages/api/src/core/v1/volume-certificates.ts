@@ -1,5 +1,5 @@
 import { checkSignerAnnotations } from '../../certificates/v1/signer-annotations.ts';
-import { checkCertificateLife, signerName } from '../../certificates/v1/signer-name.ts';
+import { checkCertificateLifetime, signerName } from '../../certificates/v1/signer-name.ts';
 import type { FaultList } from '../../errors/fault-list.ts';
 import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.ts';
 import { required } from '../../schema/field.ts';
@@ -20,8 +20,15 @@ export const clusterTrustBundleProjection: Message<ClusterTrustBundleProjection>
   description: 'A file with the certificates of ClusterTrustBundles, without duplicates and in no particular order.',
   fields: {
     name: text(1, 'Selects one bundle by name.', { keepZero: true }),
-    signerName: text(2, 'Selects the bundles of this signer that match labelSelector.', { keepZero: true, format: signerName }),
-    labelSelector: nested(3, "Selects among the signer's bundles. Absent matches none; empty matches all.", labelSelector),
+    signerName: text(2, 'Selects the bundles of this signer that match labelSelector.', {
+      keepZero: true,
+      format: signerName,
+    }),
+    labelSelector: nested(
+      3,
+      "Selects among the signer's bundles. Absent matches none; empty matches all.",
+      labelSelector,
+    ),
     path: required(text(4, 'Path of the file within the volume; relative, without "..".')),
     optional: flag(5, 'Whether the pod can start if no bundle is found. The file is then empty.', { keepZero: true }),
   },
@@ -61,14 +68,17 @@ export const podCertificateProjection: Message<PodCertificateProjection> = messa
     signerName: required(text(1, 'The requested signer, e.g. example.com/mesh.', { format: signerName })),
     keyType: required(text(2, 'The type of the key, e.g. ECDSAP256.', { values: keyTypes })),
     maxExpirationSeconds: int32(3, 'The maximum validity period, in seconds. Defaults to one day.', { keepZero: true }),
-    credentialBundlePath: text(4, 'Path of one file with the key followed by the certificates, so that they always match.'),
+    credentialBundlePath: text(
+      4,
+      'Path of one file with the key followed by the certificates, so that they always match.',
+    ),
     keyPath: text(5, 'Path of a file with the key.'),
     certificateChainPath: text(6, 'Path of a file with the certificates.'),
     userAnnotations: textMap(7, 'Unverified data to pass to the signer.'),
   },
   check(wanted, faults) {
     const { maxExpirationSeconds: seconds, signerName: signer, userAnnotations } = wanted;
-    if (seconds !== undefined) checkCertificateLife(signer, seconds, faults);
+    if (seconds !== undefined) checkCertificateLifetime(signer, seconds, faults);
     if (userAnnotations !== undefined) checkSignerAnnotations('userAnnotations', userAnnotations, faults);
     if (certificatePaths(wanted).length === 0)
       faults.required('', 'specify at least one of credentialBundlePath, keyPath, and certificateChainPath');

@@ -91,7 +91,10 @@ export const persistentVolumeClaimSpec: Message<PersistentVolumeClaimSpec> = mes
     volumeName: text(3, 'The name of the bound PersistentVolume.'),
     selector: nested(4, 'Selects the PersistentVolumes that can be bound.', labelSelector),
     storageClassName: text(5, 'The StorageClass of the volume.', { keepZero: true }),
-    volumeMode: text(6, 'Whether the volume is a file system or a raw block device.', { keepZero: true, values: ['Block', 'Filesystem'] }),
+    volumeMode: text(6, 'Whether the volume is a file system or a raw block device.', {
+      keepZero: true,
+      values: ['Block', 'Filesystem'],
+    }),
     dataSource: nested(7, 'A snapshot or claim from which to populate the volume.', typedLocalObjectReference),
     dataSourceRef: nested(8, 'An object of any kind from which to populate the volume.', typedObjectReference),
     volumeAttributesClassName: text(9, 'The name of the VolumeAttributesClass.', { keepZero: true }),

@@ -37,7 +37,12 @@ export const configMapVolumeSource: Message<ConfigMapVolumeSource> = message({
   description: 'Keys of a ConfigMap as files.',
   fields: {
     ...embedded(1, localObjectReference),
-    items: list(2, 'The keys to mount and their paths. By default, every key is a file of that name.', keyToPath, atomicList),
+    items: list(
+      2,
+      'The keys to mount and their paths. By default, every key is a file of that name.',
+      keyToPath,
+      atomicList,
+    ),
     defaultMode: int32(3, 'Permission bits of the files.', { keepZero: true, default: 0o644, ...permissionBits }),
     optional: flag(4, 'Whether the pod starts when the ConfigMap or a key is missing.', { keepZero: true }),
   },
@@ -55,7 +60,12 @@ export const secretVolumeSource: Message<SecretVolumeSource> = message({
   description: 'Keys of a Secret as files in memory.',
   fields: {
     secretName: text(1, 'Name of the Secret.'),
-    items: list(2, 'The keys to mount and their paths. By default, every key is a file of that name.', keyToPath, atomicList),
+    items: list(
+      2,
+      'The keys to mount and their paths. By default, every key is a file of that name.',
+      keyToPath,
+      atomicList,
+    ),
     defaultMode: int32(3, 'Permission bits of the files.', { keepZero: true, default: 0o644, ...permissionBits }),
     optional: flag(4, 'Whether the pod starts when the Secret or a key is missing.', { keepZero: true }),
   },

@@ -26,7 +26,12 @@ const secretProjection: Message<SecretProjection> = message({
   description: 'Keys of a Secret as files of a projected volume.',
   fields: {
     ...embedded(1, localObjectReference),
-    items: list(2, 'The keys to mount and their paths. By default, every key is a file of that name.', keyToPath, atomicList),
+    items: list(
+      2,
+      'The keys to mount and their paths. By default, every key is a file of that name.',
+      keyToPath,
+      atomicList,
+    ),
     optional: flag(4, 'Whether the pod starts when the Secret or a key is missing.', { keepZero: true }),
   },
 });
@@ -41,7 +46,12 @@ const configMapProjection: Message<ConfigMapProjection> = message({
   description: 'Keys of a ConfigMap as files of a projected volume.',
   fields: {
     ...embedded(1, localObjectReference),
-    items: list(2, 'The keys to mount and their paths. By default, every key is a file of that name.', keyToPath, atomicList),
+    items: list(
+      2,
+      'The keys to mount and their paths. By default, every key is a file of that name.',
+      keyToPath,
+      atomicList,
+    ),
     optional: flag(4, 'Whether the pod starts when the ConfigMap or a key is missing.', { keepZero: true }),
   },
 });

@@ -125,7 +125,11 @@ const volumeSource: Message<VolumeSource> = message({
     nfs: nested(7, 'A directory exported by an NFS server.', nfsVolumeSource),
     iscsi: nested(8, 'An iSCSI disk.', iscsiVolumeSource, { refused: notServed('network volumes') }),
     glusterfs: nested(9, 'A Gluster volume.', glusterfsVolumeSource, { refused: notServed('network volumes') }),
-    persistentVolumeClaim: nested(10, 'The volume that is bound to a PersistentVolumeClaim.', persistentVolumeClaimVolumeSource),
+    persistentVolumeClaim: nested(
+      10,
+      'The volume that is bound to a PersistentVolumeClaim.',
+      persistentVolumeClaimVolumeSource,
+    ),
     rbd: nested(11, 'A Ceph RBD block device.', rbdVolumeSource, { refused: notServed('network volumes') }),
     flexVolume: nested(12, 'A volume provided by a FlexVolume driver.', flexVolumeSource, {
       refused: notServed('flex volumes'),

@@ -1,7 +1,7 @@
 import { ageColumn, type Column, nameColumn, textColumn } from '../../kind/table-column.ts';
 import type { EndpointSlice } from './endpoint-slice.ts';
 
-const shownMax = 3;
+const displayedMax = 3;
 
 export const endpointSliceColumns: readonly Column<EndpointSlice>[] = [
   nameColumn,
@@ -17,6 +17,6 @@ export const endpointSliceColumns: readonly Column<EndpointSlice>[] = [
 
 function shortList(texts: readonly string[]): string {
   if (texts.length === 0) return '<unset>';
-  const shown = texts.slice(0, shownMax).join(',');
-  return texts.length > shownMax ? `${shown} + ${texts.length - shownMax} more...` : shown;
+  const displayed = texts.slice(0, displayedMax).join(',');
+  return texts.length > displayedMax ? `${displayed} + ${texts.length - displayedMax} more...` : displayed;
 }

@@ -59,8 +59,16 @@ const endpointHints: Message<EndpointHints> = message({
   name: 'discovery.v1.EndpointHints',
   description: 'Hints for topology-aware routing.',
   fields: {
-    forZones: list(1, 'The zones whose clients should use the endpoint.', forZone, { ...atomicList, unique: 'name', itemsMax: 8 }),
-    forNodes: list(2, 'The nodes whose clients should use the endpoint.', forNode, { ...atomicList, unique: 'name', itemsMax: 8 }),
+    forZones: list(1, 'The zones whose clients should use the endpoint.', forZone, {
+      ...atomicList,
+      unique: 'name',
+      itemsMax: 8,
+    }),
+    forNodes: list(2, 'The nodes whose clients should use the endpoint.', forNode, {
+      ...atomicList,
+      unique: 'name',
+      itemsMax: 8,
+    }),
   },
 });
 
@@ -130,7 +138,12 @@ const endpointSliceMessage: Message<EndpointSlice> = message({
   description: 'A subset of the endpoints of a Service.',
   fields: {
     ...apiObjectFields,
-    endpoints: list(2, 'The endpoints in this slice.', endpoint, { keepZero: true, ...atomicList, default: [], itemsMax: 1000 }),
+    endpoints: list(2, 'The endpoints in this slice.', endpoint, {
+      keepZero: true,
+      ...atomicList,
+      default: [],
+      itemsMax: 1000,
+    }),
     ports: list(3, 'The ports that every endpoint has.', endpointSlicePort, {
       keepZero: true,
       ...atomicList,

@@ -102,7 +102,7 @@ function checkCreate(event: Event, faults: FaultList): void {
 
 /** Only the series and the metadata of an event can change. */
 function checkUpdate(event: Event, old: Event, faults: FaultList): void {
-  const [{ metadata: _, series: _series, ...next }, before] = [stored(event), stored(old)];
+  const [{ metadata: _, series: _series, ...next }, before] = [toCoreEvent(event), toCoreEvent(old)];
   for (const field of Object.keys({ ...next, ...before }) as (keyof typeof next | 'metadata' | 'series')[]) {
     if (field === 'metadata' || field === 'series' || deepEqual(next[field], before[field])) continue;
     faults.invalid(field === 'reportingComponent' ? 'reportingController' : field, next[field], 'field is immutable');
@@ -112,7 +112,7 @@ function checkUpdate(event: Event, old: Event, faults: FaultList): void {
 /** The columns of core/v1, applied to the converted event. */
 const columns: readonly Column<Event>[] = coreEvent.columns.map((column) => ({
   ...column,
-  cell: (event, nowMs) => column.cell(stored(event), nowMs),
+  cell: (event, nowMs) => column.cell(toCoreEvent(event), nowMs),
 }));
 
 /** The same events as `v1 Event`, with other names for their fields. */
@@ -130,7 +130,7 @@ export const event: Kind<Event> = kind({
   subresources: [],
   createdByUpdate: true,
   nameFault: checkDnsSubdomain,
-  conversion: conversionBetween(coreEvent, shown, stored),
+  conversion: conversionBetween(coreEvent, fromCoreEvent, toCoreEvent),
   checkCreate,
   checkUpdate,
   columns,
@@ -148,7 +148,7 @@ export const event: Kind<Event> = kind({
   },
 });
 
-function shown(object: CoreEvent): Event {
+function fromCoreEvent(object: CoreEvent): Event {
   const { involvedObject, message, reportingComponent, source, ...rest } = object;
   const { firstTimestamp, lastTimestamp, count, series, eventTime, ...same } = rest;
   return given({
@@ -171,7 +171,7 @@ function seriesOf({ count = 0, lastObservedTime }: CoreSeries, eventTime = ''): 
   return { count, lastObservedTime: lastObservedTime ?? eventTime };
 }
 
-function stored(object: Event): CoreEvent {
+function toCoreEvent(object: Event): CoreEvent {
   const { regarding, note, reportingController, deprecatedSource, deprecatedCount, ...rest } = object;
   const { deprecatedFirstTimestamp, deprecatedLastTimestamp, ...same } = rest;
   return given({

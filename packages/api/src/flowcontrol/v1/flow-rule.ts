@@ -28,7 +28,7 @@ const resourceRule: Message<ResourceRule> = message({
   },
   check(rule, faults) {
     for (const field of ['verbs', 'apiGroups', 'resources', 'namespaces'] as const)
-      checkAlone(field, rule[field] ?? [], faults);
+      checkWildcardAlone(field, rule[field] ?? [], faults);
     if (rule.clusterScope !== true && (rule.namespaces ?? []).length === 0)
       faults.required('namespaces', 'resource rules that are not cluster scoped must supply at least one namespace');
   },
@@ -47,7 +47,7 @@ const pathRule: Message<PathRule> = message({
     nonResourceURLs: required(texts(6, 'Paths such as /healthz, /a/* or * for all.', set)),
   },
   check(rule, faults) {
-    for (const field of ['verbs', 'nonResourceURLs'] as const) checkAlone(field, rule[field], faults);
+    for (const field of ['verbs', 'nonResourceURLs'] as const) checkWildcardAlone(field, rule[field], faults);
   },
 });
 
@@ -71,7 +71,7 @@ export const flowRule: Message<FlowRule> = message({
   },
 });
 
-function checkAlone(field: string, values: readonly string[], faults: FaultList): void {
+function checkWildcardAlone(field: string, values: readonly string[], faults: FaultList): void {
   if (values.length > 1 && values.includes('*'))
     faults.invalid(field, values, "if '*' is present, must not specify other values");
 }

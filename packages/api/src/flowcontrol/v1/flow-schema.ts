@@ -41,7 +41,9 @@ const flowSchemaSpec: Message<FlowSchemaSpec> = message({
   name: 'flowcontrol.v1.FlowSchemaSpec',
   description: 'The requests to match and their priority level.',
   fields: {
-    priorityLevelConfiguration: required(nested(1, 'The priority level of the matching requests.', priorityLevelReference)),
+    priorityLevelConfiguration: required(
+      nested(1, 'The priority level of the matching requests.', priorityLevelReference),
+    ),
     matchingPrecedence: int32(2, 'If several schemas match a request, the lowest number wins.', {
       default: 1000,
       min: 1,
@@ -60,7 +62,12 @@ const flowSchemaStatus: Message<FlowSchemaStatus> = message({
   name: 'flowcontrol.v1.FlowSchemaStatus',
   description: 'The state of the schema.',
   fields: {
-    conditions: list(1, 'The current conditions.', flowCondition('flowcontrol.v1.FlowSchemaCondition'), mergedBy('type')),
+    conditions: list(
+      1,
+      'The current conditions.',
+      flowCondition('flowcontrol.v1.FlowSchemaCondition'),
+      mergedBy('type'),
+    ),
   },
 });
 

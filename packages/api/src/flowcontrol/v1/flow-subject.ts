@@ -46,7 +46,9 @@ export const flowSubject: Message<FlowSubject> = message({
   name: 'flowcontrol.v1.Subject',
   description: 'A user, group or service account that sends requests.',
   fields: {
-    kind: required(text(1, 'The kind of subject. Set the matching field.', { values: ['Group', 'ServiceAccount', 'User'] })),
+    kind: required(
+      text(1, 'The kind of subject. Set the matching field.', { values: ['Group', 'ServiceAccount', 'User'] }),
+    ),
     user: nested(2, 'A user.', user),
     group: nested(3, 'A group of users.', group),
     serviceAccount: nested(4, 'A service account.', serviceAccount),

@@ -69,8 +69,15 @@ const limitedLevel: Message<LimitedLevel> = message({
     limitResponse: nested(2, 'How requests above the concurrency limit are handled.', limitResponse, {
       default: { type: 'Reject' },
     }),
-    lendablePercent: int32(3, 'The percentage of its limit that other levels can borrow.', { keepZero: true, default: 0, ...share }),
-    borrowingLimitPercent: int32(4, 'The most that it can borrow, as a percentage of its limit.', { keepZero: true, min: 0 }),
+    lendablePercent: int32(3, 'The percentage of its limit that other levels can borrow.', {
+      keepZero: true,
+      default: 0,
+      ...share,
+    }),
+    borrowingLimitPercent: int32(4, 'The most that it can borrow, as a percentage of its limit.', {
+      keepZero: true,
+      min: 0,
+    }),
   },
 });
 
@@ -83,8 +90,16 @@ const exemptLevel: Message<ExemptLevel> = message({
   name: 'flowcontrol.v1.ExemptPriorityLevelConfiguration',
   description: 'The settings of a priority level that is exempt from limits.',
   fields: {
-    nominalConcurrencyShares: int32(1, "The share of the server's concurrency limit that is reserved for this level.", { keepZero: true, default: 0, min: 0 }),
-    lendablePercent: int32(2, 'The percentage of its share that other levels can borrow.', { keepZero: true, default: 0, ...share }),
+    nominalConcurrencyShares: int32(1, "The share of the server's concurrency limit that is reserved for this level.", {
+      keepZero: true,
+      default: 0,
+      min: 0,
+    }),
+    lendablePercent: int32(2, 'The percentage of its share that other levels can borrow.', {
+      keepZero: true,
+      default: 0,
+      ...share,
+    }),
   },
 });
 

@@ -34,9 +34,13 @@ export const deleteOptionsMessage: Message<DeleteOptions> = message({
   description: 'Options for deleting an object.',
   fields: {
     ...typeFields,
-    gracePeriodSeconds: int64(1, 'The grace period in seconds; 0 deletes immediately. The default depends on the kind.', {
-      keepZero: true,
-    }),
+    gracePeriodSeconds: int64(
+      1,
+      'The grace period in seconds; 0 deletes immediately. The default depends on the kind.',
+      {
+        keepZero: true,
+      },
+    ),
     preconditions: nested(2, 'If these are not met, the deletion fails with a conflict.', preconditions),
     orphanDependents: flag(3, 'Deprecated form of propagationPolicy: true is Orphan, false is Background.', {
       keepZero: true,
@@ -46,7 +50,10 @@ export const deleteOptionsMessage: Message<DeleteOptions> = message({
       'Whether dependents are deleted after the object (Background), before it (Foreground) or kept (Orphan).',
       { keepZero: true, values: ['Background', 'Foreground', 'Orphan'] },
     ),
-    dryRun: texts(5, 'If set to All, the request is checked but nothing is changed.', { ...atomicList, each: { values: ['All'] } }),
+    dryRun: texts(5, 'If set to All, the request is checked but nothing is changed.', {
+      ...atomicList,
+      each: { values: ['All'] },
+    }),
     ignoreStoreReadErrorWithClusterBreakingPotential: flag(6, 'In Kubernetes, deletes an unreadable object.', {
       keepZero: true,
       refused: 'deleting unreadable objects is not served by Berth yet',

@@ -79,10 +79,7 @@ export const objectMeta: Message<ObjectMeta> = message({
   description: 'The metadata that every stored object has.',
   fields: {
     name: text(1, 'The name of the object, unique for its kind within its namespace or the cluster. Immutable.'),
-    generateName: text(
-      2,
-      'If name is empty, the server generates one from this prefix and five random characters.',
-    ),
+    generateName: text(2, 'If name is empty, the server generates one from this prefix and five random characters.'),
     namespace: text(3, 'The namespace of the object. Empty for cluster-scoped kinds. Immutable.'),
     selfLink: text(4, 'Deprecated and unused.'),
     uid: text(5, 'A unique identifier that is never reused. Set by the server.'),

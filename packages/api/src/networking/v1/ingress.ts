@@ -11,7 +11,7 @@ import type { TextFormat } from '../../schema/value-type.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { type IngressBackend, ingressBackend } from './ingress-backend.ts';
 
-const hostsShown = 3;
+const displayedHostsMax = 3;
 /** The annotation that selected a class before `ingressClassName` existed. */
 export const ingressClassAnnotation = 'kubernetes.io/ingress.class';
 
@@ -236,7 +236,9 @@ export const ingress: Kind<Ingress> = kind({
     textColumn('Address', 'The load balancer addresses of the Ingress.', ({ status }) =>
       (status?.loadBalancer?.ingress ?? []).map(({ hostname, ip }) => ip ?? hostname ?? '').join(','),
     ),
-    textColumn('Ports', 'The ports that the Ingress uses.', ({ spec }) => ((spec?.tls ?? []).length > 0 ? '80, 443' : '80')),
+    textColumn('Ports', 'The ports that the Ingress uses.', ({ spec }) =>
+      (spec?.tls ?? []).length > 0 ? '80, 443' : '80',
+    ),
     ageColumn,
   ],
   selectableFields: {},
@@ -245,6 +247,6 @@ export const ingress: Kind<Ingress> = kind({
 function hostsOf(rules: readonly IngressRule[]): string {
   const hosts = rules.map(({ host }) => host ?? '').filter((host) => host !== '');
   if (hosts.length === 0) return '*';
-  const more = hosts.length > hostsShown ? ` + ${hosts.length - hostsShown} more...` : '';
-  return hosts.slice(0, hostsShown).join(',') + more;
+  const more = hosts.length > displayedHostsMax ? ` + ${hosts.length - displayedHostsMax} more...` : '';
+  return hosts.slice(0, displayedHostsMax).join(',') + more;
 }

@@ -32,7 +32,9 @@ const ipAddressSpec: Message<IPAddressSpec> = message({
   name: 'networking.v1.IPAddressSpec',
   description: 'The owner of an IP address.',
   fields: {
-    parentRef: required(nested(1, 'The object that the address is allocated to.', parentReference, { immutable: true })),
+    parentRef: required(
+      nested(1, 'The object that the address is allocated to.', parentReference, { immutable: true }),
+    ),
   },
 });
 

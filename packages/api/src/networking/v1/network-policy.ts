@@ -46,7 +46,7 @@ const ipBlock: Message<IPBlock> = message({
   check: checkIpBlock,
   warn({ cidr: range, except = [] }, warnings) {
     warnings.addIf('cidr', ambiguityOfCidr(range));
-    for (const [index, hole] of except.entries()) warnings.addIf(`except[${index}]`, ambiguityOfCidr(hole));
+    for (const [index, excluded] of except.entries()) warnings.addIf(`except[${index}]`, ambiguityOfCidr(excluded));
   },
 });
 
@@ -142,12 +142,12 @@ function checkIpBlock({ cidr: range, except = [] }: IPBlock, faults: FaultList):
   const outer = parseNetwork(range);
   if (outer === undefined) return;
   const hostBits = BigInt(outer.bits - outer.prefix);
-  for (const [index, hole] of except.entries()) {
-    const inner = parseNetwork(hole);
+  for (const [index, excluded] of except.entries()) {
+    const inner = parseNetwork(excluded);
     if (inner === undefined) continue;
     const isInside =
       inner.bits === outer.bits && inner.prefix > outer.prefix && inner.value >> hostBits === outer.value >> hostBits;
-    if (!isInside) faults.invalid(`except[${index}]`, hole, 'must be a strict subset of `cidr`');
+    if (!isInside) faults.invalid(`except[${index}]`, excluded, 'must be a strict subset of `cidr`');
   }
 }
 

@@ -16,7 +16,12 @@ const serviceCIDRSpec: Message<ServiceCIDRSpec> = message({
   name: 'networking.v1.ServiceCIDRSpec',
   description: 'The IP ranges for Services.',
   fields: {
-    cidrs: texts(1, 'The IP ranges in CIDR notation.', { ...atomicList, immutable: true, each: { format: cidr }, itemsMax: 2 }),
+    cidrs: texts(1, 'The IP ranges in CIDR notation.', {
+      ...atomicList,
+      immutable: true,
+      each: { format: cidr },
+      itemsMax: 2,
+    }),
   },
 });
 
@@ -64,6 +69,10 @@ export const serviceCidr: Kind<ServiceCIDR> = kind({
   prepareForCreate: (object) => {
     object.status = {};
   },
-  columns: [nameColumn, textColumn('CIDRs', 'The IP ranges in CIDR notation.', ({ spec }) => (spec?.cidrs ?? []).join(',')), ageColumn],
+  columns: [
+    nameColumn,
+    textColumn('CIDRs', 'The IP ranges in CIDR notation.', ({ spec }) => (spec?.cidrs ?? []).join(',')),
+    ageColumn,
+  ],
   selectableFields: {},
 });

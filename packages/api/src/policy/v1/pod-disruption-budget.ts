@@ -1,4 +1,4 @@
-import { checkShare } from '../../apps/v1/workload-validation.ts';
+import { checkCountOrPercentUpTo100 } from '../../apps/v1/workload-validation.ts';
 import type { FaultList } from '../../errors/fault-list.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
@@ -88,8 +88,8 @@ const podDisruptionBudgetMessage: Message<PodDisruptionBudget> = message({
 function checkBudget({ maxUnavailable, minAvailable }: PodDisruptionBudgetSpec, faults: FaultList): void {
   if (maxUnavailable !== undefined && minAvailable !== undefined)
     faults.invalid('', { minAvailable, maxUnavailable }, 'minAvailable and maxUnavailable cannot be both set');
-  checkShare('minAvailable', minAvailable, faults);
-  checkShare('maxUnavailable', maxUnavailable, faults);
+  checkCountOrPercentUpTo100('minAvailable', minAvailable, faults);
+  checkCountOrPercentUpTo100('maxUnavailable', maxUnavailable, faults);
 }
 
 export const podDisruptionBudget: Kind<PodDisruptionBudget> = kind({
@@ -114,8 +114,14 @@ export const podDisruptionBudget: Kind<PodDisruptionBudget> = kind({
   columns: [
     nameColumn,
     textColumn('Min Available', 'The minimum of available pods.', ({ spec }) => String(spec?.minAvailable ?? 'N/A')),
-    textColumn('Max Unavailable', 'The maximum of unavailable pods.', ({ spec }) => String(spec?.maxUnavailable ?? 'N/A')),
-    numberColumn('Allowed Disruptions', 'The evictions currently allowed.', ({ status }) => status?.disruptionsAllowed ?? 0),
+    textColumn('Max Unavailable', 'The maximum of unavailable pods.', ({ spec }) =>
+      String(spec?.maxUnavailable ?? 'N/A'),
+    ),
+    numberColumn(
+      'Allowed Disruptions',
+      'The evictions currently allowed.',
+      ({ status }) => status?.disruptionsAllowed ?? 0,
+    ),
     ageColumn,
   ],
   selectableFields: {},

@@ -42,7 +42,11 @@ const clusterRoleMessage: Message<ClusterRole> = message({
   fields: {
     ...apiObjectFields,
     rules: list(2, 'The permissions of the role.', policyRule, { ...atomicList, keepZero: true, mayBeEmpty: true }),
-    aggregationRule: nested(3, 'Aggregates the rules of other ClusterRoles. If set, rules is overwritten.', aggregationRule),
+    aggregationRule: nested(
+      3,
+      'Aggregates the rules of other ClusterRoles. If set, rules is overwritten.',
+      aggregationRule,
+    ),
   },
 });
 

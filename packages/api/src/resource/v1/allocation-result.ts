@@ -29,8 +29,14 @@ const deviceRequestAllocationResult: Message<DeviceRequestAllocationResult> = me
     device: required(text(4, 'The name of the device in its pool.')),
     adminAccess: flag(5, 'Whether the device was allocated for administrative access.', { keepZero: true }),
     tolerations: list(6, 'The tolerations of the request.', deviceToleration, atomicList),
-    bindingConditions: texts(7, 'Device conditions that must be true before a pod is bound.', { ...atomicList, itemsMax: 4 }),
-    bindingFailureConditions: texts(8, 'Device conditions that indicate a binding failure.', { ...atomicList, itemsMax: 4 }),
+    bindingConditions: texts(7, 'Device conditions that must be true before a pod is bound.', {
+      ...atomicList,
+      itemsMax: 4,
+    }),
+    bindingFailureConditions: texts(8, 'Device conditions that indicate a binding failure.', {
+      ...atomicList,
+      itemsMax: 4,
+    }),
     shareID: text(9, 'The ID of this share of the device.'),
     consumedCapacity: quantityMap(10, 'The capacity allocated from the device.'),
   },
@@ -62,7 +68,10 @@ const deviceAllocationResult: Message<DeviceAllocationResult> = message({
   description: 'The devices allocated to a claim and their configuration.',
   fields: {
     results: list(1, 'The allocated devices.', deviceRequestAllocationResult, { ...atomicList, itemsMax: 32 }),
-    config: list(2, 'The configuration of the devices.', deviceAllocationConfiguration, { ...atomicList, itemsMax: 64 }),
+    config: list(2, 'The configuration of the devices.', deviceAllocationConfiguration, {
+      ...atomicList,
+      itemsMax: 64,
+    }),
   },
 });
 

@@ -59,8 +59,15 @@ export const deviceClaim: Message<DeviceClaim> = message({
   name: 'resource.v1.DeviceClaim',
   description: 'The devices that a claim requests.',
   fields: {
-    requests: list(1, 'The requests. All must be satisfied.', deviceRequest, { ...atomicList, itemsMax: 32, unique: 'name' }),
-    constraints: list(2, 'Constraints across the allocated devices.', deviceConstraint, { ...atomicList, itemsMax: 32 }),
+    requests: list(1, 'The requests. All must be satisfied.', deviceRequest, {
+      ...atomicList,
+      itemsMax: 32,
+      unique: 'name',
+    }),
+    constraints: list(2, 'Constraints across the allocated devices.', deviceConstraint, {
+      ...atomicList,
+      itemsMax: 32,
+    }),
     config: list(3, 'Configuration for the device drivers.', deviceClaimConfiguration, { ...atomicList, itemsMax: 32 }),
   },
   check({ requests = [], constraints = [], config = [] }, faults) {

@@ -31,7 +31,9 @@ const deviceClassSpec: Message<DeviceClassSpec> = message({
   fields: {
     selectors: list(1, 'Selectors that each device must match.', deviceSelector, { ...atomicList, itemsMax: 32 }),
     config: list(2, 'Configuration for the device drivers.', deviceClassConfiguration, { ...atomicList, itemsMax: 32 }),
-    extendedResourceName: text(4, 'Pods that request this extended resource get a device of this class.', { format: qualifiedName }),
+    extendedResourceName: text(4, 'Pods that request this extended resource get a device of this class.', {
+      format: qualifiedName,
+    }),
   },
 });
 

@@ -64,7 +64,12 @@ const exactDeviceRequest: Message<ExactDeviceRequest> = message({
   description: 'A request for devices of one class.',
   fields: {
     deviceClassName: required(text(1, 'The name of the DeviceClass.', { format: dnsSubdomain })),
-    selectors: list(2, 'Selectors that each device must match, in addition to those of the class.', deviceSelector, selectorsMax),
+    selectors: list(
+      2,
+      'Selectors that each device must match, in addition to those of the class.',
+      deviceSelector,
+      selectorsMax,
+    ),
     allocationMode: text(3, 'Whether to allocate all matching devices or exactly count devices.', allocationMode),
     count: int64(4, 'The number of devices. Defaults to 1.'),
     adminAccess: flag(5, 'Requests administrative access, including to devices that are in use.', { keepZero: true }),
@@ -85,7 +90,12 @@ const deviceSubRequest: Message<DeviceSubRequest> = message({
   fields: {
     name: required(text(1, 'The name of the subrequest within the request.', { format: dnsLabel })),
     deviceClassName: required(text(2, 'The name of the DeviceClass.', { format: dnsSubdomain })),
-    selectors: list(3, 'Selectors that each device must match, in addition to those of the class.', deviceSelector, selectorsMax),
+    selectors: list(
+      3,
+      'Selectors that each device must match, in addition to those of the class.',
+      deviceSelector,
+      selectorsMax,
+    ),
     allocationMode: text(4, 'Whether to allocate all matching devices or exactly count devices.', allocationMode),
     count: int64(5, 'The number of devices. Defaults to 1.'),
     tolerations: list(6, 'The device taints to tolerate.', deviceToleration, atomicList),
@@ -105,7 +115,11 @@ export const deviceRequest: Message<DeviceRequest> = message({
   name: 'resource.v1.DeviceRequest',
   description: 'Requests devices of one class, or the first available of several alternatives.',
   fields: {
-    name: required(text(1, 'The name by which constraints, configuration and containers refer to the request.', { format: dnsLabel })),
+    name: required(
+      text(1, 'The name by which constraints, configuration and containers refer to the request.', {
+        format: dnsLabel,
+      }),
+    ),
     exactly: nested(2, 'A request for devices of one class.', exactDeviceRequest),
     firstAvailable: list(3, 'Alternatives, in order of preference.', deviceSubRequest, {
       ...atomicList,

@@ -49,7 +49,10 @@ const deviceTaintRuleStatus: Message<DeviceTaintRuleStatus> = message({
   name: 'resource.v1.DeviceTaintRuleStatus',
   description: 'The observed state of a DeviceTaintRule.',
   fields: {
-    conditions: list(1, 'The current conditions, e.g. EvictionInProgress.', condition, { ...mergedBy('type'), itemsMax: 8 }),
+    conditions: list(1, 'The current conditions, e.g. EvictionInProgress.', condition, {
+      ...mergedBy('type'),
+      itemsMax: 8,
+    }),
   },
 });
 

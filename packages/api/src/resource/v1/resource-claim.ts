@@ -137,7 +137,11 @@ export const resourceClaim: Kind<ResourceClaim> = kind({
   prepareForCreate: (object) => {
     object.status = {};
   },
-  columns: [nameColumn, textColumn('State', 'The allocation state of the claim.', ({ status }) => stateOf(status)), ageColumn],
+  columns: [
+    nameColumn,
+    textColumn('State', 'The allocation state of the claim.', ({ status }) => stateOf(status)),
+    ageColumn,
+  ],
   selectableFields: {},
 });
 

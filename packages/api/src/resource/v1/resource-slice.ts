@@ -37,9 +37,16 @@ const resourcePool: Message<ResourcePool> = message({
   name: 'resource.v1.ResourcePool',
   description: 'A set of devices that a driver publishes in one or more slices.',
   fields: {
-    name: required(text(1, 'The name of the pool. For node-local devices, usually the node name.', { format: poolName, immutable: true })),
+    name: required(
+      text(1, 'The name of the pool. For node-local devices, usually the node name.', {
+        format: poolName,
+        immutable: true,
+      }),
+    ),
     generation: required(int64(2, 'The generation of the pool. Slices with a lower one are outdated.', { min: 0 })),
-    resourceSliceCount: required(int64(3, 'How many slices it has.', { min: 1, rule: 'The number of slices in the pool.' })),
+    resourceSliceCount: required(
+      int64(3, 'How many slices it has.', { min: 1, rule: 'The number of slices in the pool.' }),
+    ),
   },
 });
 
@@ -65,13 +72,17 @@ const resourceSliceSpec: Message<ResourceSliceSpec> = message({
     allNodes: flag(5, 'Whether all nodes can access the devices.', { keepZero: true }),
     devices: list(6, 'The devices in this slice.', sliceDevice, { ...atomicList, itemsMax: 128, unique: 'name' }),
     perDeviceNodeSelection: flag(7, 'Whether each device specifies the nodes that can access it.', { keepZero: true }),
-    sharedCounters: list(8, 'Counters that the devices share.', counterSet, { ...atomicList, itemsMax: 8, unique: 'name' }),
+    sharedCounters: list(8, 'Counters that the devices share.', counterSet, {
+      ...atomicList,
+      itemsMax: 8,
+      unique: 'name',
+    }),
   },
-  check: checkPlace,
+  check: checkNodeSelection,
 });
 
 /** A slice must specify which nodes can access its devices. */
-function checkPlace(spec: ResourceSliceSpec, faults: FaultList): void {
+function checkNodeSelection(spec: ResourceSliceSpec, faults: FaultList): void {
   const { allNodes, nodeName, nodeSelector: selector, perDeviceNodeSelection } = spec;
   const given = Object.entries({ nodeName, nodeSelector: selector, allNodes, perDeviceNodeSelection })
     .filter(([, value]) => value !== undefined && value !== false && value !== '')

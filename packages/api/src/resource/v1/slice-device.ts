@@ -174,8 +174,14 @@ export const sliceDevice: Message<SliceDevice> = message({
     allNodes: flag(7, 'Whether all nodes can access the device.', { keepZero: true }),
     taints: list(8, 'The taints that claims must tolerate.', deviceTaint, { ...atomicList, itemsMax: 16 }),
     bindsToNode: flag(9, 'Whether an allocation is restricted to the node chosen for it.', { keepZero: true }),
-    bindingConditions: texts(10, 'Device conditions that must be true before a pod is bound.', { ...atomicList, itemsMax: 4 }),
-    bindingFailureConditions: texts(11, 'Device conditions that indicate a binding failure.', { ...atomicList, itemsMax: 4 }),
+    bindingConditions: texts(10, 'Device conditions that must be true before a pod is bound.', {
+      ...atomicList,
+      itemsMax: 4,
+    }),
+    bindingFailureConditions: texts(11, 'Device conditions that indicate a binding failure.', {
+      ...atomicList,
+      itemsMax: 4,
+    }),
     allowMultipleAllocations: flag(12, 'Whether several claims can share the device.', { keepZero: true }),
   },
 });

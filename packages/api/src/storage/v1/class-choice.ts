@@ -20,14 +20,14 @@ export function namedStorageClass({ metadata, spec }: ClaimOrVolume): string | u
   return metadata.annotations?.[oldClassAnnotation] ?? spec?.storageClassName;
 }
 
-export function wantsToBeDefault({ metadata: { annotations } }: Described): boolean {
+export function isMarkedDefault({ metadata: { annotations } }: Described): boolean {
   return annotations?.[defaultClassAnnotation] === 'true' || annotations?.[oldDefaultAnnotation] === 'true';
 }
 
 /** If several classes are marked as the default, the newest wins. Ties are broken by name. */
 export function defaultAmong<T extends Described>(
   classes: readonly T[],
-  isDefault: (each: T) => boolean = wantsToBeDefault,
+  isDefault: (each: T) => boolean = isMarkedDefault,
 ): T | undefined {
   const precedes = ({ metadata: left }: T, { metadata: right }: T): boolean =>
     left.creationTimestamp === right.creationTimestamp

@@ -43,15 +43,25 @@ const csiDriverSpec: Message<CSIDriverSpec> = message({
       default: true,
       immutable: true,
     }),
-    podInfoOnMount: flag(2, 'Whether pod information is passed to the driver on mount.', { keepZero: true, default: false }),
-    volumeLifecycleModes: texts(3, 'Whether the driver supports persistent volumes, ephemeral inline volumes or both.', {
-      listType: 'set',
-      mayRepeat: true,
-      each: { values: ['Ephemeral', 'Persistent'] },
-      default: ['Persistent'],
-      immutable: true,
+    podInfoOnMount: flag(2, 'Whether pod information is passed to the driver on mount.', {
+      keepZero: true,
+      default: false,
     }),
-    storageCapacity: flag(4, "Whether the scheduler considers the driver's storage capacity.", { keepZero: true, default: false }),
+    volumeLifecycleModes: texts(
+      3,
+      'Whether the driver supports persistent volumes, ephemeral inline volumes or both.',
+      {
+        listType: 'set',
+        mayRepeat: true,
+        each: { values: ['Ephemeral', 'Persistent'] },
+        default: ['Persistent'],
+        immutable: true,
+      },
+    ),
+    storageCapacity: flag(4, "Whether the scheduler considers the driver's storage capacity.", {
+      keepZero: true,
+      default: false,
+    }),
     fsGroupPolicy: text(5, "Whether the ownership of a volume is changed to the pod's fsGroup.", {
       keepZero: true,
       default: 'ReadWriteOnceWithFSType',
@@ -107,7 +117,9 @@ export const csiDriver: Kind<CSIDriver> = kind({
     textColumn('AttachRequired', 'Whether volumes are attached first.', ({ spec }) =>
       String(spec?.attachRequired !== false),
     ),
-    textColumn('PodInfoOnMount', 'Whether the driver gets pod information.', ({ spec }) => String(spec?.podInfoOnMount === true)),
+    textColumn('PodInfoOnMount', 'Whether the driver gets pod information.', ({ spec }) =>
+      String(spec?.podInfoOnMount === true),
+    ),
     textColumn('StorageCapacity', 'Whether the driver reports its capacity.', ({ spec }) =>
       String(spec?.storageCapacity === true),
     ),
@@ -117,7 +129,9 @@ export const csiDriver: Kind<CSIDriver> = kind({
     textColumn('RequiresRepublish', 'Whether volumes are republished.', ({ spec }) =>
       String(spec?.requiresRepublish === true),
     ),
-    textColumn('Modes', 'The supported volume lifecycle modes.', ({ spec }) => (spec?.volumeLifecycleModes ?? []).join(',')),
+    textColumn('Modes', 'The supported volume lifecycle modes.', ({ spec }) =>
+      (spec?.volumeLifecycleModes ?? []).join(','),
+    ),
     ageColumn,
   ],
   selectableFields: {},

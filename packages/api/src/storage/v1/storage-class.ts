@@ -8,7 +8,7 @@ import { repeatedIndexes } from '../../schema/field-validation.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { qualifiedName } from '../../schema/text-formats.ts';
 import { checkDnsSubdomain, checkQualifiedName } from '../../text/name-format.ts';
-import { wantsToBeDefault } from './class-choice.ts';
+import { isMarkedDefault } from './class-choice.ts';
 
 export interface TopologySelectorLabelRequirement {
   readonly key: string;
@@ -36,7 +36,10 @@ const topologySelectorTerm: Message<TopologySelectorTerm> = message({
   description: 'Label requirements that a node must all meet.',
   atomic: true,
   fields: {
-    matchLabelExpressions: list(1, 'The label requirements.', topologySelectorLabelRequirement, { ...atomicList, unique: 'key' }),
+    matchLabelExpressions: list(1, 'The label requirements.', topologySelectorLabelRequirement, {
+      ...atomicList,
+      unique: 'key',
+    }),
   },
 });
 
@@ -65,12 +68,16 @@ const storageClassMessage: Message<StorageClass> = message({
     }),
     mountOptions: texts(5, 'Options for mounting the volumes.', atomicList),
     allowVolumeExpansion: flag(6, 'Whether volumes of this class can be expanded.', { keepZero: true }),
-    volumeBindingMode: text(7, 'Whether a volume is provisioned immediately, or when the first pod that uses it is scheduled.', {
-      keepZero: true,
-      default: 'Immediate',
-      values: ['Immediate', 'WaitForFirstConsumer'],
-      immutable: true,
-    }),
+    volumeBindingMode: text(
+      7,
+      'Whether a volume is provisioned immediately, or when the first pod that uses it is scheduled.',
+      {
+        keepZero: true,
+        default: 'Immediate',
+        values: ['Immediate', 'WaitForFirstConsumer'],
+        immutable: true,
+      },
+    ),
     allowedTopologies: list(8, 'The topologies in which volumes can be provisioned.', topologySelectorTerm, atomicList),
   },
   fill(storage) {
@@ -89,7 +96,7 @@ const storageClassMessage: Message<StorageClass> = message({
 
 const storageNameColumn: Column<StorageClass> = {
   ...nameColumn,
-  cell: (object) => `${object.metadata.name ?? ''}${wantsToBeDefault(object) ? ' (default)' : ''}`,
+  cell: (object) => `${object.metadata.name ?? ''}${isMarkedDefault(object) ? ' (default)' : ''}`,
 };
 
 export const storageClass: Kind<StorageClass> = kind({
@@ -114,7 +121,11 @@ export const storageClass: Kind<StorageClass> = kind({
       'What happens to a volume after its claim is deleted.',
       (object) => object.reclaimPolicy ?? '',
     ),
-    textColumn('VolumeBindingMode', 'When volumes are provisioned and bound.', (object) => object.volumeBindingMode ?? ''),
+    textColumn(
+      'VolumeBindingMode',
+      'When volumes are provisioned and bound.',
+      (object) => object.volumeBindingMode ?? '',
+    ),
     textColumn('AllowVolumeExpansion', 'Whether volumes of this class can be expanded.', (object) =>
       String(object.allowVolumeExpansion === true),
     ),

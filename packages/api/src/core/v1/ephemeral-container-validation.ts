@@ -15,7 +15,7 @@ const forbidden = [
 ] as const;
 
 /** `pods/ephemeralcontainers`: containers can be added to a running pod, but not changed or removed. */
-export const debugContainers: SpecPart<Pod> = {
+export const ephemeralContainersPart: SpecPart<Pod> = {
   merged(old, { spec: { ephemeralContainers } }) {
     const { ephemeralContainers: _before, ...spec } = old.spec;
     return { ...old, spec: ephemeralContainers === undefined ? spec : { ...spec, ephemeralContainers } };
