@@ -11,20 +11,20 @@ const matchConditionsMax = 64;
 /** Validates match conditions. Those of policies can also use `params` and `namespaceObject`. */
 export function checkMatchConditions(
   conditions: readonly MatchCondition[],
-  faults: FaultList,
+  errors: FaultList,
   { hasParams, isPolicy = false }: { readonly hasParams: boolean; readonly isPolicy?: boolean },
 ): void {
-  if (conditions.length > matchConditionsMax) faults.tooMany('matchConditions', conditions.length, matchConditionsMax);
+  if (conditions.length > matchConditionsMax) errors.tooMany('matchConditions', conditions.length, matchConditionsMax);
   const variables = { ...(isPolicy ? policyVariables : conditionVariables), ...(hasParams ? { params: dynType } : {}) };
   const names = new Set<string>();
   for (const [index, { expression, name }] of conditions.entries())
-    faults.within('matchConditions', () =>
-      faults.within(index, () => {
-        const fault = checkQualifiedName(name);
-        if (fault !== undefined) faults.invalid('name', name, fault);
-        if (names.has(name)) faults.duplicate('name', name);
+    errors.within('matchConditions', () =>
+      errors.within(index, () => {
+        const error = checkQualifiedName(name);
+        if (error !== undefined) errors.invalid('name', name, error);
+        if (names.has(name)) errors.duplicate('name', name);
         names.add(name);
-        checkExpressionField('expression', expression, { variables, types: ['bool'] }, faults);
+        checkExpressionField('expression', expression, { variables, types: ['bool'] }, errors);
       }),
     );
 }
@@ -34,20 +34,20 @@ export function checkExpressionField(
   field: string,
   expression: string,
   { types, variables }: { readonly variables: Readonly<Record<string, CelType>>; readonly types?: readonly string[] },
-  faults: FaultList,
+  errors: FaultList,
 ): CelType {
   if (expression.trim() === '') {
-    faults.required(field);
+    errors.required(field);
     return dynType;
   }
   try {
     const { type } = compileAdmissionExpression(expression, variables);
     if (types !== undefined && type.kind !== 'dyn' && !types.includes(type.kind))
-      faults.invalid(field, expression, `must evaluate to ${types.join(' or ')}, but is ${typeText(type)}`);
+      errors.invalid(field, expression, `must evaluate to ${types.join(' or ')}, but is ${typeText(type)}`);
     return type;
   } catch (error) {
     if (!(error instanceof ExpressionFault)) throw error;
-    faults.invalid(field, expression, `compilation failed: ${error.message}`);
+    errors.invalid(field, expression, `compilation failed: ${error.message}`);
     return dynType;
   }
 }

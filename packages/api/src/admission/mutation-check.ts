@@ -8,32 +8,32 @@ import { compileMutation } from './mutation-expression.ts';
 export function checkMutations(
   mutations: readonly Mutation[],
   variables: Readonly<Record<string, CelType>>,
-  faults: FaultList,
+  errors: FaultList,
 ): void {
   for (const [index, mutation] of mutations.entries())
-    faults.within('mutations', () => faults.within(index, () => checkMutation(mutation, variables, faults)));
+    errors.within('mutations', () => errors.within(index, () => checkMutation(mutation, variables, errors)));
 }
 
-function checkMutation(mutation: Mutation, variables: Readonly<Record<string, CelType>>, faults: FaultList): void {
+function checkMutation(mutation: Mutation, variables: Readonly<Record<string, CelType>>, errors: FaultList): void {
   const { applyConfiguration, jsonPatch, patchType } = mutation;
   const [field, patch, other] =
     patchType === 'JSONPatch'
       ? (['jsonPatch', jsonPatch, applyConfiguration] as const)
       : (['applyConfiguration', applyConfiguration, jsonPatch] as const);
   if (other !== undefined)
-    faults.forbidden(field === 'jsonPatch' ? 'applyConfiguration' : 'jsonPatch', `patchType is ${patchType}`);
+    errors.forbidden(field === 'jsonPatch' ? 'applyConfiguration' : 'jsonPatch', `patchType is ${patchType}`);
   const expression = patch?.expression ?? '';
   if (expression.trim() === '') {
-    faults.required(`${field}.expression`);
+    errors.required(`${field}.expression`);
     return;
   }
   try {
     const { type } = compileMutation(patchType, expression, variables);
     const wanted = patchType === 'JSONPatch' ? 'list(JSONPatch)' : 'Object';
     if (type.kind !== 'dyn' && typeText(type) !== wanted && typeText(type) !== 'list(dyn)')
-      faults.invalid(`${field}.expression`, expression, `must evaluate to ${wanted}, but is ${typeText(type)}`);
+      errors.invalid(`${field}.expression`, expression, `must evaluate to ${wanted}, but is ${typeText(type)}`);
   } catch (error) {
     if (!(error instanceof ExpressionFault)) throw error;
-    faults.invalid(`${field}.expression`, expression, `compilation failed: ${error.message}`);
+    errors.invalid(`${field}.expression`, expression, `compilation failed: ${error.message}`);
   }
 }

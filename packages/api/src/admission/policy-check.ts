@@ -21,28 +21,28 @@ interface PolicyExpressions {
 /** Validates that the expressions compile. Returns the CEL variables available to all but the match conditions. */
 export function checkPolicyExpressions(
   policy: PolicyExpressions,
-  faults: FaultList,
+  errors: FaultList,
 ): Readonly<Record<string, CelType>> {
   const { auditAnnotations = [], matchConditions = [], paramKind, validations = [], variables = [] } = policy;
-  checkMatchConditions(matchConditions, faults, { hasParams: paramKind !== undefined, isPolicy: true });
-  const known = checkVariables(variables, paramKind !== undefined, faults);
+  checkMatchConditions(matchConditions, errors, { hasParams: paramKind !== undefined, isPolicy: true });
+  const known = checkVariables(variables, paramKind !== undefined, errors);
   for (const [index, validation] of validations.entries())
-    faults.within('validations', () => faults.within(index, () => checkValidation(validation, known, faults)));
+    errors.within('validations', () => errors.within(index, () => checkValidation(validation, known, errors)));
   if (auditAnnotations.length > auditAnnotationsMax)
-    faults.tooMany('auditAnnotations', auditAnnotations.length, auditAnnotationsMax);
+    errors.tooMany('auditAnnotations', auditAnnotations.length, auditAnnotationsMax);
   const keys = new Set<string>();
   for (const [index, { key, valueExpression }] of auditAnnotations.entries())
-    faults.within('auditAnnotations', () =>
-      faults.within(index, () => {
-        const fault = checkQualifiedName(key);
-        if (fault !== undefined) faults.invalid('key', key, fault);
-        if (keys.has(key)) faults.duplicate('key', key);
+    errors.within('auditAnnotations', () =>
+      errors.within(index, () => {
+        const error = checkQualifiedName(key);
+        if (error !== undefined) errors.invalid('key', key, error);
+        if (keys.has(key)) errors.duplicate('key', key);
         keys.add(key);
         checkExpressionField(
           'valueExpression',
           valueExpression,
           { variables: known, types: ['string', 'null_type'] },
-          faults,
+          errors,
         );
       }),
     );
@@ -53,7 +53,7 @@ export function checkPolicyExpressions(
 function checkVariables(
   variables: readonly Variable[],
   hasParams: boolean,
-  faults: FaultList,
+  errors: FaultList,
 ): Readonly<Record<string, CelType>> {
   const fields = new Map<string, CelType>();
   const known = (): Readonly<Record<string, CelType>> => ({
@@ -62,11 +62,11 @@ function checkVariables(
     variables: variablesType(fields),
   });
   for (const [index, { expression, name }] of variables.entries())
-    faults.within('variables', () =>
-      faults.within(index, () => {
-        if (!/^[a-zA-Z_][a-zA-Z0-9_]*$/.test(name)) faults.invalid('name', name, 'name is not a valid CEL identifier');
-        if (fields.has(name)) faults.duplicate('name', name);
-        fields.set(name, checkExpressionField('expression', expression, { variables: known() }, faults));
+    errors.within('variables', () =>
+      errors.within(index, () => {
+        if (!/^[a-zA-Z_][a-zA-Z0-9_]*$/.test(name)) errors.invalid('name', name, 'name is not a valid CEL identifier');
+        if (fields.has(name)) errors.duplicate('name', name);
+        fields.set(name, checkExpressionField('expression', expression, { variables: known() }, errors));
       }),
     );
   return known();
@@ -79,15 +79,15 @@ export function variablesType(fields: ReadonlyMap<string, CelType>): CelType {
 function checkValidation(
   { expression, message, messageExpression = '' }: Validation,
   variables: Readonly<Record<string, CelType>>,
-  faults: FaultList,
+  errors: FaultList,
 ): void {
-  checkExpressionField('expression', expression, { variables, types: ['bool'] }, faults);
-  if (message?.trim() === '') faults.invalid('message', message, 'message must be non-empty if specified');
+  checkExpressionField('expression', expression, { variables, types: ['bool'] }, errors);
+  if (message?.trim() === '') errors.invalid('message', message, 'message must be non-empty if specified');
   if (message?.trim().includes('\n') === true)
-    faults.invalid('message', message, 'message must not contain line breaks');
+    errors.invalid('message', message, 'message must not contain line breaks');
   if (expression.trim().includes('\n') && message === undefined)
-    faults.required('message', 'message must be specified if expression contains line breaks');
+    errors.required('message', 'message must be specified if expression contains line breaks');
   const { authorizer: _, 'authorizer.requestResource': __, ...others } = variables;
   if (messageExpression.trim() !== '')
-    checkExpressionField('messageExpression', messageExpression, { variables: others, types: ['string'] }, faults);
+    checkExpressionField('messageExpression', messageExpression, { variables: others, types: ['string'] }, errors);
 }

@@ -18,14 +18,14 @@ type Fields = Readonly<Record<string, unknown>>;
  */
 export function mutatedByPolicy(
   { metadata, spec }: MutatingAdmissionPolicy,
-  { binding, fault, params }: PolicyUse<MutatingAdmissionPolicyBinding>,
+  { binding, error, params }: PolicyUse<MutatingAdmissionPolicyBinding>,
   object: Fields,
   values: Readonly<Record<string, CelValue>>,
   mergeType: MergeType,
 ): Fields | Failure {
   if (spec === undefined) return object;
   const program = policyProgram(spec);
-  const result = fault === undefined ? changed(program, object, { values, params, mergeType }) : new Failure(fault);
+  const result = error === undefined ? changed(program, object, { values, params, mergeType }) : new Failure(error);
   if (!(result instanceof Failure)) return result;
   if (spec.failurePolicy === 'Ignore') return object;
   return new Failure(

@@ -62,7 +62,7 @@ export async function policyOutcome(
 
 async function verdictOf({ spec }: ValidatingAdmissionPolicy, use: Use, context: PolicyScene): Promise<PolicyVerdict> {
   if (spec === undefined) return { findings: [], annotations: [] };
-  if (use.fault === undefined) return policyVerdict(spec, await context.values(use.version), use.params);
-  const finding: Finding = { message: use.fault, reason: 'Invalid', expressionIndex: 0 };
+  if (use.error === undefined) return policyVerdict(spec, await context.values(use.version), use.params);
+  const finding: Finding = { message: use.error, reason: 'Invalid', expressionIndex: 0 };
   return { findings: spec.failurePolicy === 'Ignore' ? [] : [finding], annotations: [] };
 }

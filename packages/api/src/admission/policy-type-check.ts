@@ -26,11 +26,11 @@ export function policyTypeWarnings(
   const scopes = objects.map((object) => ({ object, variables: variablesFor(object, spec) }));
   const check = (fieldRef: string, expression = ''): readonly ExpressionWarning[] => {
     if (expression.trim() === '') return [];
-    const faults = scopes.flatMap(({ object, variables }) => {
-      const fault = faultOf(expression, variables);
-      return fault === undefined ? [] : [`${object.name}: ${fault}`];
+    const errors = scopes.flatMap(({ object, variables }) => {
+      const error = errorOf(expression, variables);
+      return error === undefined ? [] : [`${object.name}: ${error}`];
     });
-    return faults.length === 0 ? [] : [{ fieldRef, warning: faults.join('\n') }];
+    return errors.length === 0 ? [] : [{ fieldRef, warning: errors.join('\n') }];
   };
   return (spec.validations ?? []).flatMap(({ expression, messageExpression }, index) => [
     ...check(`spec.validations[${index}].expression`, expression),
@@ -68,13 +68,13 @@ function variablesFor(
     const visible = { ...known, variables: variablesType(types) };
     types.set(
       name,
-      faultOf(expression, visible) === undefined ? compileAdmissionExpression(expression, visible).type : dynType,
+      errorOf(expression, visible) === undefined ? compileAdmissionExpression(expression, visible).type : dynType,
     );
   }
   return { ...known, variables: variablesType(types) };
 }
 
-function faultOf(expression: string, variables: Readonly<Record<string, CelType>>): string | undefined {
+function errorOf(expression: string, variables: Readonly<Record<string, CelType>>): string | undefined {
   try {
     compileAdmissionExpression(expression, variables);
     return undefined;

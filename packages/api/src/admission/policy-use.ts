@@ -48,7 +48,7 @@ export interface PolicyUse<B extends AnyPolicyBinding> {
   readonly version: GroupVersionResource;
   /** Null if the binding has no `paramRef`; undefined if the policy has no `paramKind`. */
   readonly params?: Fields | null | undefined;
-  readonly fault?: string;
+  readonly error?: string;
 }
 
 const everything = { apiGroups: ['*'], apiVersions: ['*'], operations: ['*'], resources: ['*/*'] };
@@ -71,7 +71,7 @@ export function policyUses<B extends AnyPolicyBinding>(
     if (spec.paramKind === undefined) return [{ binding, version }];
     if (paramRef === undefined) return [{ binding, version, params: null }];
     const found = paramObjects(spec.paramKind, paramRef, context);
-    if (typeof found === 'string') return [{ binding, version, fault: `failed to configure binding: ${found}` }];
+    if (typeof found === 'string') return [{ binding, version, error: `failed to configure binding: ${found}` }];
     return found.map((params) => ({ binding, version, params: params as object as Fields }));
   });
 }

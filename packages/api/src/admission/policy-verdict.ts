@@ -35,14 +35,16 @@ export function policyVerdict(
   if (applies === false) return nothing;
   const ignoresErrors = spec.failurePolicy === 'Ignore';
   if (applies instanceof Failure)
-    return ignoresErrors ? nothing : { findings: [fault(applies.message, 0)], annotations: [] };
+    return ignoresErrors ? nothing : { findings: [errorFinding(applies.message, 0)], annotations: [] };
   const findings: Finding[] = [];
   for (const [index, { holds, message, rule }] of program.validations.entries()) {
     const value = run.value(holds);
     if (value === true) continue;
     if (value instanceof Failure) {
       if (!ignoresErrors)
-        findings.push(fault(`expression '${rule.expression.trim()}' resulted in error: ${value.message}`, index));
+        findings.push(
+          errorFinding(`expression '${rule.expression.trim()}' resulted in error: ${value.message}`, index),
+        );
       continue;
     }
     const made = message === undefined ? undefined : evaluatedMessage(run.value(message));
@@ -58,12 +60,12 @@ export function policyVerdict(
     if (typeof text === 'string' && text.trim() !== '')
       annotations.push([key, text.trim().slice(0, annotationLengthMax)]);
     else if (text instanceof Failure && !ignoresErrors)
-      findings.push(fault(`audit annotation ${key}: ${text.message}`, 0));
+      findings.push(errorFinding(`audit annotation ${key}: ${text.message}`, 0));
   }
   return { findings, annotations };
 }
 
-function fault(message: string, expressionIndex: number): Finding {
+function errorFinding(message: string, expressionIndex: number): Finding {
   return { message, reason: 'Invalid', expressionIndex };
 }
 

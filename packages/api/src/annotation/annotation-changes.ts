@@ -25,10 +25,10 @@ export function annotationChanges(kind: string, next: Annotations = {}, before: 
 }
 
 /** Reports each invalid value that the annotation table rejects. `path` is the field path of the metadata. */
-export function checkAnnotationValues(changes: readonly AnnotationChange[], path: string, faults: FaultList): void {
+export function checkAnnotationValues(changes: readonly AnnotationChange[], path: string, errors: FaultList): void {
   for (const { key, rule, value } of changes) {
-    const fault = value === undefined || rule?.onInvalid !== 'refuse' ? undefined : rule.schema.fault(value);
-    if (fault !== undefined) faults.invalid(`${path}.annotations[${key}]`, value, fault);
+    const error = value === undefined || rule?.onInvalid !== 'refuse' ? undefined : rule.schema.validate(value);
+    if (error !== undefined) errors.invalid(`${path}.annotations[${key}]`, value, error);
   }
 }
 
@@ -39,7 +39,7 @@ export function annotationWarnings(changes: readonly AnnotationChange[], path: s
     const place = `${path}.annotations[${key}]`;
     if (/^(?:[^/]*\.)?berth\.dev\//.test(key) && annotationRule(key) === undefined)
       return [`${place}: Berth does not know this annotation, so it has no effect`];
-    const fault = rule?.onInvalid === 'warn' ? rule.schema.fault(value) : undefined;
-    return fault === undefined ? [] : [`${place}: ${fault}`];
+    const error = rule?.onInvalid === 'warn' ? rule.schema.validate(value) : undefined;
+    return error === undefined ? [] : [`${place}: ${error}`];
   });
 }

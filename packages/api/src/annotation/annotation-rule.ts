@@ -6,7 +6,7 @@ export interface AnnotationSchema {
   /** For the manual, in Markdown. */
   readonly description: string;
   /** Returns an error of the form "must be …", or undefined if the value is valid. */
-  fault(value: string): string | undefined;
+  validate(value: string): string | undefined;
 }
 
 /** An annotation that makes a server, a controller, the scheduler or an agent act. */
@@ -36,13 +36,13 @@ export interface AnnotationRule {
 }
 
 export function anyText(description = 'any text'): AnnotationSchema {
-  return { description, fault: () => undefined };
+  return { description, validate: () => undefined };
 }
 
 export function oneOf(...values: readonly string[]): AnnotationSchema {
   return {
     description: values.map((value) => `\`${value}\``).join(', '),
-    fault: (value) =>
+    validate: (value) =>
       values.includes(value) ? undefined : `must be ${values.map((each) => `"${each}"`).join(' or ')}`,
   };
 }
@@ -50,20 +50,20 @@ export function oneOf(...values: readonly string[]): AnnotationSchema {
 export function integer(least: number, most: number): AnnotationSchema {
   const description = `an integer from ${least} to ${most}`;
   const isValid = (value: string) => /^-?\d+$/.test(value) && Number(value) >= least && Number(value) <= most;
-  return { description, fault: (value) => (isValid(value) ? undefined : `must be ${description}`) };
+  return { description, validate: (value) => (isValid(value) ? undefined : `must be ${description}`) };
 }
 
 export function matching(pattern: RegExp, description: string): AnnotationSchema {
   return {
     description,
-    fault: (value) => (pattern.test(value) ? undefined : `must be ${description.replaceAll('`', '"')}`),
+    validate: (value) => (pattern.test(value) ? undefined : `must be ${description.replaceAll('`', '"')}`),
   };
 }
 
 export const nodeLabel: AnnotationSchema = {
   description: 'the key of a node label',
-  fault(value) {
-    const fault = checkQualifiedName(value);
-    return fault === undefined ? undefined : `must be a node label key, e.g. "topology.kubernetes.io/zone": ${fault}`;
+  validate(value) {
+    const error = checkQualifiedName(value);
+    return error === undefined ? undefined : `must be a node label key, e.g. "topology.kubernetes.io/zone": ${error}`;
   },
 };

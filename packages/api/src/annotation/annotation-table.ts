@@ -1,11 +1,11 @@
 import { engineChecks, engineLimitsText } from '../admission/pod-security/engine-checks.ts';
-import { autoRollbackFault } from '../apps/v1/auto-rollback.ts';
+import { autoRollbackError } from '../apps/v1/auto-rollback.ts';
 import { appArmorPrefix } from '../core/v1/app-armor-annotation.ts';
-import { dnsAliasesFault } from '../core/v1/dns-aliases.ts';
-import { engineSettingsFault } from '../core/v1/engine-settings.ts';
-import { dependenciesFault } from '../core/v1/pod-dependencies.ts';
-import { nfsOptionsFault, volumeHandoverFault } from '../core/v1/volume-annotations.ts';
-import { volumePlacementFault } from '../core/v1/volume-placement.ts';
+import { dnsAliasesError } from '../core/v1/dns-aliases.ts';
+import { engineSettingsError } from '../core/v1/engine-settings.ts';
+import { dependenciesError } from '../core/v1/pod-dependencies.ts';
+import { nfsOptionsError, volumeHandoverError } from '../core/v1/volume-annotations.ts';
+import { volumePlacementError } from '../core/v1/volume-placement.ts';
 import { type AnnotationRule, anyText, integer, matching, nodeLabel, oneOf } from './annotation-rule.ts';
 
 const int32Max = 2 ** 31 - 1;
@@ -50,7 +50,7 @@ const podRules: readonly AnnotationRule[] = [
     ...checked(
       'engine.berth.dev/',
       pod,
-      { description: 'a JSON object', fault: engineSettingsFault },
+      { description: 'a JSON object', validate: engineSettingsError },
       'Sets [engine options](pod-model.md#what-kubernetes-has-no-field-for) of the container: `init`, `ulimits`, `fill`, `seeds`, `devices`, `user`, `group`, `groups`.',
     ),
     isImmutable: true,
@@ -88,7 +88,7 @@ const podRules: readonly AnnotationRule[] = [
   option(
     'berth.dev/depends-on',
     pod,
-    { description: '`KIND/NAME`, separated by commas', fault: dependenciesFault },
+    { description: '`KIND/NAME`, separated by commas', validate: dependenciesError },
     'The pod is not scheduled before these workloads are available. A new pod with an invalid value is rejected.',
   ),
   option(
@@ -103,14 +103,14 @@ const podRules: readonly AnnotationRule[] = [
   option(
     'berth.dev/depends-on-optional',
     pod,
-    { description: '`KIND/NAME`, separated by commas', fault: dependenciesFault },
+    { description: '`KIND/NAME`, separated by commas', validate: dependenciesError },
     'The pod does not wait for these dependencies if they are missing or have failed.',
   ),
   {
     ...checked(
       'nfs.berth.dev/',
       pod,
-      { description: 'options such as `nfsvers=3,nolock`', fault: nfsOptionsFault },
+      { description: 'options such as `nfsvers=3,nolock`', validate: nfsOptionsError },
       'Mount options of the `nfs` volume whose name follows the slash.',
     ),
     isPerVolume: true,
@@ -118,7 +118,7 @@ const podRules: readonly AnnotationRule[] = [
   checked(
     'berth.dev/volume-handover',
     pod,
-    { description: 'a JSON list of `container`, `path` and `image`', fault: volumeHandoverFault },
+    { description: 'a JSON list of `container`, `path` and `image`', validate: volumeHandoverError },
     'When the pod is deleted, its node saves these directories as images of the namespace, to seed volumes.',
   ),
   checked('berth.dev/pin-image-digests', pod, boolean, 'All pods of one revision run the same image digests.'),
@@ -148,7 +148,7 @@ const workloadRules: readonly AnnotationRule[] = [
   checked(
     'berth.dev/auto-rollback',
     workloads,
-    { description: '`true`, `false`, or a time from `5s` to `1h`', fault: autoRollbackFault },
+    { description: '`true`, `false`, or a time from `5s` to `1h`', validate: autoRollbackError },
     'A rollout that fails is rolled back.',
   ),
   checked(
@@ -216,7 +216,7 @@ const storageRules: readonly AnnotationRule[] = [
   checked(
     'berth.dev/volume-placement',
     claim,
-    { description: 'a JSON object', fault: volumePlacementFault },
+    { description: 'a JSON object', validate: volumePlacementError },
     'Chooses [the node of its directory](storage.md#volumes-on-the-same-node): `group`, `node`, `requests`, `requirements`.',
   ),
   state('berth.dev/anonymous-volume', claim, "The service and path of a stack's anonymous volume."),
@@ -282,7 +282,7 @@ const clusterRules: readonly AnnotationRule[] = [
   checked(
     'berth.dev/dns-aliases',
     ['Service'],
-    { description: 'host names, separated by commas', fault: dnsAliasesFault },
+    { description: 'host names, separated by commas', validate: dnsAliasesError },
     'Pods of the namespace also find the Service under these names, which may contain dots.',
   ),
   option('kubernetes.io/service-account.name', ['Secret'], anyText('a name'), 'The service account of a token Secret.'),

@@ -5,7 +5,7 @@ import type { Fault, FaultKind } from './fault.ts';
  * relative to its own message, and a path string is built only for an error.
  */
 export class FaultList {
-  #faults: Fault[] = [];
+  #errors: Fault[] = [];
   readonly #place: (string | number)[];
   #absentCount = 0;
 
@@ -19,7 +19,7 @@ export class FaultList {
   }
 
   get faults(): readonly Fault[] {
-    return this.#faults;
+    return this.#errors;
   }
 
   /** The current field path; empty for the object itself. */
@@ -34,7 +34,7 @@ export class FaultList {
 
   /** Appends the errors of another list. */
   take(others: FaultList | undefined): void {
-    this.#faults.push(...(others?.faults ?? []));
+    this.#errors.push(...(others?.faults ?? []));
   }
 
   /** Steps into a field (a name, which may contain dots and brackets), or a list element (a number). Pair with `leave`. */
@@ -79,7 +79,7 @@ export class FaultList {
 
   /** Reports an error that belongs to no single field. */
   general(detail: string): void {
-    this.#faults.push({ kind: 'invalid', path: '<nil>', body: `Invalid value: "": ${detail}` });
+    this.#errors.push({ kind: 'invalid', path: '<nil>', body: `Invalid value: "": ${detail}` });
   }
 
   duplicate(field: string, value: unknown): void {
@@ -111,7 +111,7 @@ export class FaultList {
   discard(field: string): void {
     const path = joinPath([...this.#place, field]);
     const isBelow = (other: string): boolean => other.startsWith(path) && /^(?:$|[.[])/.test(other.slice(path.length));
-    this.#faults = this.#faults.filter((fault) => !isBelow(fault.path));
+    this.#errors = this.#errors.filter((error) => !isBelow(error.path));
   }
 
   /** Reports `problem`, the result of a syntax check, if there is one. */
@@ -122,11 +122,11 @@ export class FaultList {
   /** Removes a "not found" error, for a name that only an outer rule can resolve. */
   found(field: string): void {
     const path = joinPath([...this.#place, field]);
-    this.#faults = this.#faults.filter((fault) => fault.kind !== 'not-found' || fault.path !== path);
+    this.#errors = this.#errors.filter((error) => error.kind !== 'not-found' || error.path !== path);
   }
 
   #add(kind: FaultKind, field: string, body: string): void {
-    this.#faults.push({ kind, path: joinPath([...this.#place, field]), body });
+    this.#errors.push({ kind, path: joinPath([...this.#place, field]), body });
   }
 }
 

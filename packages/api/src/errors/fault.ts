@@ -34,29 +34,29 @@ const causeReasons: Readonly<Record<FaultKind, string>> = {
   'not-found': 'FieldValueNotFound',
 };
 
-export function faultText(fault: Fault): string {
-  return `${fault.path}: ${fault.body}`;
+export function faultText(error: Fault): string {
+  return `${error.path}: ${error.body}`;
 }
 
 /** The maximum number of errors reported for one object. The rest are only counted. */
-const reportedFaultsMax = 100;
+const reportedErrorsMax = 100;
 
 /** 422 for an object that fails validation, e.g. `Pod "x" is invalid: spec.containers: Required value`. */
 export function invalid(
   subject: { readonly group: string; readonly kind: string },
   name: string,
-  faults: readonly Fault[],
+  errors: readonly Fault[],
 ): ApiError {
-  const displayed = faults.slice(0, reportedFaultsMax);
+  const displayed = errors.slice(0, reportedErrorsMax);
   const texts = displayed.map(faultText);
-  if (faults.length > displayed.length) texts.push(`and ${faults.length - displayed.length} more`);
+  if (errors.length > displayed.length) texts.push(`and ${errors.length - displayed.length} more`);
   const list = texts.length === 1 ? texts[0] : `[${texts.join(', ')}]`;
   const qualified = subject.group === '' ? subject.kind : `${subject.kind}.${subject.group}`;
   return new ApiError('Invalid', `${qualified} "${name}" is invalid: ${list}`, {
     name,
     ...(subject.group === '' ? {} : { group: subject.group }),
     kind: subject.kind,
-    causes: displayed.map((fault) => toCause(fault, kubernetesPath(subject, fault))),
+    causes: displayed.map((error) => toCause(error, kubernetesPath(subject, error))),
   });
 }
 

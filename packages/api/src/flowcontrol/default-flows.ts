@@ -175,9 +175,9 @@ export function hasDefaultSpec({ metadata, spec }: FlowObject, wanted: FlowObjec
   return deepEqual(spec, wanted.spec);
 }
 
-export function checkMandatorySpec(object: FlowObject, defaults: readonly FlowObject[], faults: FaultList): void {
+export function checkMandatorySpec(object: FlowObject, defaults: readonly FlowObject[], errors: FaultList): void {
   const { name } = object.metadata;
   const wanted = isMandatoryFlowObject(name) ? defaults.find(({ metadata }) => metadata.name === name) : undefined;
   if (wanted !== undefined && !hasDefaultSpec(object, wanted))
-    faults.invalid('spec', object.spec, `spec of '${name}' must equal the fixed value`);
+    errors.invalid('spec', object.spec, `spec of '${name}' must equal the fixed value`);
 }

@@ -5,7 +5,7 @@ import { parseTime } from '../text/time.ts';
 import { type HealthProblem, healthProblem, type ProblemCode, type ProblemSubject } from './health-problem.ts';
 
 /** What is wrong with one pod. */
-interface PodFault {
+interface PodIssue {
   readonly code: ProblemCode;
   readonly message: string;
   readonly since: string | undefined;
@@ -28,12 +28,12 @@ export function siblingProblems(
   warnings: ReadonlyMap<string, Event>,
   nowMs: number,
 ): readonly HealthProblem[] {
-  const faults = pods.flatMap((pod) => {
-    const fault = podFault(pod, warnings.get(`${pod.metadata.namespace}/${pod.metadata.uid}`), nowMs);
-    return fault === undefined ? [] : [{ pod, fault }];
+  const issues = pods.flatMap((pod) => {
+    const issue = podIssue(pod, warnings.get(`${pod.metadata.namespace}/${pod.metadata.uid}`), nowMs);
+    return issue === undefined ? [] : [{ pod, issue }];
   });
-  return [...Map.groupBy(faults, ({ fault }) => fault.code).values()].flatMap(([first, ...others]) =>
-    first === undefined ? [] : [podProblem(ownerOf(first.pod), first.pod, first.fault, others.length)],
+  return [...Map.groupBy(issues, ({ issue }) => issue.code).values()].flatMap(([first, ...others]) =>
+    first === undefined ? [] : [podProblem(ownerOf(first.pod), first.pod, first.issue, others.length)],
   );
 }
 
@@ -50,7 +50,7 @@ export function standalonePodProblems(pods: readonly Pod[], nowMs: number): read
 function podProblem(
   owner: ProblemSubject,
   pod: Pod,
-  { code, message, since }: PodFault,
+  { code, message, since }: PodIssue,
   others: number,
 ): HealthProblem {
   const { name, namespace } = pod.metadata;
@@ -60,7 +60,7 @@ function podProblem(
 }
 
 /** Undefined for a pod that is healthy, finished or still within its time to start. */
-function podFault(pod: Pod, lastWarning: Event | undefined, nowMs: number): PodFault | undefined {
+function podIssue(pod: Pod, lastWarning: Event | undefined, nowMs: number): PodIssue | undefined {
   const { metadata, spec, status } = pod;
   const ageMs = (time: string | undefined): number => nowMs - (parseTime(time ?? '') ?? nowMs);
   if (metadata.deletionTimestamp !== undefined) {
@@ -75,7 +75,7 @@ function podFault(pod: Pod, lastWarning: Event | undefined, nowMs: number): PodF
   const condition = (wanted: string) => status?.conditions?.find(({ type }) => type === wanted);
   const since = condition('Ready')?.lastTransitionTime ?? metadata.creationTimestamp;
   if (status?.phase === 'Succeeded') return undefined;
-  if (status?.phase === 'Failed') return failedPodFault(pod, since);
+  if (status?.phase === 'Failed') return failedPodIssue(pod, since);
   if (status?.reason === 'NodeLost')
     return { code: 'PodNodeLost', message: `is on node ${spec.nodeName}, which is not reachable`, since };
   if (isPodReady(pod)) return undefined;
@@ -86,8 +86,8 @@ function podFault(pod: Pod, lastWarning: Event | undefined, nowMs: number): PodF
     return { code: 'PodUnschedulable', message, since: scheduled.lastTransitionTime ?? since };
   }
   const failing = containerStatuses(pod)
-    .map(waitingFault)
-    .find((fault) => fault !== undefined);
+    .map(waitingIssue)
+    .find((issue) => issue !== undefined);
   if (failing !== undefined) return { code: 'ContainerFailing', message: `is not running: ${failing}`, since };
   const isWarned = lastWarning !== undefined && status?.phase !== 'Running';
   if (ageMs(since) < (isWarned ? warnedAfterMs : notReadyAfterMs)) return undefined;
@@ -99,7 +99,7 @@ function podFault(pod: Pod, lastWarning: Event | undefined, nowMs: number): PodF
 }
 
 /** A controller replaces a failed pod or fails itself, so only a pod without one is a problem. */
-function failedPodFault(pod: Pod, since: string | undefined): PodFault | undefined {
+function failedPodIssue(pod: Pod, since: string | undefined): PodIssue | undefined {
   if (pod.metadata.ownerReferences?.some(({ controller }) => controller === true)) return undefined;
   const stated = [pod.status?.reason, pod.status?.message].filter((part) => part !== undefined && part !== '');
   const exited = containerStatuses(pod).find(({ state }) => (state?.terminated?.exitCode ?? 0) !== 0);
@@ -112,7 +112,7 @@ function containerStatuses({ status }: Pod): readonly ContainerStatus[] {
   return [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
 }
 
-function waitingFault({ lastState, name, state }: ContainerStatus): string | undefined {
+function waitingIssue({ lastState, name, state }: ContainerStatus): string | undefined {
   const { message, reason } = state?.waiting ?? {};
   if (reason === undefined || startingReasons.has(reason)) return undefined;
   const last = lastState?.terminated;

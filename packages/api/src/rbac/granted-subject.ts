@@ -1,7 +1,7 @@
 import type { Subject } from './v1/subject.ts';
 
 /** An authenticated user. */
-export interface Someone {
+export interface UserIdentity {
   readonly user: string;
   readonly groups: readonly string[];
 }
@@ -31,6 +31,6 @@ function keyOfSubject({ kind, name, namespace = '' }: Subject, bindingNamespace:
   return kind === 'Group' ? `Group:${name}` : `User:${name}`;
 }
 
-export function keysOf({ groups, user }: Someone): readonly SubjectKey[] {
+export function keysOf({ groups, user }: UserIdentity): readonly SubjectKey[] {
   return [`User:${user}`, ...groups.map((group): SubjectKey => `Group:${group}`)];
 }

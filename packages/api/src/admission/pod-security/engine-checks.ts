@@ -36,7 +36,7 @@ const devices: PodCheck = {
 const ulimits: PodCheck = {
   reason: 'forbidden ulimits',
   find(pod) {
-    const faults = settingsOf(pod).flatMap(([key, settings]) =>
+    const errors = settingsOf(pod).flatMap(([key, settings]) =>
       Object.entries(settings.ulimits ?? {}).flatMap(([name, { hard, soft }]) => {
         if (harmlessLimits.includes(name)) return [];
         const most = Object.hasOwn(limitCeilings, name) ? (limitCeilings[name] ?? 0) : 0;
@@ -44,7 +44,7 @@ const ulimits: PodCheck = {
         return isWithin ? [] : [`annotation "${key}" must not set ${name} above ${most}`];
       }),
     );
-    return faults.length === 0 ? undefined : faults.join('; ');
+    return errors.length === 0 ? undefined : errors.join('; ');
   },
 };
 

@@ -71,14 +71,14 @@ export function podSecurityPolicy(
 }
 
 /** Validates the Pod Security labels of a namespace. */
-export function checkPodSecurityLabels(labels: Readonly<Record<string, string>>, faults: FaultList): void {
+export function checkPodSecurityLabels(labels: Readonly<Record<string, string>>, errors: FaultList): void {
   for (const mode of modes) {
     const [level, version] = [labels[`${prefix}${mode}`], labels[`${prefix}${mode}-version`]];
     const place = `metadata.labels[${prefix}${mode}`;
     if (level !== undefined && !Object.hasOwn(checks, level))
-      faults.invalid(`${place}]`, level, 'must be one of privileged, baseline, restricted');
+      errors.invalid(`${place}]`, level, 'must be one of privileged, baseline, restricted');
     if (version !== undefined && version !== 'latest' && minorOf(version) === undefined)
-      faults.invalid(`${place}-version]`, version, 'must be "latest" or "v1.x"');
+      errors.invalid(`${place}-version]`, version, 'must be "latest" or "v1.x"');
   }
 }
 

@@ -50,8 +50,8 @@ export const mutatingAdmissionPolicyBinding: Kind<MutatingAdmissionPolicyBinding
   verbs: allVerbs,
   subresources: [],
   nameFault: checkDnsSubdomain,
-  checkCreate: ({ spec }, faults) => {
-    if (spec === undefined) faults.required('spec');
+  checkCreate: ({ spec }, errors) => {
+    if (spec === undefined) errors.required('spec');
   },
   specChanged: specDiffers,
   columns: [

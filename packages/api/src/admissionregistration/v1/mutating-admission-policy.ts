@@ -100,16 +100,16 @@ const mutatingAdmissionPolicyMessage: Message<MutatingAdmissionPolicy> = message
   },
 });
 
-function checkSpec(spec: MutatingAdmissionPolicySpec, faults: FaultList): void {
+function checkSpec(spec: MutatingAdmissionPolicySpec, errors: FaultList): void {
   const { matchConstraints, mutations = [], reinvocationPolicy } = spec;
   const rules = matchConstraints?.resourceRules ?? [];
-  if (matchConstraints === undefined) faults.required('matchConstraints');
-  else if (rules.length === 0) faults.required('matchConstraints.resourceRules');
+  if (matchConstraints === undefined) errors.required('matchConstraints');
+  else if (rules.length === 0) errors.required('matchConstraints.resourceRules');
   if (rules.some(({ operations = [] }) => operations.includes('DELETE')))
-    faults.invalid('matchConstraints.resourceRules', 'DELETE', 'a mutating policy cannot match DELETE operations');
-  if (reinvocationPolicy === undefined) faults.required('reinvocationPolicy');
-  if (mutations.length === 0) faults.required('mutations', 'mutations must contain at least one item');
-  checkMutations(mutations, checkPolicyExpressions(spec, faults), faults);
+    errors.invalid('matchConstraints.resourceRules', 'DELETE', 'a mutating policy cannot match DELETE operations');
+  if (reinvocationPolicy === undefined) errors.required('reinvocationPolicy');
+  if (mutations.length === 0) errors.required('mutations', 'mutations must contain at least one item');
+  checkMutations(mutations, checkPolicyExpressions(spec, errors), errors);
 }
 
 export const mutatingAdmissionPolicy: Kind<MutatingAdmissionPolicy> = kind({
@@ -125,8 +125,8 @@ export const mutatingAdmissionPolicy: Kind<MutatingAdmissionPolicy> = kind({
   verbs: allVerbs,
   subresources: [],
   nameFault: checkDnsSubdomain,
-  checkCreate: ({ spec }, faults) => {
-    if (spec === undefined) faults.required('spec');
+  checkCreate: ({ spec }, errors) => {
+    if (spec === undefined) errors.required('spec');
   },
   specChanged: specDiffers,
   columns: [

@@ -18,7 +18,7 @@ const mutatingWebhookConfigurationMessage: Message<MutatingWebhookConfiguration>
     ...apiObjectFields,
     webhooks: list(2, 'The webhooks, in the order in which they are called.', mutatingWebhook, mergedBy('name')),
   },
-  check: ({ webhooks = [] }, faults) => checkWebhookNames(webhooks, faults),
+  check: ({ webhooks = [] }, errors) => checkWebhookNames(webhooks, errors),
 });
 
 export const mutatingWebhookConfiguration: Kind<MutatingWebhookConfiguration> = kind({

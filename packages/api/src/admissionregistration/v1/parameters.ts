@@ -18,18 +18,18 @@ export const paramKind: Message<ParamKind> = message({
     apiVersion: text(1, 'The API group and version of the kind.'),
     kind: text(2, 'The name of the kind.'),
   },
-  check({ apiVersion = '', kind = '' }, faults) {
+  check({ apiVersion = '', kind = '' }, errors) {
     const [version = '', group, ...more] = apiVersion.split('/').reverse();
-    if (apiVersion === '') faults.required('apiVersion');
-    else if (more.length > 0) faults.invalid('apiVersion', apiVersion, 'must be VERSION or GROUP/VERSION');
+    if (apiVersion === '') errors.required('apiVersion');
+    else if (more.length > 0) errors.invalid('apiVersion', apiVersion, 'must be VERSION or GROUP/VERSION');
     else
-      faults.invalidIf(
+      errors.invalidIf(
         'apiVersion',
         apiVersion,
         checkDns1035Label(version) ?? ((group ?? '') === '' ? undefined : checkDnsSubdomain(group ?? '')),
       );
-    if (kind === '') faults.required('kind');
-    else faults.invalidIf('kind', kind, checkDns1035Label(kind.toLowerCase()));
+    if (kind === '') errors.required('kind');
+    else errors.invalidIf('kind', kind, checkDns1035Label(kind.toLowerCase()));
   },
 });
 
@@ -61,10 +61,10 @@ export const paramRef: Message<ParamRef> = message({
   check: checkParamRef,
 });
 
-function checkParamRef({ name = '', parameterNotFoundAction, selector }: ParamRef, faults: FaultList): void {
-  if ((name === '') === (selector === undefined)) faults.required('', 'one of name or selector must be specified');
-  faults.invalidIf('name', name, checkPathSegment(name));
-  if (parameterNotFoundAction === undefined) faults.required('parameterNotFoundAction');
+function checkParamRef({ name = '', parameterNotFoundAction, selector }: ParamRef, errors: FaultList): void {
+  if ((name === '') === (selector === undefined)) errors.required('', 'one of name or selector must be specified');
+  errors.invalidIf('name', name, checkPathSegment(name));
+  if (parameterNotFoundAction === undefined) errors.required('parameterNotFoundAction');
 }
 
 /** Formats the ParamRef column of `kubectl get`. */

@@ -60,34 +60,34 @@ export const namedRuleWithOperations: Message<NamedRuleWithOperations> = message
   check: checkRule,
 });
 
-function checkRule(rule: RuleWithOperations, faults: FaultList): void {
+function checkRule(rule: RuleWithOperations, errors: FaultList): void {
   for (const field of ['operations', 'apiGroups', 'apiVersions', 'resources'] as const) {
     const values = rule[field] ?? [];
-    if (values.length === 0) faults.required(field);
+    if (values.length === 0) errors.required(field);
     if (field !== 'resources' && values.length > 1 && values.includes('*'))
-      faults.invalid(field, values, "if '*' is present, must not specify other values");
+      errors.invalid(field, values, "if '*' is present, must not specify other values");
   }
-  if (rule.apiVersions?.includes('') === true) faults.required(`apiVersions[${rule.apiVersions.indexOf('')}]`);
-  checkResources(rule.resources ?? [], faults);
+  if (rule.apiVersions?.includes('') === true) errors.required(`apiVersions[${rule.apiVersions.indexOf('')}]`);
+  checkResources(rule.resources ?? [], errors);
 }
 
-function checkResources(resources: readonly string[], faults: FaultList): void {
+function checkResources(resources: readonly string[], errors: FaultList): void {
   const whole = resources.filter((resource) => !resource.includes('/'));
   const allBelow = resources.includes('*/*');
   for (const [index, resource] of resources.entries()) {
     const [name = '', part] = resource.split('/');
     const place = `resources[${index}]`;
-    if (resource === '') faults.required(place);
+    if (resource === '') errors.required(place);
     else if (allBelow && resource !== '*/*')
-      faults.invalid('resources', resources, "if '*/*' is present, must not specify other resources");
+      errors.invalid('resources', resources, "if '*/*' is present, must not specify other resources");
     else if (part === undefined && name !== '*' && whole.includes('*'))
-      faults.invalid(
+      errors.invalid(
         'resources',
         resources,
         "if '*' is present, must not specify other resources without subresources",
       );
     else if (part !== undefined && part !== '*' && resources.includes(`${name}/*`))
-      faults.invalid(place, resource, `if '${name}/*' is present, must not specify ${resource}`);
+      errors.invalid(place, resource, `if '${name}/*' is present, must not specify ${resource}`);
   }
 }
 

@@ -30,9 +30,9 @@ const validatingAdmissionPolicyBindingSpec: Message<ValidatingAdmissionPolicyBin
       }),
     ),
   },
-  check({ validationActions }, faults) {
+  check({ validationActions }, errors) {
     if (validationActions.includes('Deny') && validationActions.includes('Warn'))
-      faults.invalid(
+      errors.invalid(
         'validationActions',
         validationActions,
         'must not contain both Deny and Warn (repeating the same validation failure information in the API response and headers serves no purpose)',
@@ -66,11 +66,11 @@ export const validatingAdmissionPolicyBinding: Kind<ValidatingAdmissionPolicyBin
   verbs: allVerbs,
   subresources: [],
   nameFault: checkDnsSubdomain,
-  checkCreate: ({ spec }, faults) => {
-    if (spec === undefined) faults.required('spec');
+  checkCreate: ({ spec }, errors) => {
+    if (spec === undefined) errors.required('spec');
   },
-  checkUpdate: ({ spec }, _old, faults) => {
-    if (spec === undefined) faults.required('spec');
+  checkUpdate: ({ spec }, _old, errors) => {
+    if (spec === undefined) errors.required('spec');
   },
   specChanged: specDiffers,
   columns: [

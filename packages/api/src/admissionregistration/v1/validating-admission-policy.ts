@@ -153,13 +153,13 @@ const validatingAdmissionPolicyMessage: Message<ValidatingAdmissionPolicy> = mes
   },
 });
 
-function checkSpec(spec: ValidatingAdmissionPolicySpec, faults: FaultList): void {
+function checkSpec(spec: ValidatingAdmissionPolicySpec, errors: FaultList): void {
   const { auditAnnotations = [], matchConstraints, validations = [] } = spec;
-  if (matchConstraints === undefined) faults.required('matchConstraints');
-  else if ((matchConstraints.resourceRules ?? []).length === 0) faults.required('matchConstraints.resourceRules');
+  if (matchConstraints === undefined) errors.required('matchConstraints');
+  else if ((matchConstraints.resourceRules ?? []).length === 0) errors.required('matchConstraints.resourceRules');
   if (validations.length + auditAnnotations.length === 0)
-    faults.required('validations', 'validations or auditAnnotations must be specified');
-  checkPolicyExpressions(spec, faults);
+    errors.required('validations', 'validations or auditAnnotations must be specified');
+  checkPolicyExpressions(spec, errors);
 }
 
 export const validatingAdmissionPolicy: Kind<ValidatingAdmissionPolicy> = kind({
@@ -175,11 +175,11 @@ export const validatingAdmissionPolicy: Kind<ValidatingAdmissionPolicy> = kind({
   verbs: allVerbs,
   subresources: [statusSubresource],
   nameFault: checkDnsSubdomain,
-  checkCreate: ({ spec }, faults) => {
-    if (spec === undefined) faults.required('spec');
+  checkCreate: ({ spec }, errors) => {
+    if (spec === undefined) errors.required('spec');
   },
-  checkUpdate: ({ spec }, _old, faults) => {
-    if (spec === undefined) faults.required('spec');
+  checkUpdate: ({ spec }, _old, errors) => {
+    if (spec === undefined) errors.required('spec');
   },
   specChanged: specDiffers,
   columns: [

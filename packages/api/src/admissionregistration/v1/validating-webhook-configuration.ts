@@ -18,7 +18,7 @@ const validatingWebhookConfigurationMessage: Message<ValidatingWebhookConfigurat
     ...apiObjectFields,
     webhooks: list(2, 'The webhooks to call.', validatingWebhook, mergedBy('name')),
   },
-  check: ({ webhooks = [] }, faults) => checkWebhookNames(webhooks, faults),
+  check: ({ webhooks = [] }, errors) => checkWebhookNames(webhooks, errors),
 });
 
 export const validatingWebhookConfiguration: Kind<ValidatingWebhookConfiguration> = kind({

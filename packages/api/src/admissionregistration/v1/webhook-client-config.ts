@@ -52,32 +52,32 @@ export function clientConfigMessage(
   });
 }
 
-/** Validates a client config with Kubernetes' messages. `faults` must point at the field that holds it. */
-export function checkClientConfig({ caBundle = '', service, url }: WebhookClientConfig, faults: FaultList): void {
-  if ((url === undefined) === (service === undefined)) faults.required('', 'exactly one of url or service is required');
-  else if (url !== undefined) checkUrl(url, faults);
+/** Validates a client config with Kubernetes' messages. `errors` must point at the field that holds it. */
+export function checkClientConfig({ caBundle = '', service, url }: WebhookClientConfig, errors: FaultList): void {
+  if ((url === undefined) === (service === undefined)) errors.required('', 'exactly one of url or service is required');
+  else if (url !== undefined) checkUrl(url, errors);
   else if (service?.path !== undefined) {
     const { path } = service;
-    for (const fault of pathFaults(path)) faults.invalid('service.path', path, fault);
+    for (const error of pathErrors(path)) errors.invalid('service.path', path, error);
   }
   if (!isCertificate(caBundle))
-    faults.invalid('caBundle', caBundle.slice(0, 40), 'unable to load root certificates: it holds none in PEM');
+    errors.invalid('caBundle', caBundle.slice(0, 40), 'unable to load root certificates: it holds none in PEM');
 }
 
 const form = '; desired format: https://host[/path]';
 
-function checkUrl(url: string, faults: FaultList): void {
+function checkUrl(url: string, errors: FaultList): void {
   const [, scheme, user, host = '', , query, fragment] =
     /^([a-zA-Z][\w+.-]*):\/\/([^/?#@]*@)?([^/?#]*)([^?#]*)(\?[^#]*)?(#.*)?$/s.exec(url) ?? [];
-  if (scheme?.toLowerCase() !== 'https') faults.invalid('url', url, `'https' is the only allowed URL scheme${form}`);
-  else if (host === '') faults.invalid('url', url, `host must be specified${form}`);
-  if (user !== undefined) faults.invalid('url', url, 'user information is not permitted in the URL');
-  if (fragment !== undefined) faults.invalid('url', url, 'fragments are not permitted in the URL');
-  if (query !== undefined) faults.invalid('url', url, 'query parameters are not permitted in the URL');
+  if (scheme?.toLowerCase() !== 'https') errors.invalid('url', url, `'https' is the only allowed URL scheme${form}`);
+  else if (host === '') errors.invalid('url', url, `host must be specified${form}`);
+  if (user !== undefined) errors.invalid('url', url, 'user information is not permitted in the URL');
+  if (fragment !== undefined) errors.invalid('url', url, 'fragments are not permitted in the URL');
+  if (query !== undefined) errors.invalid('url', url, 'query parameters are not permitted in the URL');
 }
 
 /** Each path segment must be a DNS subdomain. */
-function pathFaults(path: string): readonly string[] {
+function pathErrors(path: string): readonly string[] {
   if (path === '' || path === '/') return [];
   if (!path.startsWith('/')) return ["must start with a '/'"];
   const steps = path
@@ -86,8 +86,8 @@ function pathFaults(path: string): readonly string[] {
     .split('/');
   return steps.flatMap((step, index) => {
     if (step === '' || step === '/') return [`segment[${index}] may not be empty`];
-    const fault = checkDnsSubdomain(step);
-    return fault === undefined ? [] : [`segment[${index}]: ${fault}`];
+    const error = checkDnsSubdomain(step);
+    return error === undefined ? [] : [`segment[${index}]: ${error}`];
   });
 }
 

@@ -102,30 +102,30 @@ export const mutatingWebhook: Message<MutatingWebhook> = message({
   check: checkWebhook,
 });
 
-function checkWebhook(webhook: ValidatingWebhook, faults: FaultList): void {
+function checkWebhook(webhook: ValidatingWebhook, errors: FaultList): void {
   const { admissionReviewVersions, matchConditions = [], name } = webhook;
-  const fault = checkDnsSubdomain(name);
-  if (fault !== undefined) faults.invalid('name', name, fault);
+  const error = checkDnsSubdomain(name);
+  if (error !== undefined) errors.invalid('name', name, error);
   else if (name.split('.').length < 3)
-    faults.invalid('name', name, 'should be a domain with at least three segments separated by dots');
+    errors.invalid('name', name, 'should be a domain with at least three segments separated by dots');
   for (const [index, version] of admissionReviewVersions.entries())
-    faults.invalidIf(`admissionReviewVersions[${index}]`, version, checkDns1035Label(version));
+    errors.invalidIf(`admissionReviewVersions[${index}]`, version, checkDns1035Label(version));
   for (const index of repeatedIndexes(admissionReviewVersions))
-    faults.duplicate(`admissionReviewVersions[${index}]`, admissionReviewVersions[index]);
+    errors.duplicate(`admissionReviewVersions[${index}]`, admissionReviewVersions[index]);
   if (!admissionReviewVersions.some((version) => reviewVersions.includes(version)))
-    faults.invalid(
+    errors.invalid(
       'admissionReviewVersions',
       admissionReviewVersions,
       `must include at least one of ${reviewVersions.join(', ')}`,
     );
-  checkMatchConditions(matchConditions, faults, { hasParams: false });
+  checkMatchConditions(matchConditions, errors, { hasParams: false });
 }
 
 /** Webhook names must be unique within a configuration. */
-export function checkWebhookNames(webhooks: readonly ValidatingWebhook[], faults: FaultList): void {
+export function checkWebhookNames(webhooks: readonly ValidatingWebhook[], errors: FaultList): void {
   const names = new Set<string>();
   for (const [index, { name }] of webhooks.entries()) {
-    if (names.has(name)) faults.within('webhooks', () => faults.within(index, () => faults.duplicate('name', name)));
+    if (names.has(name)) errors.within('webhooks', () => errors.within(index, () => errors.duplicate('name', name)));
     names.add(name);
   }
 }

@@ -5,25 +5,25 @@ import type { CustomResourceConversion } from './custom-resource-conversion.ts';
 /** The ConversionReview versions that Berth supports. */
 const reviewVersions: readonly string[] = ['v1', 'v1beta1'];
 
-export function checkConversion({ strategy, webhook }: CustomResourceConversion, faults: FaultList): void {
+export function checkConversion({ strategy, webhook }: CustomResourceConversion, errors: FaultList): void {
   const { clientConfig, conversionReviewVersions = [] } = webhook ?? {};
   if (strategy === 'None') {
     const why = 'should not be set when strategy is not set to Webhook';
-    if (clientConfig !== undefined) faults.forbidden('webhookClientConfig', why);
-    if (conversionReviewVersions.length > 0) faults.forbidden('conversionReviewVersions', why);
+    if (clientConfig !== undefined) errors.forbidden('webhookClientConfig', why);
+    if (conversionReviewVersions.length > 0) errors.forbidden('conversionReviewVersions', why);
     return;
   }
   if (strategy !== 'Webhook') {
-    faults.unsupported('strategy', strategy, ['None', 'Webhook']);
+    errors.unsupported('strategy', strategy, ['None', 'Webhook']);
     return;
   }
-  if (conversionReviewVersions.length === 0) faults.required('conversionReviewVersions');
+  if (conversionReviewVersions.length === 0) errors.required('conversionReviewVersions');
   else if (!conversionReviewVersions.some((version) => reviewVersions.includes(version)))
-    faults.invalid(
+    errors.invalid(
       'conversionReviewVersions',
       conversionReviewVersions,
       `must include at least one of ${reviewVersions.join(', ')}`,
     );
-  if (clientConfig === undefined) faults.required('webhookClientConfig', 'required when strategy is set to Webhook');
-  else faults.within('webhookClientConfig', () => checkClientConfig(clientConfig, faults));
+  if (clientConfig === undefined) errors.required('webhookClientConfig', 'required when strategy is set to Webhook');
+  else errors.within('webhookClientConfig', () => checkClientConfig(clientConfig, errors));
 }

@@ -9,24 +9,24 @@ import { checkColumns, checkScale, checkSelectableFields } from './version-valid
 
 const approval = 'api-approved.kubernetes.io';
 
-export function checkDefinition({ metadata, spec, status }: CustomResourceDefinition, faults: FaultList): void {
+export function checkDefinition({ metadata, spec, status }: CustomResourceDefinition, errors: FaultList): void {
   const { group, names } = spec;
   const wanted = `${names.plural}.${group}`;
   if (metadata.name !== wanted)
-    faults.within('metadata', () => faults.invalid('name', metadata.name, `must be spec.names.plural+"."+spec.group`));
+    errors.within('metadata', () => errors.invalid('name', metadata.name, `must be spec.names.plural+"."+spec.group`));
   const isProtected = /(?:^|\.)(?:k8s|kubernetes)\.io$/.test(group);
   if (isProtected && (metadata.annotations?.[approval] ?? '') === '')
-    faults.within('metadata', () =>
-      faults.required(`annotations[${approval}]`, 'protected groups must have an approval annotation'),
+    errors.within('metadata', () =>
+      errors.required(`annotations[${approval}]`, 'protected groups must have an approval annotation'),
     );
-  faults.within('spec', () => checkSpec(spec, [], faults));
-  if (status !== undefined) faults.within('status', () => checkStoredVersions(spec, status.storedVersions, faults));
+  errors.within('spec', () => checkSpec(spec, [], errors));
+  if (status !== undefined) errors.within('status', () => checkStoredVersions(spec, status.storedVersions, errors));
 }
 
 export function checkDefinitionUpdate(
   definition: CustomResourceDefinition,
   old: CustomResourceDefinition,
-  faults: FaultList,
+  errors: FaultList,
 ): void {
   const { spec, status } = definition;
   const isEstablished = old.status?.conditions?.some(({ type, status }) => type === 'Established' && status === 'True');
@@ -36,104 +36,104 @@ export function checkDefinitionUpdate(
     ['names', 'plural', spec.names.plural, old.spec.names.plural, true],
     ['names', 'kind', spec.names.kind, old.spec.names.kind, isEstablished],
   ] as const;
-  const before = faults.faults.length;
-  faults.within('spec', () => {
+  const before = errors.faults.length;
+  errors.within('spec', () => {
     for (const [part, field, next, was, isFixed] of changes)
       if (next !== was && isFixed === true) {
-        const report = (): void => faults.invalid(field, next, 'field is immutable');
-        if (part === 'names') faults.within('names', report);
+        const report = (): void => errors.invalid(field, next, 'field is immutable');
+        if (part === 'names') errors.within('names', report);
         else report();
       }
   });
-  if (faults.faults.length > before) return;
-  if (!deepEqual(spec, old.spec)) faults.within('spec', () => checkSpec(spec, old.spec.versions, faults));
-  if (status !== undefined) faults.within('status', () => checkStoredVersions(spec, status.storedVersions, faults));
+  if (errors.faults.length > before) return;
+  if (!deepEqual(spec, old.spec)) errors.within('spec', () => checkSpec(spec, old.spec.versions, errors));
+  if (status !== undefined) errors.within('status', () => checkStoredVersions(spec, status.storedVersions, errors));
 }
 
 export function checkDefinitionStatus(
   { spec, status }: CustomResourceDefinition,
   _old: unknown,
-  faults: FaultList,
+  errors: FaultList,
 ): void {
-  if (status !== undefined) faults.within('status', () => checkStoredVersions(spec, status.storedVersions, faults));
+  if (status !== undefined) errors.within('status', () => checkStoredVersions(spec, status.storedVersions, errors));
 }
 
 /** Every stored version must remain in `spec.versions`, so that its objects can be read. */
 function checkStoredVersions(
   { versions }: CustomResourceDefinitionSpec,
   stored: readonly string[],
-  faults: FaultList,
+  errors: FaultList,
 ): void {
-  if (stored.length === 0) faults.invalid('storedVersions', stored, 'must have at least one stored version');
+  if (stored.length === 0) errors.invalid('storedVersions', stored, 'must have at least one stored version');
   for (const [index, name] of stored.entries())
     if (!versions.some((version) => version.name === name))
-      faults.invalid(`storedVersions[${index}]`, name, 'must appear in spec.versions');
+      errors.invalid(`storedVersions[${index}]`, name, 'must appear in spec.versions');
 }
 
 /** A schema that one of the `stored` versions already has is not validated again. */
 function checkSpec(
   spec: CustomResourceDefinitionSpec,
   stored: readonly CustomResourceDefinitionVersion[],
-  faults: FaultList,
+  errors: FaultList,
 ): void {
   const { conversion, group, scope, versions } = spec;
-  if (group === '') faults.required('group');
+  if (group === '') errors.required('group');
   else {
-    const fault = checkDnsSubdomain(group);
-    if (fault !== undefined) faults.invalid('group', group, fault);
-    else if (!group.includes('.')) faults.invalid('group', group, 'should be a domain with at least one dot');
+    const error = checkDnsSubdomain(group);
+    if (error !== undefined) errors.invalid('group', group, error);
+    else if (!group.includes('.')) errors.invalid('group', group, 'should be a domain with at least one dot');
   }
-  if (scope === '') faults.required('scope');
-  else if (scope !== 'Cluster' && scope !== 'Namespaced') faults.unsupported('scope', scope, ['Cluster', 'Namespaced']);
+  if (scope === '') errors.required('scope');
+  else if (scope !== 'Cluster' && scope !== 'Namespaced') errors.unsupported('scope', scope, ['Cluster', 'Namespaced']);
   if (spec.preserveUnknownFields === true)
-    faults.invalid('preserveUnknownFields', true, 'must be false in order to use defaults in the schema');
-  checkNames(spec, faults);
+    errors.invalid('preserveUnknownFields', true, 'must be false in order to use defaults in the schema');
+  checkNames(spec, errors);
   if (versions.filter(({ storage }) => storage).length !== 1)
-    faults.invalid(
+    errors.invalid(
       'versions',
       versions.map(({ name }) => name),
       'must have exactly one version marked as storage version',
     );
   if (new Set(versions.map(({ name }) => name)).size < versions.length)
-    faults.invalid(
+    errors.invalid(
       'versions',
       versions.map(({ name }) => name),
       'must contain unique version names',
     );
   for (const [index, { deprecated, deprecationWarning, name }] of versions.entries())
-    faults.within('versions', () =>
-      faults.within(index, () => {
-        const fault = checkDns1035Label(name);
-        if (fault !== undefined) faults.invalid('name', name, fault);
+    errors.within('versions', () =>
+      errors.within(index, () => {
+        const error = checkDns1035Label(name);
+        if (error !== undefined) errors.invalid('name', name, error);
         if (deprecationWarning !== undefined && deprecated !== true)
-          faults.invalid('deprecationWarning', deprecationWarning, 'can only be set for deprecated versions');
+          errors.invalid('deprecationWarning', deprecationWarning, 'can only be set for deprecated versions');
       }),
     );
-  checkVersions(versions, stored, faults);
-  if (conversion !== undefined) faults.within('conversion', () => checkConversion(conversion, faults));
+  checkVersions(versions, stored, errors);
+  if (conversion !== undefined) errors.within('conversion', () => checkConversion(conversion, errors));
 }
 
-function checkNames({ names }: CustomResourceDefinitionSpec, faults: FaultList): void {
+function checkNames({ names }: CustomResourceDefinitionSpec, errors: FaultList): void {
   const { kind, listKind = '', plural, shortNames = [], singular = '' } = names;
-  faults.enter('names');
+  errors.enter('names');
   const check = (field: string, value: string, text = value): void => {
-    const fault = value === '' ? undefined : checkDns1035Label(text);
-    if (value === '') faults.required(field);
-    else if (fault !== undefined)
-      faults.invalid(
+    const error = value === '' ? undefined : checkDns1035Label(text);
+    if (value === '') errors.required(field);
+    else if (error !== undefined)
+      errors.invalid(
         field,
         value,
-        text === value ? fault : `may have mixed case, but should otherwise match: ${fault}`,
+        text === value ? error : `may have mixed case, but should otherwise match: ${error}`,
       );
   };
   check('plural', plural);
   check('singular', singular);
   check('kind', kind, kind.toLowerCase());
   check('listKind', listKind, listKind.toLowerCase());
-  if (kind !== '' && kind === listKind) faults.invalid('listKind', listKind, 'kind and listKind may not be the same');
+  if (kind !== '' && kind === listKind) errors.invalid('listKind', listKind, 'kind and listKind may not be the same');
   for (const [index, name] of shortNames.entries()) check(`shortNames[${index}]`, name);
   for (const [index, name] of (names.categories ?? []).entries()) check(`categories[${index}]`, name);
-  faults.leave();
+  errors.leave();
 }
 
 /**
@@ -143,14 +143,14 @@ function checkNames({ names }: CustomResourceDefinitionSpec, faults: FaultList):
 function checkVersions(
   versions: readonly CustomResourceDefinitionVersion[],
   stored: readonly CustomResourceDefinitionVersion[],
-  faults: FaultList,
+  errors: FaultList,
 ): void {
   const isShared = (part: (version: CustomResourceDefinitionVersion) => unknown): boolean =>
     versions.every((version) => deepEqual(part(version), part(versions[0] as CustomResourceDefinitionVersion)));
   const hasOneSchema = isShared(({ schema }) => schema);
   const each = (isOne: boolean, check: (version: CustomResourceDefinitionVersion, isOne: boolean) => void): void => {
     for (const [index, version] of versions.entries()) {
-      if (!isOne) faults.within('versions', () => faults.within(index, () => check(version, false)));
+      if (!isOne) errors.within('versions', () => errors.within(index, () => check(version, false)));
       else if (index === 0) check(version, true);
     }
   };
@@ -159,10 +159,10 @@ function checkVersions(
     const hasStatus = (isOne ? versions : [own]).some(({ subresources }) => subresources?.status !== undefined);
     const root = schema?.openAPIV3Schema;
     if (root === undefined)
-      faults.required(`${isOne ? 'versions[0].' : ''}schema.openAPIV3Schema`, 'schemas are required');
+      errors.required(`${isOne ? 'versions[0].' : ''}schema.openAPIV3Schema`, 'schemas are required');
     else if (!stored.some((version) => deepEqual(version.schema, schema)))
-      faults.within(isOne ? 'validation' : 'schema', () =>
-        faults.within('openAPIV3Schema', () => checkSchema(root, { hasStatus }, faults)),
+      errors.within(isOne ? 'validation' : 'schema', () =>
+        errors.within('openAPIV3Schema', () => checkSchema(root, { hasStatus }, errors)),
       );
   });
   each(
@@ -170,21 +170,21 @@ function checkVersions(
     ({ subresources }) => {
       const { scale } = subresources ?? {};
       if (scale !== undefined)
-        faults.within('subresources', () => faults.within('scale', () => checkScale(scale, faults)));
+        errors.within('subresources', () => errors.within('scale', () => checkScale(scale, errors)));
     },
   );
   each(
     isShared(({ additionalPrinterColumns }) => additionalPrinterColumns),
-    ({ additionalPrinterColumns = [] }) => checkColumns(additionalPrinterColumns, faults),
+    ({ additionalPrinterColumns = [] }) => checkColumns(additionalPrinterColumns, errors),
   );
   const hasSharedSelectableFields = isShared(({ selectableFields }) => selectableFields);
   each(hasSharedSelectableFields, ({ schema, selectableFields = [] }) => {
     if (selectableFields.length > 0 && hasOneSchema && !hasSharedSelectableFields)
-      faults.invalid(
+      errors.invalid(
         'selectableFields',
         selectableFields,
         'may not be set in one version when all versions have the same schema',
       );
-    else checkSelectableFields(selectableFields, schema?.openAPIV3Schema, faults);
+    else checkSelectableFields(selectableFields, schema?.openAPIV3Schema, errors);
   });
 }

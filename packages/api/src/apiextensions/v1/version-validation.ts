@@ -11,27 +11,27 @@ const columnTypes: readonly string[] = ['boolean', 'date', 'integer', 'number', 
 const columnFormats: readonly string[] = ['byte', 'date', 'date-time', 'double', 'float', 'int32', 'int64', 'password'];
 const selectableMax = 8;
 
-export function checkColumns(columns: readonly CustomResourceColumnDefinition[], faults: FaultList): void {
+export function checkColumns(columns: readonly CustomResourceColumnDefinition[], errors: FaultList): void {
   for (const [index, { format = '', jsonPath, name, type }] of columns.entries())
-    faults.within('additionalPrinterColumns', () =>
-      faults.within(index, () => {
-        if (name === '') faults.required('name');
-        if (type === '') faults.required('type', `must be one of ${columnTypes.join(',')}`);
-        else if (!columnTypes.includes(type)) faults.invalid('type', type, `must be one of ${columnTypes.join(',')}`);
+    errors.within('additionalPrinterColumns', () =>
+      errors.within(index, () => {
+        if (name === '') errors.required('name');
+        if (type === '') errors.required('type', `must be one of ${columnTypes.join(',')}`);
+        else if (!columnTypes.includes(type)) errors.invalid('type', type, `must be one of ${columnTypes.join(',')}`);
         if (format !== '' && !columnFormats.includes(format))
-          faults.invalid('format', format, `must be one of ${columnFormats.join(',')}`);
-        if (jsonPath === '') faults.required('JSONPath');
-        else pathIn('JSONPath', jsonPath, faults);
+          errors.invalid('format', format, `must be one of ${columnFormats.join(',')}`);
+        if (jsonPath === '') errors.required('JSONPath');
+        else pathIn('JSONPath', jsonPath, errors);
       }),
     );
 }
 
-export function checkScale(scale: CustomResourceSubresourceScale, faults: FaultList): void {
+export function checkScale(scale: CustomResourceSubresourceScale, errors: FaultList): void {
   const { labelSelectorPath = '', specReplicasPath = '', statusReplicasPath = '' } = scale;
   const check = (field: string, path: string, roots: readonly string[]): void => {
-    if (path === '') faults.required(field);
-    else if (pathIn(field, path, faults) !== undefined && !roots.some((root) => path.startsWith(root)))
-      faults.invalid(field, path, `should be a json path under ${roots.join(' or ')}`);
+    if (path === '') errors.required(field);
+    else if (pathIn(field, path, errors) !== undefined && !roots.some((root) => path.startsWith(root)))
+      errors.invalid(field, path, `should be a json path under ${roots.join(' or ')}`);
   };
   check('specReplicasPath', specReplicasPath, ['.spec.']);
   check('statusReplicasPath', statusReplicasPath, ['.status.']);
@@ -41,20 +41,20 @@ export function checkScale(scale: CustomResourceSubresourceScale, faults: FaultL
 export function checkSelectableFields(
   fields: readonly SelectableField[],
   schema: CustomSchema | undefined,
-  faults: FaultList,
+  errors: FaultList,
 ): void {
-  if (fields.length > selectableMax) faults.tooMany('selectableFields', fields.length, selectableMax);
+  if (fields.length > selectableMax) errors.tooMany('selectableFields', fields.length, selectableMax);
   const seen = new Set<string>();
   for (const [index, { jsonPath }] of fields.entries())
-    faults.within('selectableFields', () =>
-      faults.within(index, () => {
-        if (jsonPath === '') faults.required('jsonPath');
-        else if (seen.has(jsonPath)) faults.duplicate('jsonPath', jsonPath);
+    errors.within('selectableFields', () =>
+      errors.within(index, () => {
+        if (jsonPath === '') errors.required('jsonPath');
+        else if (seen.has(jsonPath)) errors.duplicate('jsonPath', jsonPath);
         else {
-          const path = pathIn('jsonPath', jsonPath, faults);
+          const path = pathIn('jsonPath', jsonPath, errors);
           const names = path === undefined ? undefined : fieldNames(path);
           if (path !== undefined && (names === undefined || !isSelectable(names, schema)))
-            faults.invalid(
+            errors.invalid(
               'jsonPath',
               jsonPath,
               'must point to a field of type string, boolean or integer outside of metadata',
@@ -65,12 +65,12 @@ export function checkSelectableFields(
     );
 }
 
-function pathIn(field: string, text: string, faults: FaultList): JsonPath | undefined {
+function pathIn(field: string, text: string, errors: FaultList): JsonPath | undefined {
   try {
     return parseJsonPath(text);
   } catch (error) {
     if (!(error instanceof JsonPathError)) throw error;
-    faults.invalid(field, text, error.message);
+    errors.invalid(field, text, error.message);
     return undefined;
   }
 }

@@ -104,24 +104,24 @@ const apiServiceMessage: Message<APIService> = message({
   },
 });
 
-function check({ metadata, spec }: APIService, faults: FaultList): void {
+function check({ metadata, spec }: APIService, errors: FaultList): void {
   const { caBundle = '', group = '', insecureSkipTLSVerify, service, version = '' } = spec;
   const name = `${version}.${group}`;
   if (metadata.name !== name)
-    faults.within('metadata', () =>
-      faults.invalid('name', metadata.name, `must be \`spec.version+"."+spec.group\`: ${name}`),
+    errors.within('metadata', () =>
+      errors.invalid('name', metadata.name, `must be \`spec.version+"."+spec.group\`: ${name}`),
     );
-  faults.enter('spec');
+  errors.enter('spec');
   if (group === '' && version !== 'v1')
-    faults.required('group', 'only v1 may have an empty group and it better be legacy kube');
+    errors.required('group', 'only v1 may have an empty group and it better be legacy kube');
   if (service !== undefined) {
-    if ((service.namespace ?? '') === '') faults.within('service', () => faults.required('namespace'));
-    if ((service.name ?? '') === '') faults.within('service', () => faults.required('name'));
+    if ((service.namespace ?? '') === '') errors.within('service', () => errors.required('namespace'));
+    if ((service.name ?? '') === '') errors.within('service', () => errors.required('name'));
   } else if (caBundle !== '' || insecureSkipTLSVerify === true)
-    faults.invalid('service', null, 'local APIServices may not have a caBundle or insecureSkipTLSVerify');
+    errors.invalid('service', null, 'local APIServices may not have a caBundle or insecureSkipTLSVerify');
   if (insecureSkipTLSVerify === true && caBundle !== '')
-    faults.invalid('insecureSkipTLSVerify', true, 'may not be true if caBundle is present');
-  faults.leave();
+    errors.invalid('insecureSkipTLSVerify', true, 'may not be true if caBundle is present');
+  errors.leave();
 }
 
 export const apiService: Kind<APIService> = kind({
@@ -140,7 +140,7 @@ export const apiService: Kind<APIService> = kind({
   nameFault: (name) => (name === 'v1.' ? undefined : checkDnsSubdomain(name)),
   specChanged: specDiffers,
   checkCreate: check,
-  checkUpdate: (object, _old, faults) => check(object, faults),
+  checkUpdate: (object, _old, errors) => check(object, errors),
   columns: [
     nameColumn,
     textColumn('Service', 'The Service that serves the API, or Local.', ({ spec: { service } }) =>

@@ -22,7 +22,7 @@ function parse(text: string): number | undefined {
   return seconds >= monitorSecondsMin && seconds <= monitorSecondsMax ? seconds : undefined;
 }
 
-export function autoRollbackFault(text: string): string | undefined {
+export function autoRollbackError(text: string): string | undefined {
   if (text === 'false' || parse(text) !== undefined) return undefined;
   return `must be "true", "false", or a time from ${monitorSecondsMin}s to 1h, e.g. "45s"`;
 }

@@ -35,8 +35,8 @@ export const controllerRevision: Kind<ControllerRevision> = kind({
   verbs: allVerbs,
   subresources: [],
   nameFault: checkDnsSubdomain,
-  checkCreate: ({ data }, faults) => {
-    if (data === undefined) faults.required('data', 'data is mandatory');
+  checkCreate: ({ data }, errors) => {
+    if (data === undefined) errors.required('data', 'data is mandatory');
   },
   columns: [
     nameColumn,

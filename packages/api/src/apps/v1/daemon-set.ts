@@ -190,8 +190,8 @@ export const daemonSet: Kind<DaemonSet> = kind({
   },
   specChanged: specDiffers,
   checkClientStatus: checkCollisionCount,
-  checkCreate: ({ metadata }, faults) => checkRolloutAnnotations(metadata, faults),
-  checkUpdate: ({ metadata }, old, faults) => checkRolloutAnnotations(metadata, faults, old.metadata),
+  checkCreate: ({ metadata }, errors) => checkRolloutAnnotations(metadata, errors),
+  checkUpdate: ({ metadata }, old, errors) => checkRolloutAnnotations(metadata, errors, old.metadata),
   columns: [
     nameColumn,
     numberColumn(

@@ -95,13 +95,13 @@ export const deployment: Kind<Deployment> = kind({
   prepareForCreate: (object) => {
     object.status = {};
   },
-  checkCreate({ metadata }, faults) {
-    checkRolloutAnnotations(metadata, faults);
+  checkCreate({ metadata }, errors) {
+    checkRolloutAnnotations(metadata, errors);
   },
-  checkUpdate({ metadata }, old, faults) {
-    checkRolloutAnnotations(metadata, faults, old.metadata);
+  checkUpdate({ metadata }, old, errors) {
+    checkRolloutAnnotations(metadata, errors, old.metadata);
   },
-  checkStatusUpdate: ({ status }, _old, faults) => checkReplicaCounts(status, ['updatedReplicas'], faults),
+  checkStatusUpdate: ({ status }, _old, errors) => checkReplicaCounts(status, ['updatedReplicas'], errors),
   checkClientStatus: checkCollisionCount,
   warnOfCreate: warnOfPodNames,
   statusKeepsLabels: true,

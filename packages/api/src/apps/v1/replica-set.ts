@@ -111,7 +111,7 @@ export const replicaSet: Kind<ReplicaSet> = kind({
     object.status = { replicas: 0 };
   },
   specChanged: specDiffers,
-  checkClientStatus: ({ status }, _old, faults) => checkReplicaCounts(status, ['fullyLabeledReplicas'], faults),
+  checkClientStatus: ({ status }, _old, errors) => checkReplicaCounts(status, ['fullyLabeledReplicas'], errors),
   warnOfCreate: warnOfPodNames,
   columns: [
     nameColumn,

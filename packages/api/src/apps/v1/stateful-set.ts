@@ -99,14 +99,14 @@ export const statefulSet: Kind<StatefulSet> = kind({
     object.status = { replicas: 0, availableReplicas: 0 };
   },
   specChanged: specDiffers,
-  checkClientStatus(object, old, faults) {
-    checkReplicaCounts(object.status, ['currentReplicas', 'updatedReplicas'], faults);
-    checkCollisionCount(object, old, faults);
+  checkClientStatus(object, old, errors) {
+    checkReplicaCounts(object.status, ['currentReplicas', 'updatedReplicas'], errors);
+    checkCollisionCount(object, old, errors);
   },
-  checkCreate: ({ metadata }, faults) => checkRolloutAnnotations(metadata, faults),
-  checkUpdate(object, old, faults) {
-    checkStatefulSetUpdate(object, old, faults);
-    checkRolloutAnnotations(object.metadata, faults, old.metadata);
+  checkCreate: ({ metadata }, errors) => checkRolloutAnnotations(metadata, errors),
+  checkUpdate(object, old, errors) {
+    checkStatefulSetUpdate(object, old, errors);
+    checkRolloutAnnotations(object.metadata, errors, old.metadata);
   },
   columns: [
     nameColumn,
@@ -131,11 +131,11 @@ const mutableFields = [
   'minReadySeconds',
 ] as const;
 
-function checkStatefulSetUpdate({ spec }: StatefulSet, { spec: before }: StatefulSet, faults: FaultList): void {
+function checkStatefulSetUpdate({ spec }: StatefulSet, { spec: before }: StatefulSet, errors: FaultList): void {
   const fixed = (value: StatefulSetSpec): object =>
     Object.fromEntries(Object.entries(value).filter(([name]) => !(mutableFields as readonly string[]).includes(name)));
   if (!deepEqual(fixed(spec), fixed(before)))
-    faults.forbidden(
+    errors.forbidden(
       'spec',
       `updates to statefulset spec for fields other than ${mutableFields
         .slice(0, -1)

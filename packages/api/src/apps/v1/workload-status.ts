@@ -14,20 +14,20 @@ interface WithCollisions {
 export function checkReplicaCounts<Name extends string>(
   status: (Counts & { readonly [Key in NoInfer<Name>]?: number }) | undefined,
   others: readonly Name[],
-  faults: FaultList,
+  errors: FaultList,
 ): void {
   const { replicas = 0, readyReplicas = 0, availableReplicas = 0 } = status ?? {};
   for (const field of [...others, 'readyReplicas', 'availableReplicas'] as const) {
     const count = status?.[field] ?? 0;
-    if (count > replicas) faults.invalid(`status.${field}`, count, 'cannot be greater than status.replicas');
+    if (count > replicas) errors.invalid(`status.${field}`, count, 'cannot be greater than status.replicas');
   }
   if (availableReplicas > readyReplicas)
-    faults.invalid('status.availableReplicas', availableReplicas, 'cannot be greater than readyReplicas');
+    errors.invalid('status.availableReplicas', availableReplicas, 'cannot be greater than readyReplicas');
 }
 
 /** A lower count would bring back the hash that collided. */
-export function checkCollisionCount({ status }: WithCollisions, old: WithCollisions, faults: FaultList): void {
+export function checkCollisionCount({ status }: WithCollisions, old: WithCollisions, errors: FaultList): void {
   const count = status?.collisionCount ?? 0;
   if (count < (old.status?.collisionCount ?? 0))
-    faults.invalid('status.collisionCount', count, 'cannot be decremented');
+    errors.invalid('status.collisionCount', count, 'cannot be decremented');
 }

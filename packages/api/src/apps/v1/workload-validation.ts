@@ -11,90 +11,90 @@ import type { DeploymentSpec, DeploymentStrategy } from './deployment-spec.ts';
 import type { ReplicaSetSpec } from './replica-set.ts';
 import type { StatefulSetSpec, StatefulSetUpdateStrategy } from './stateful-set-spec.ts';
 
-export function checkReplicaSetSpec({ selector, template }: ReplicaSetSpec, faults: FaultList): void {
-  checkSelector(selector, template, faults);
-  checkTemplate(template, faults);
+export function checkReplicaSetSpec({ selector, template }: ReplicaSetSpec, errors: FaultList): void {
+  checkSelector(selector, template, errors);
+  checkTemplate(template, errors);
 }
 
-export function checkDeploymentSpec(spec: DeploymentSpec, faults: FaultList): void {
-  checkSelector(spec.selector, spec.template, faults);
-  checkTemplate(spec.template, faults);
+export function checkDeploymentSpec(spec: DeploymentSpec, errors: FaultList): void {
+  checkSelector(spec.selector, spec.template, errors);
+  checkTemplate(spec.template, errors);
   const { progressDeadlineSeconds, minReadySeconds = 0 } = spec;
   if (progressDeadlineSeconds !== undefined && progressDeadlineSeconds <= minReadySeconds) {
-    faults.invalid('progressDeadlineSeconds', progressDeadlineSeconds, 'must be greater than minReadySeconds');
+    errors.invalid('progressDeadlineSeconds', progressDeadlineSeconds, 'must be greater than minReadySeconds');
   }
 }
 
-export function checkDeploymentStrategy({ type, rollingUpdate }: DeploymentStrategy, faults: FaultList): void {
+export function checkDeploymentStrategy({ type, rollingUpdate }: DeploymentStrategy, errors: FaultList): void {
   if (rollingUpdate === undefined) return;
   if (type === 'Recreate') {
-    faults.forbidden('rollingUpdate', "may not be specified when strategy `type` is 'Recreate'");
+    errors.forbidden('rollingUpdate', "may not be specified when strategy `type` is 'Recreate'");
     return;
   }
   const { maxUnavailable = 0, maxSurge = 0 } = rollingUpdate;
-  checkCountOrPercentUpTo100('rollingUpdate.maxUnavailable', maxUnavailable, faults);
-  checkCountOrPercent('rollingUpdate.maxSurge', maxSurge, faults);
+  checkCountOrPercentUpTo100('rollingUpdate.maxUnavailable', maxUnavailable, errors);
+  checkCountOrPercent('rollingUpdate.maxSurge', maxSurge, errors);
   if (isZero(maxUnavailable) && isZero(maxSurge)) {
-    faults.invalid('rollingUpdate.maxUnavailable', maxUnavailable, 'may not be 0 when `maxSurge` is 0');
+    errors.invalid('rollingUpdate.maxUnavailable', maxUnavailable, 'may not be 0 when `maxSurge` is 0');
   }
 }
 
-export function checkDaemonSetSpec({ selector, template }: DaemonSetSpec, faults: FaultList): void {
-  checkSelector(selector, template, faults);
-  checkTemplate(template, faults);
+export function checkDaemonSetSpec({ selector, template }: DaemonSetSpec, errors: FaultList): void {
+  checkSelector(selector, template, errors);
+  checkTemplate(template, errors);
 }
 
-export function checkDaemonSetStrategy({ type, rollingUpdate }: DaemonSetUpdateStrategy, faults: FaultList): void {
+export function checkDaemonSetStrategy({ type, rollingUpdate }: DaemonSetUpdateStrategy, errors: FaultList): void {
   if (rollingUpdate === undefined || type !== 'RollingUpdate') return;
   const { maxSurge = 0, maxUnavailable = 0 } = rollingUpdate;
-  checkCountOrPercentUpTo100('rollingUpdate.maxUnavailable', maxUnavailable, faults);
-  checkCountOrPercentUpTo100('rollingUpdate.maxSurge', maxSurge, faults);
+  checkCountOrPercentUpTo100('rollingUpdate.maxUnavailable', maxUnavailable, errors);
+  checkCountOrPercentUpTo100('rollingUpdate.maxSurge', maxSurge, errors);
   if (isZero(maxUnavailable) && isZero(maxSurge))
-    faults.required('rollingUpdate.maxUnavailable', 'cannot be 0 when maxSurge is 0');
+    errors.required('rollingUpdate.maxUnavailable', 'cannot be 0 when maxSurge is 0');
   if (!isZero(maxUnavailable) && !isZero(maxSurge))
-    faults.invalid('rollingUpdate.maxSurge', maxSurge, 'may not be set when maxUnavailable is non-zero');
+    errors.invalid('rollingUpdate.maxSurge', maxSurge, 'may not be set when maxUnavailable is non-zero');
 }
 
 export function checkStatefulSetSpec(
   { selector, template, volumeClaimTemplates = [] }: StatefulSetSpec,
-  faults: FaultList,
+  errors: FaultList,
 ): void {
-  checkSelector(selector, template, faults);
-  checkTemplate(template, faults);
-  if (volumeClaimTemplates.length > 0) findClaims(template.spec, new Set(volumeClaimTemplates.map(nameOf)), faults);
+  checkSelector(selector, template, errors);
+  checkTemplate(template, errors);
+  if (volumeClaimTemplates.length > 0) findClaims(template.spec, new Set(volumeClaimTemplates.map(nameOf)), errors);
 }
 
 const nameOf = ({ metadata }: { readonly metadata: ObjectMeta }): string | undefined => metadata.name;
 
 /** Containers can mount volume claim templates, although the pod template does not list them as volumes. */
-function findClaims(spec: PodSpec | undefined, claims: ReadonlySet<string | undefined>, faults: FaultList): void {
+function findClaims(spec: PodSpec | undefined, claims: ReadonlySet<string | undefined>, errors: FaultList): void {
   for (const field of ['initContainers', 'containers'] as const)
     spec?.[field]?.forEach((container, index) => {
       for (const uses of ['volumeMounts', 'volumeDevices'] as const)
         container[uses]?.forEach(({ name }, use) => {
-          if (claims.has(name)) faults.found(`template.spec.${field}[${index}].${uses}[${use}].name`);
+          if (claims.has(name)) errors.found(`template.spec.${field}[${index}].${uses}[${use}].name`);
         });
     });
 }
 
-export function checkStatefulSetStrategy({ type, rollingUpdate }: StatefulSetUpdateStrategy, faults: FaultList): void {
+export function checkStatefulSetStrategy({ type, rollingUpdate }: StatefulSetUpdateStrategy, errors: FaultList): void {
   if (rollingUpdate === undefined) return;
   if (type === 'OnDelete')
-    faults.invalid('rollingUpdate', rollingUpdate, "only allowed for updateStrategy 'RollingUpdate'");
-  checkCountOrPercentUpTo100('rollingUpdate.maxUnavailable', rollingUpdate.maxUnavailable, faults);
+    errors.invalid('rollingUpdate', rollingUpdate, "only allowed for updateStrategy 'RollingUpdate'");
+  checkCountOrPercentUpTo100('rollingUpdate.maxUnavailable', rollingUpdate.maxUnavailable, errors);
   if (rollingUpdate.maxUnavailable !== undefined && isZero(rollingUpdate.maxUnavailable))
-    faults.invalid('rollingUpdate.maxUnavailable', rollingUpdate.maxUnavailable, 'cannot be 0');
+    errors.invalid('rollingUpdate.maxUnavailable', rollingUpdate.maxUnavailable, 'cannot be 0');
 }
 
 function checkSelector(
   selector: LabelSelector | undefined,
   template: PodTemplateSpec | undefined,
-  faults: FaultList,
+  errors: FaultList,
 ): void {
-  if (selector !== undefined && !isValidSelector(selector)) faults.unfit('selector', 'invalid label selector');
+  if (selector !== undefined && !isValidSelector(selector)) errors.unfit('selector', 'invalid label selector');
   else if (selector !== undefined && labelSelectorTerms(selector).length === 0)
-    faults.invalid('selector', selector, 'empty selector is invalid for deployment');
-  else checkTemplateLabels(selector, template, faults);
+    errors.invalid('selector', selector, 'empty selector is invalid for deployment');
+  else checkTemplateLabels(selector, template, errors);
 }
 
 /**
@@ -104,40 +104,40 @@ function checkSelector(
 export function checkTemplateLabels(
   selector: LabelSelector | undefined,
   template: PodTemplateSpec | undefined,
-  faults: FaultList,
+  errors: FaultList,
 ): void {
   const labels = template?.metadata?.labels;
   if (selector === undefined || !matchesLabels(labelSelectorTerms(selector), labels))
-    faults.invalid('template.metadata.labels', labels ?? {}, '`selector` does not match template `labels`');
+    errors.invalid('template.metadata.labels', labels ?? {}, '`selector` does not match template `labels`');
 }
 
 /** Pods of long-running workloads must always restart and cannot have a deadline. */
-export function checkTemplate(template: PodTemplateSpec | undefined, faults: FaultList): void {
+export function checkTemplate(template: PodTemplateSpec | undefined, errors: FaultList): void {
   const spec = template?.spec;
   if (spec === undefined) return;
   if (spec.restartPolicy !== undefined && spec.restartPolicy !== 'Always') {
-    faults.unsupported('template.spec.restartPolicy', spec.restartPolicy, ['Always']);
+    errors.unsupported('template.spec.restartPolicy', spec.restartPolicy, ['Always']);
   }
   if (spec.activeDeadlineSeconds !== undefined) {
-    faults.forbidden('template.spec.activeDeadlineSeconds', 'activeDeadlineSeconds in ReplicaSet is not Supported');
+    errors.forbidden('template.spec.activeDeadlineSeconds', 'activeDeadlineSeconds in ReplicaSet is not Supported');
   }
 }
 
 /** A number of pods, or a percentage up to 100. */
-export function checkCountOrPercentUpTo100(field: string, value: number | string | undefined, faults: FaultList): void {
-  checkCountOrPercent(field, value, faults);
+export function checkCountOrPercentUpTo100(field: string, value: number | string | undefined, errors: FaultList): void {
+  checkCountOrPercent(field, value, errors);
   if (typeof value === 'string' && (percentOf(value) ?? 0) > 100)
-    faults.invalid(field, value, 'must not be greater than 100%');
+    errors.invalid(field, value, 'must not be greater than 100%');
 }
 
-function checkCountOrPercent(field: string, value: number | string | undefined, faults: FaultList): void {
+function checkCountOrPercent(field: string, value: number | string | undefined, errors: FaultList): void {
   if (value === undefined) return;
   if (typeof value === 'number') {
-    if (value < 0) faults.invalid(field, value, 'must be greater than or equal to 0');
+    if (value < 0) errors.invalid(field, value, 'must be greater than or equal to 0');
   } else if (percentOf(value) === undefined) {
     const rule =
       "a valid percent string must be a numeric string followed by an ending '%' (e.g. '1%',  or '93%', regex used for validation is '[0-9]+%')";
-    faults.invalid(field, value, rule);
+    errors.invalid(field, value, rule);
   }
 }
 

@@ -50,9 +50,9 @@ const auditRule: Message<AuditRule> = message({
     omitStages: texts(8, 'The stages for which no event is logged.', { each: { values: stages } }),
     omitManagedFields: flag(9, 'Whether to omit managedFields from logged objects.', { keepZero: true }),
   },
-  check({ nonResourceURLs = [], resources = [] }, faults) {
+  check({ nonResourceURLs = [], resources = [] }, errors) {
     if (nonResourceURLs.length > 0 && resources.length > 0)
-      faults.invalid(
+      errors.invalid(
         'nonResourceURLs',
         nonResourceURLs,
         'rules cannot apply to both regular resources and non-resource URLs',

@@ -49,12 +49,12 @@ export const accessFields: FieldsOf<AskedAttributes> = {
   nonResourceAttributes: nested(2, 'The action to check, for a non-resource request.', nonResourceAttributes),
 };
 
-export function checkAccessAttributes(attributes: AskedAttributes, faults: FaultList): void {
+export function checkAccessAttributes(attributes: AskedAttributes, errors: FaultList): void {
   const { nonResourceAttributes: path, resourceAttributes: resource } = attributes;
   if (resource !== undefined && path !== undefined)
-    faults.invalid('nonResourceAttributes', path, 'cannot be specified in combination with resourceAttributes');
+    errors.invalid('nonResourceAttributes', path, 'cannot be specified in combination with resourceAttributes');
   if (resource === undefined && path === undefined)
-    faults.invalid(
+    errors.invalid(
       'resourceAttributes',
       undefined,
       'exactly one of nonResourceAttributes or resourceAttributes must be specified',

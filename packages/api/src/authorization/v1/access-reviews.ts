@@ -30,10 +30,10 @@ const subjectAccessReviewSpec: Message<SubjectAccessReviewSpec> = message({
     extra: textListMap(5, 'Additional attributes of the user.'),
     uid: text(6, 'The UID of the user.'),
   },
-  check(spec, faults) {
-    checkAccessAttributes(spec, faults);
+  check(spec, errors) {
+    checkAccessAttributes(spec, errors);
     if ((spec.user ?? '') === '' && (spec.groups ?? []).length === 0)
-      faults.invalid('user', spec.user ?? '', 'at least one of user or group must be specified');
+      errors.invalid('user', spec.user ?? '', 'at least one of user or group must be specified');
   },
 });
 
@@ -41,7 +41,7 @@ const selfSubjectAccessReviewSpec: Message<AskedAttributes> = message({
   name: 'authorization.v1.SelfSubjectAccessReviewSpec',
   description: 'The action to check for the requesting user.',
   fields: accessFields,
-  check: (spec: AskedAttributes, faults: FaultList) => checkAccessAttributes(spec, faults),
+  check: (spec: AskedAttributes, errors: FaultList) => checkAccessAttributes(spec, errors),
 });
 
 export interface SubjectAccessReview extends ApiObject {

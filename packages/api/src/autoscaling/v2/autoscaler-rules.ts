@@ -1,4 +1,4 @@
-import { resourceNameFault } from '../../core/v1/resource-validation.ts';
+import { resourceNameError } from '../../core/v1/resource-validation.ts';
 import type { FaultList } from '../../errors/fault-list.ts';
 import { parseQuantity } from '../../quantity/quantity.ts';
 import type { Draft } from '../../schema/message.ts';
@@ -16,14 +16,14 @@ export function fillAutoscaler(spec: Draft<HorizontalPodAutoscalerSpec>): void {
 
 export function checkAutoscaler(
   { maxReplicas, metrics = [], minReplicas = 1 }: HorizontalPodAutoscalerSpec,
-  faults: FaultList,
+  errors: FaultList,
 ): void {
   if (maxReplicas < minReplicas)
-    faults.invalid('maxReplicas', maxReplicas, 'must be greater than or equal to `minReplicas`');
+    errors.invalid('maxReplicas', maxReplicas, 'must be greater than or equal to `minReplicas`');
   // With zero replicas, only an Object or External metric can trigger a scale-up.
   if (minReplicas !== 0 || metrics.some(({ type }) => type === 'Object' || type === 'External')) return;
-  faults.invalid('minReplicas', minReplicas, 'must be greater than or equal to 1');
-  faults.forbidden(
+  errors.invalid('minReplicas', minReplicas, 'must be greater than or equal to 1');
+  errors.forbidden(
     'metrics',
     'must specify at least one Object or External metric to support scaling to zero replicas',
   );
@@ -32,16 +32,16 @@ export function checkAutoscaler(
 /** In the order in which Kubernetes validates them. */
 const sources = ['object', 'external', 'pods', 'resource', 'containerResource'] as const;
 
-export function checkMetric(metric: MetricSpec, faults: FaultList): void {
+export function checkMetric(metric: MetricSpec, errors: FaultList): void {
   const present = sources.filter((name) => metric[name] !== undefined);
   const [first, ...others] = present;
-  for (const name of others) faults.discard(name);
-  if (first !== undefined) faults.within(first, () => checkSource(metric, first, faults));
+  for (const name of others) errors.discard(name);
+  if (first !== undefined) errors.within(first, () => checkSource(metric, first, errors));
   const wanted = sources.find((name) => `${name.charAt(0).toUpperCase()}${name.slice(1)}` === metric.type);
   if (wanted === undefined) return;
-  if (metric[wanted] === undefined) faults.required(wanted, 'must populate information for the given metric source');
+  if (metric[wanted] === undefined) errors.required(wanted, 'must populate information for the given metric source');
   if (present.length < 2) return;
-  for (const name of present) if (name !== wanted) faults.forbidden(name, 'must populate the given metric source only');
+  for (const name of present) if (name !== wanted) errors.forbidden(name, 'must populate the given metric source only');
 }
 
 /** Which fields of a target a source can use, and whether it may have both. */
@@ -53,18 +53,18 @@ const targetFields = {
   containerResource: { fields: ['averageUtilization', 'averageValue'], both: false },
 } as const;
 
-function checkSource(metric: MetricSpec, source: (typeof sources)[number], faults: FaultList): void {
+function checkSource(metric: MetricSpec, source: (typeof sources)[number], errors: FaultList): void {
   const { fields, both } = targetFields[source];
   const set = fields.filter((field) => metric[source]?.target[field] !== undefined);
-  if (set.length === 0) faults.required(`target.${fields[0]}`, `must set ${fields.join(' or ')}`);
-  if (set.length > 1 && !both) faults.forbidden(`target.${set[1]}`, `may not set both ${fields.join(' and ')}`);
+  if (set.length === 0) errors.required(`target.${fields[0]}`, `must set ${fields.join(' or ')}`);
+  if (set.length > 1 && !both) errors.forbidden(`target.${set[1]}`, `may not set both ${fields.join(' and ')}`);
   const name = source === 'containerResource' ? (metric[source]?.name ?? '') : '';
-  if (name !== '') faults.invalidIf('name', name, resourceNameFault(name));
+  if (name !== '') errors.invalidIf('name', name, resourceNameError(name));
 }
 
-export function checkMetricTarget(target: MetricTarget, faults: FaultList): void {
+export function checkMetricTarget(target: MetricTarget, errors: FaultList): void {
   for (const field of ['value', 'averageValue'] as const)
-    if (parseQuantity(target[field] ?? '1').nanos <= 0n) faults.invalid(field, target[field], 'must be positive');
+    if (parseQuantity(target[field] ?? '1').nanos <= 0n) errors.invalid(field, target[field], 'must be positive');
 }
 
 interface MetricText {

@@ -47,8 +47,8 @@ const hpaScalingRules: Message<HPAScalingRules> = message({
     policies: list(2, 'Limits on the rate of scaling.', hpaScalingPolicy, { ...atomicList, keepZero: true }),
     tolerance: quantity(4, 'The relative deviation from the target that does not trigger scaling.', { keepZero: true }),
   },
-  check({ policies = [] }, faults) {
-    if (policies.length === 0) faults.required('policies', 'must specify at least one Policy');
+  check({ policies = [] }, errors) {
+    if (policies.length === 0) errors.required('policies', 'must specify at least one Policy');
   },
 });
 

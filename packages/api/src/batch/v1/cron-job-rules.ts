@@ -2,15 +2,15 @@ import type { FaultList } from '../../errors/fault-list.ts';
 import { cronScheduleFault } from '../../text/cron-schedule.ts';
 import type { CronJobSpec } from './cron-job.ts';
 
-export function checkCronJob({ schedule, timeZone }: CronJobSpec, faults: FaultList): void {
+export function checkCronJob({ schedule, timeZone }: CronJobSpec, errors: FaultList): void {
   if (/(?:^|\s)(?:CRON_)?TZ=/.test(schedule))
-    faults.invalid('schedule', schedule, 'cannot use TZ or CRON_TZ in schedule, use timeZone field instead');
+    errors.invalid('schedule', schedule, 'cannot use TZ or CRON_TZ in schedule, use timeZone field instead');
   else {
-    const fault = cronScheduleFault(schedule);
-    if (fault !== undefined) faults.invalid('schedule', schedule, fault);
+    const error = cronScheduleFault(schedule);
+    if (error !== undefined) errors.invalid('schedule', schedule, error);
   }
   if (timeZone !== undefined && !isTimeZone(timeZone))
-    faults.invalid('timeZone', timeZone, `unknown time zone ${timeZone}`);
+    errors.invalid('timeZone', timeZone, `unknown time zone ${timeZone}`);
 }
 
 function isTimeZone(name: string): boolean {

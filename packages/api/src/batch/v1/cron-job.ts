@@ -111,9 +111,9 @@ export const cronJob: Kind<CronJob> = kind({
   },
   specChanged: specDiffers,
   warnOfCreate: warnOfPodNames,
-  checkCreate: ({ metadata: { name = '' } }, faults) => {
+  checkCreate: ({ metadata: { name = '' } }, errors) => {
     if (name.length > nameLengthMax)
-      faults.invalid('metadata.name', name, `must be no more than ${nameLengthMax} characters`);
+      errors.invalid('metadata.name', name, `must be no more than ${nameLengthMax} characters`);
   },
   columns: [
     nameColumn,

@@ -35,37 +35,37 @@ export function fillJob({ spec }: Draft<Job>): void {
 }
 
 /** Validation shared by Jobs and the Job templates of CronJobs. */
-export function checkJobSpec(spec: JobSpec, faults: FaultList): void {
+export function checkJobSpec(spec: JobSpec, errors: FaultList): void {
   const restartPolicy = spec.template.spec?.restartPolicy;
   if (restartPolicy !== 'Never' && restartPolicy !== 'OnFailure')
-    faults.unsupported('template.spec.restartPolicy', restartPolicy, ['OnFailure', 'Never']);
+    errors.unsupported('template.spec.restartPolicy', restartPolicy, ['OnFailure', 'Never']);
   if (spec.maxFailedIndexes !== undefined && spec.backoffLimitPerIndex === undefined)
-    faults.required('backoffLimitPerIndex', 'when maxFailedIndexes is specified');
-  checkPodFailurePolicy(spec, faults);
+    errors.required('backoffLimitPerIndex', 'when maxFailedIndexes is specified');
+  checkPodFailurePolicy(spec, errors);
   if (spec.completionMode === 'Indexed') {
-    checkIndexes(spec, faults);
-    checkSuccessPolicy(spec, faults);
+    checkIndexes(spec, errors);
+    checkSuccessPolicy(spec, errors);
     return;
   }
-  faults.discard('successPolicy');
+  errors.discard('successPolicy');
   for (const field of ['backoffLimitPerIndex', 'maxFailedIndexes', 'successPolicy'] as const)
-    if (spec[field] !== undefined) faults.invalid(field, spec[field], 'requires indexed completion mode');
+    if (spec[field] !== undefined) errors.invalid(field, spec[field], 'requires indexed completion mode');
 }
 
-function checkIndexes(spec: JobSpec, faults: FaultList): void {
+function checkIndexes(spec: JobSpec, errors: FaultList): void {
   const { completions, maxFailedIndexes, backoffLimitPerIndex } = spec;
-  if (completions === undefined) faults.required('completions', 'when completion mode is Indexed');
+  if (completions === undefined) errors.required('completions', 'when completion mode is Indexed');
   else if (maxFailedIndexes !== undefined && maxFailedIndexes > completions)
-    faults.invalid('maxFailedIndexes', maxFailedIndexes, 'must be less than or equal to completions');
+    errors.invalid('maxFailedIndexes', maxFailedIndexes, 'must be less than or equal to completions');
   const hasMany = (completions ?? 0) > indexesMax && backoffLimitPerIndex !== undefined;
   const when = hasMany
     ? `completions is above ${indexesMax} and backoffLimitPerIndex is set`
     : 'completion mode is Indexed';
-  if (hasMany && maxFailedIndexes === undefined) faults.required('maxFailedIndexes', `when ${when}`);
+  if (hasMany && maxFailedIndexes === undefined) errors.required('maxFailedIndexes', `when ${when}`);
   const most = hasMany ? indexesMaxWithManyCompletions : indexesMax;
   for (const field of ['parallelism', 'maxFailedIndexes'] as const)
     if ((spec[field] ?? 0) > most)
-      faults.invalid(field, spec[field], `must be less than or equal to ${most} when ${when}`);
+      errors.invalid(field, spec[field], `must be less than or equal to ${most} when ${when}`);
 }
 
 const uidLabel = 'batch.kubernetes.io/controller-uid';
@@ -89,28 +89,28 @@ export function takeTemplateLabels({ metadata, spec }: Draft<Job>): void {
 }
 
 /** The selector must select the pods of this Job, and a generated one no others. */
-export function checkJobSelector({ metadata, spec }: Job, faults: FaultList): void {
+export function checkJobSelector({ metadata, spec }: Job, errors: FaultList): void {
   const { selector, template } = spec;
-  if (selector === undefined) faults.required('spec.selector');
+  if (selector === undefined) errors.required('spec.selector');
   else if (!isValidSelector(selector)) return;
-  faults.within('spec', () => checkTemplateLabels(selector, template, faults));
+  errors.within('spec', () => checkTemplateLabels(selector, template, errors));
   // Without a uid the Job is checked before any server has seen it.
   if (spec.manualSelector === true || selector === undefined || metadata.uid === undefined) return;
   const labels = generatedLabels(metadata);
   for (const [key, value] of Object.entries(labels)) {
     const [field, found] = [`spec.template.metadata.labels[${key}]`, template.metadata?.labels?.[key]];
-    if (found !== value) faults.invalid(field, found ?? '', `must be '${value}', or absent when the Job is created`);
+    if (found !== value) errors.invalid(field, found ?? '', `must be '${value}', or absent when the Job is created`);
   }
   if (!matchesLabels(labelSelectorTerms(selector), labels))
-    faults.invalid('spec.selector', selector, '`selector` not auto-generated; leave it out, or set `manualSelector`');
+    errors.invalid('spec.selector', selector, '`selector` not auto-generated; leave it out, or set `manualSelector`');
 }
 
 /** The pods of an indexed Job have the host names `NAME-INDEX`. */
-export function checkIndexedJobName({ metadata: { name = '' }, spec }: Job, faults: FaultList): void {
+export function checkIndexedJobName({ metadata: { name = '' }, spec }: Job, errors: FaultList): void {
   const { completions = 0, completionMode } = spec;
   const hostname = `${name}-${completions - 1}`;
   if (completionMode === 'Indexed' && completions > 0 && checkDnsLabel(hostname) !== undefined)
-    faults.invalid('metadata.name', name, `the host name of the last pod, ${hostname}, must be a DNS label`);
+    errors.invalid('metadata.name', name, `the host name of the last pod, ${hostname}, must be a DNS label`);
 }
 
 const immutableFields = [
@@ -126,19 +126,19 @@ const immutableFields = [
  * The completions of an indexed Job can change together with the parallelism. The scheduling fields can change while a
  * Job is suspended and has never started.
  */
-export function checkJobUpdate({ spec }: Job, { spec: before, status }: Job, faults: FaultList): void {
+export function checkJobUpdate({ spec }: Job, { spec: before, status }: Job, errors: FaultList): void {
   const isElastic = spec.completionMode === 'Indexed' && spec.completions === spec.parallelism;
   if (spec.completions !== before.completions && !isElastic)
-    faults.invalid('spec.completions', spec.completions, 'field is immutable');
+    errors.invalid('spec.completions', spec.completions, 'field is immutable');
   for (const field of immutableFields)
-    if (!deepEqual(spec[field], before[field])) faults.invalid(`spec.${field}`, spec[field], 'field is immutable');
+    if (!deepEqual(spec[field], before[field])) errors.invalid(`spec.${field}`, spec[field], 'field is immutable');
   const isWaiting = before.suspend === true && status?.startTime === undefined;
   const fixed = (template: PodTemplateSpec): object => {
     const part = isWaiting ? withoutPlacement(template) : template;
     return { ...part, spec: { ...part.spec, volumes: template.spec?.volumes?.map(withClaimDefaults) } };
   };
   if (!deepEqual(fixed(spec.template), fixed(before.template)))
-    faults.invalid('spec.template', '', 'field is immutable');
+    errors.invalid('spec.template', '', 'field is immutable');
 }
 
 /** Removes the fields that a queue such as Kueue may change before it lets a Job start. */

@@ -84,8 +84,8 @@ export const jobTemplateSpec: Message<JobTemplateSpec> = message({
     metadata: nested(1, 'Labels and annotations of the Jobs.', objectMeta, { default: {} }),
     spec: filled(nested(2, 'The spec of the Jobs.', jobSpec)),
   },
-  check({ spec: { selector, manualSelector } }, faults) {
-    if (selector !== undefined) faults.invalid('spec.selector', selector, '`selector` will be auto-generated');
-    if (manualSelector === true) faults.unsupported('spec.manualSelector', true, ['nil', 'false']);
+  check({ spec: { selector, manualSelector } }, errors) {
+    if (selector !== undefined) errors.invalid('spec.selector', selector, '`selector` will be auto-generated');
+    if (manualSelector === true) errors.unsupported('spec.manualSelector', true, ['nil', 'false']);
   },
 });

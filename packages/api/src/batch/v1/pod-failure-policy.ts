@@ -73,37 +73,37 @@ export const podFailurePolicy: Message<PodFailurePolicy> = message({
   },
 });
 
-function checkFailureRule({ onExitCodes, onPodConditions = [] }: PodFailurePolicyRule, faults: FaultList): void {
+function checkFailureRule({ onExitCodes, onPodConditions = [] }: PodFailurePolicyRule, errors: FaultList): void {
   if (onExitCodes !== undefined && onPodConditions.length > 0)
-    faults.invalid('', '', 'specifying both OnExitCodes and OnPodConditions is not supported');
+    errors.invalid('', '', 'specifying both OnExitCodes and OnPodConditions is not supported');
   else if (onExitCodes === undefined && onPodConditions.length === 0)
-    faults.invalid('', '', 'specifying one of OnExitCodes and OnPodConditions is required');
+    errors.invalid('', '', 'specifying one of OnExitCodes and OnPodConditions is required');
   const { operator, values = [] } = onExitCodes ?? {};
   if (operator === 'In' && values.includes(0))
-    faults.invalid(`onExitCodes.values[${values.indexOf(0)}]`, 0, 'must not be 0 for the In operator');
+    errors.invalid(`onExitCodes.values[${values.indexOf(0)}]`, 0, 'must not be 0 for the In operator');
   if (values.some((value, index) => value < (values[index - 1] ?? value)))
-    faults.invalid('onExitCodes.values', values, 'must be ordered');
+    errors.invalid('onExitCodes.values', values, 'must be ordered');
 }
 
 /** The rules that relate the policy to the rest of the Job. */
-export function checkPodFailurePolicy(spec: JobSpec, faults: FaultList): void {
+export function checkPodFailurePolicy(spec: JobSpec, errors: FaultList): void {
   if (spec.podFailurePolicy === undefined) return;
   const { restartPolicy, containers = [], initContainers = [] } = spec.template.spec ?? {};
   if (restartPolicy !== 'Never')
-    faults.invalid(
+    errors.invalid(
       'template.spec.restartPolicy',
       restartPolicy,
       'only "Never" is supported when podFailurePolicy is specified',
     );
   if (spec.podReplacementPolicy === 'TerminatingOrFailed')
-    faults.unsupported('podReplacementPolicy', spec.podReplacementPolicy, ['Failed']);
+    errors.unsupported('podReplacementPolicy', spec.podReplacementPolicy, ['Failed']);
   const names = new Set([...containers, ...initContainers].map(({ name }) => name));
   for (const [index, { action, onExitCodes }] of spec.podFailurePolicy.rules.entries()) {
     const [rule, name] = [`podFailurePolicy.rules[${index}]`, onExitCodes?.containerName];
     if (action === 'FailIndex' && spec.backoffLimitPerIndex === undefined)
-      faults.invalid(`${rule}.action`, action, 'requires backoffLimitPerIndex');
+      errors.invalid(`${rule}.action`, action, 'requires backoffLimitPerIndex');
     if (name !== undefined && !names.has(name))
-      faults.invalid(
+      errors.invalid(
         `${rule}.onExitCodes.containerName`,
         name,
         'must name a container or init container of the pod template',

@@ -35,20 +35,20 @@ export const successPolicy: Message<SuccessPolicy> = message({
 });
 
 /** The rules must be reachable with the completions of the Job. */
-export function checkSuccessPolicy({ successPolicy: policy, completions }: JobSpec, faults: FaultList): void {
+export function checkSuccessPolicy({ successPolicy: policy, completions }: JobSpec, errors: FaultList): void {
   if (completions === undefined) return;
   for (const [index, { succeededIndexes, succeededCount }] of (policy?.rules ?? []).entries())
-    faults.within(`successPolicy.rules[${index}]`, () => {
+    errors.within(`successPolicy.rules[${index}]`, () => {
       if (succeededIndexes === undefined && succeededCount === undefined)
-        faults.required('', 'at least one of succeededCount or succeededIndexes must be specified');
+        errors.required('', 'at least one of succeededCount or succeededIndexes must be specified');
       const ranges = parseIndexRanges(succeededIndexes ?? '', completions);
-      if (typeof ranges === 'string') faults.invalid('succeededIndexes', succeededIndexes, ranges);
+      if (typeof ranges === 'string') errors.invalid('succeededIndexes', succeededIndexes, ranges);
       const listed = typeof ranges === 'string' ? 0 : ranges.reduce((sum, [first, last]) => sum + last - first + 1, 0);
       const [most, what] =
         succeededIndexes === undefined
           ? [completions, 'completions']
           : [listed, 'the number of valid succeededIndexes'];
       if (succeededCount !== undefined && succeededCount > most)
-        faults.invalid('succeededCount', succeededCount, `must be less than or equal to ${most} (${what})`);
+        errors.invalid('succeededCount', succeededCount, `must be less than or equal to ${most} (${what})`);
     });
 }

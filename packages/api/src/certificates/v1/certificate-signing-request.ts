@@ -101,18 +101,18 @@ export function decisionsOf({ status }: CertificateSigningRequest): readonly Cer
   return (status?.conditions ?? []).filter(({ type }) => decisions.has(type));
 }
 
-function checkStatus(next: CertificateSigningRequest, old: CertificateSigningRequest, faults: FaultList): void {
+function checkStatus(next: CertificateSigningRequest, old: CertificateSigningRequest, errors: FaultList): void {
   const made = decisionsOf(next).map(({ type }) => type);
   const { conditions } = next.status;
   for (const { type } of decisionsOf(old))
     if (!made.includes(type))
-      faults.forbidden('status.conditions', `updates may not remove a condition of type "${type}"`);
+      errors.forbidden('status.conditions', `updates may not remove a condition of type "${type}"`);
   if (made.length > 1)
-    faults.invalid('status.conditions', conditions, 'Approved and Denied conditions are mutually exclusive');
+    errors.invalid('status.conditions', conditions, 'Approved and Denied conditions are mutually exclusive');
   for (const [index, { status }] of decisionsOf(next).entries())
-    if (status !== 'True') faults.invalid(`status.conditions[${index}].status`, status, 'must be True');
+    if (status !== 'True') errors.invalid(`status.conditions[${index}].status`, status, 'must be True');
   if (old.status?.certificate !== undefined && next.status.certificate !== old.status.certificate)
-    faults.forbidden('status.certificate', 'updates may not change a certificate');
+    errors.forbidden('status.certificate', 'updates may not change a certificate');
 }
 
 export const certificateSigningRequest: Kind<CertificateSigningRequest> = kind({

@@ -21,19 +21,19 @@ const clusterTrustBundleSpec: Message<ClusterTrustBundleSpec> = message({
     signerName: text(1, 'The signer that the CA certificates belong to.', { format: signerName, immutable: true }),
     trustBundle: required(text(2, 'The PEM-encoded CA certificates.', { bytesMax: 1024 * 1024 })),
   },
-  check: ({ trustBundle }, faults) => checkTrustBundle(trustBundle, faults),
+  check: ({ trustBundle }, errors) => checkTrustBundle(trustBundle, errors),
 });
 
 /** Checks only the PEM structure. The server validates the certificates themselves during admission. */
-function checkTrustBundle(bundle: string, faults: FaultList): void {
+function checkTrustBundle(bundle: string, errors: FaultList): void {
   const blocks = pemBlocks(bundle);
   const seen = new Map<string, number>();
-  if (blocks.length === 0) faults.unfit('trustBundle', 'at least one trust anchor must be provided');
+  if (blocks.length === 0) errors.unfit('trustBundle', 'at least one trust anchor must be provided');
   for (const [index, { body, hasHeaders, label }] of blocks.entries()) {
     const first = seen.get(body);
-    if (label !== 'CERTIFICATE') faults.unfit('trustBundle', `entry ${index} has bad block type: ${label}`);
-    else if (hasHeaders) faults.unfit('trustBundle', `entry ${index} has PEM block headers`);
-    else if (first !== undefined) faults.unfit('trustBundle', `duplicate trust anchor (indices [${first} ${index}])`);
+    if (label !== 'CERTIFICATE') errors.unfit('trustBundle', `entry ${index} has bad block type: ${label}`);
+    else if (hasHeaders) errors.unfit('trustBundle', `entry ${index} has PEM block headers`);
+    else if (first !== undefined) errors.unfit('trustBundle', `duplicate trust anchor (indices [${first} ${index}])`);
     else seen.set(body, index);
   }
 }
@@ -56,16 +56,16 @@ function namePrefix(signer: string): string {
   return `${signer.replaceAll('/', ':')}:`;
 }
 
-function checkName({ metadata: { name = '' }, spec }: ClusterTrustBundle, faults: FaultList): void {
+function checkName({ metadata: { name = '' }, spec }: ClusterTrustBundle, errors: FaultList): void {
   const { signerName: signer } = spec;
   const prefix = signer === undefined ? '' : namePrefix(signer);
-  let fault: string | undefined;
+  let error: string | undefined;
   if (signer === undefined && name.includes(':'))
-    fault = 'ClusterTrustBundle without signer name must not have ":" in its name';
+    error = 'ClusterTrustBundle without signer name must not have ":" in its name';
   else if (!name.startsWith(prefix))
-    fault = `ClusterTrustBundle for signerName ${signer} must be named with prefix ${prefix}`;
-  else fault = checkDnsSubdomain(name.slice(prefix.length));
-  if (fault !== undefined) faults.invalid('metadata.name', name, fault);
+    error = `ClusterTrustBundle for signerName ${signer} must be named with prefix ${prefix}`;
+  else error = checkDnsSubdomain(name.slice(prefix.length));
+  if (error !== undefined) errors.invalid('metadata.name', name, error);
 }
 
 export const clusterTrustBundle: Kind<ClusterTrustBundle> = kind({

@@ -47,13 +47,13 @@ const podCertificateRequestSpec: Message<PodCertificateRequestSpec> = message({
       bytes(12, 'A DER-encoded PKCS #10 request, signed with the key. Its names are ignored.'),
     ),
   },
-  check(spec, faults) {
+  check(spec, errors) {
     const { maxExpirationSeconds: seconds = 0, stubPKCS10Request: request } = spec;
     const max = certificateSecondsMax(spec.signerName);
     if (seconds < hourSeconds || seconds > max)
-      faults.invalid('maxExpirationSeconds', seconds, `must be in the range [${hourSeconds}, ${max}]`);
-    if (request.length > Math.ceil(requestBytesMax / 3) * 4) faults.tooLong('stubPKCS10Request', requestBytesMax);
-    checkSignerAnnotations('unverifiedUserAnnotations', spec.unverifiedUserAnnotations ?? {}, faults);
+      errors.invalid('maxExpirationSeconds', seconds, `must be in the range [${hourSeconds}, ${max}]`);
+    if (request.length > Math.ceil(requestBytesMax / 3) * 4) errors.tooLong('stubPKCS10Request', requestBytesMax);
+    checkSignerAnnotations('unverifiedUserAnnotations', spec.unverifiedUserAnnotations ?? {}, errors);
   },
 });
 
@@ -102,14 +102,14 @@ export function podCertificateAnswer({ status }: Pick<PodCertificateRequest, 'st
 }
 
 /** A request gets one final condition. The server separately checks the status against the certificate's contents. */
-function checkStatus(next: PodCertificateRequest, old: PodCertificateRequest, faults: FaultList): void {
+function checkStatus(next: PodCertificateRequest, old: PodCertificateRequest, errors: FaultList): void {
   const { conditions = [], ...rest } = next.status;
   for (const [index, { status, type }] of conditions.entries()) {
     const place = `status.conditions[${index}]`;
-    if (!finalConditions.includes(type)) faults.unsupported(`${place}.type`, type, finalConditions);
-    else if (status !== 'True') faults.unsupported(`${place}.status`, status, ['True']);
+    if (!finalConditions.includes(type)) errors.unsupported(`${place}.type`, type, finalConditions);
+    else if (status !== 'True') errors.unsupported(`${place}.status`, status, ['True']);
     else if (index > 0)
-      faults.invalid(
+      errors.invalid(
         `${place}.type`,
         type,
         'There may be at most one condition with type "Issued", "Denied", or "Failed"',
@@ -118,12 +118,12 @@ function checkStatus(next: PodCertificateRequest, old: PodCertificateRequest, fa
   const hasChanged = !deepEqual(next.status, old.status ?? {});
   const outcome = podCertificateAnswer(next);
   if (podCertificateAnswer(old) !== undefined) {
-    if (hasChanged) faults.unfit('status', 'immutable after PodCertificateRequest is issued, denied, or failed');
+    if (hasChanged) errors.unfit('status', 'immutable after PodCertificateRequest is issued, denied, or failed');
   } else if (outcome === undefined) {
     if (hasChanged)
-      faults.unfit('status', 'status is immutable unless transitioning to "Issued", "Denied", or "Failed"');
+      errors.unfit('status', 'status is immutable unless transitioning to "Issued", "Denied", or "Failed"');
   } else if (outcome !== 'Issued' && Object.keys(rest).length > 0) {
-    faults.unfit(
+    errors.unfit(
       'status',
       'non-condition status fields must be empty when denying or failing the PodCertificateRequest',
     );

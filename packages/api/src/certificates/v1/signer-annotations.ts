@@ -10,14 +10,14 @@ const annotationBytesMax = 256 * 1024;
 export function checkSignerAnnotations(
   field: string,
   annotations: Readonly<Record<string, string>>,
-  faults: FaultList,
+  errors: FaultList,
 ): void {
   let length = 0;
   for (const [key, value] of Object.entries(annotations)) {
     length += key.length + value.length;
-    const fault = checkQualifiedName(key.toLowerCase());
-    if (fault !== undefined) faults.invalid(field, key, fault);
-    else if (!key.includes('/')) faults.invalid(field, key, 'must be a domain-prefixed key (such as "acme.io/foo")');
+    const error = checkQualifiedName(key.toLowerCase());
+    if (error !== undefined) errors.invalid(field, key, error);
+    else if (!key.includes('/')) errors.invalid(field, key, 'must be a domain-prefixed key (such as "acme.io/foo")');
   }
-  if (length > annotationBytesMax) faults.tooLong(field, annotationBytesMax);
+  if (length > annotationBytesMax) errors.tooLong(field, annotationBytesMax);
 }

@@ -17,13 +17,13 @@ function checkSignerName(text: string): string | undefined {
   if (text.length > signerNameMax) return `must be no more than ${signerNameMax} bytes`;
   const labels = domain.split('.');
   if (labels.length < 2) return 'should be a domain with at least two segments separated by dots';
-  return faultOf(labels, checkDnsLabel) ?? faultOf(path.split('.'), checkDnsSubdomain);
+  return errorOf(labels, checkDnsLabel) ?? errorOf(path.split('.'), checkDnsSubdomain);
 }
 
-function faultOf(labels: readonly string[], check: (label: string) => string | undefined): string | undefined {
+function errorOf(labels: readonly string[], check: (label: string) => string | undefined): string | undefined {
   for (const label of labels) {
-    const fault = check(label);
-    if (fault !== undefined) return `validating label ${JSON.stringify(label)}: ${fault}`;
+    const error = check(label);
+    if (error !== undefined) return `validating label ${JSON.stringify(label)}: ${error}`;
   }
   return undefined;
 }
@@ -38,10 +38,10 @@ export function certificateSecondsMax(signer: string): number {
 }
 
 /** Validates the validity period that a pod requests. */
-export function checkCertificateLifetime(signer: string, seconds: number, faults: FaultList): void {
+export function checkCertificateLifetime(signer: string, seconds: number, errors: FaultList): void {
   const max = certificateSecondsMax(signer);
   if (seconds < hourSeconds)
-    faults.invalid('maxExpirationSeconds', seconds, `if provided, maxExpirationSeconds must be >= ${hourSeconds}`);
+    errors.invalid('maxExpirationSeconds', seconds, `if provided, maxExpirationSeconds must be >= ${hourSeconds}`);
   if (seconds > max)
-    faults.invalid('maxExpirationSeconds', seconds, `if provided, maxExpirationSeconds must be <= ${max}`);
+    errors.invalid('maxExpirationSeconds', seconds, `if provided, maxExpirationSeconds must be <= ${max}`);
 }

@@ -4,46 +4,46 @@ import type { NodeSelector, NodeSelectorRequirement, NodeSelectorTerm } from './
 import type { PodAffinityTerm } from './pod-affinity.ts';
 import type { TopologySpreadConstraint } from './topology-spread.ts';
 
-export function checkNodeSelectorTerm(term: NodeSelectorTerm, faults: FaultList): void {
+export function checkNodeSelectorTerm(term: NodeSelectorTerm, errors: FaultList): void {
   term.matchExpressions?.forEach((requirement, index) => {
-    faults.within(`matchExpressions[${index}]`, () => checkLabelRequirement(requirement, faults));
+    errors.within(`matchExpressions[${index}]`, () => checkLabelRequirement(requirement, errors));
   });
   term.matchFields?.forEach((requirement, index) => {
-    faults.within(`matchFields[${index}]`, () => checkFieldRequirement(requirement, faults));
+    errors.within(`matchFields[${index}]`, () => checkFieldRequirement(requirement, errors));
   });
 }
 
-function checkLabelRequirement({ key, operator, values = [] }: NodeSelectorRequirement, faults: FaultList): void {
+function checkLabelRequirement({ key, operator, values = [] }: NodeSelectorRequirement, errors: FaultList): void {
   switch (operator) {
     case 'In':
     case 'NotIn':
-      if (values.length === 0) faults.required('values', "must be specified when `operator` is 'In' or 'NotIn'");
+      if (values.length === 0) errors.required('values', "must be specified when `operator` is 'In' or 'NotIn'");
       break;
     case 'Exists':
     case 'DoesNotExist':
       if (values.length > 0) {
-        faults.forbidden('values', "may not be specified when `operator` is 'Exists' or 'DoesNotExist'");
+        errors.forbidden('values', "may not be specified when `operator` is 'Exists' or 'DoesNotExist'");
       }
       break;
     case 'Gt':
     case 'Lt':
       if (values.length !== 1) {
-        faults.required('values', "must be specified single value when `operator` is 'Lt' or 'Gt'");
+        errors.required('values', "must be specified single value when `operator` is 'Lt' or 'Gt'");
       }
       break;
     default:
       break;
   }
-  checkKey('key', key, faults);
+  checkKey('key', key, errors);
 }
 
 /** An invalid label value is an error in a required term. A preferred term with such a value just never matches. */
-export function checkNodeSelector({ nodeSelectorTerms }: NodeSelector, faults: FaultList): void {
+export function checkNodeSelector({ nodeSelectorTerms }: NodeSelector, errors: FaultList): void {
   for (const [term, { matchExpressions = [] }] of nodeSelectorTerms.entries())
     for (const [at, { operator, values = [] }] of matchExpressions.entries()) {
       if (operator === 'Gt' || operator === 'Lt') continue;
       for (const [index, value] of values.entries())
-        faults.invalidIf(
+        errors.invalidIf(
           `nodeSelectorTerms[${term}].matchExpressions[${at}].values[${index}]`,
           value,
           checkLabelValue(value),
@@ -51,68 +51,68 @@ export function checkNodeSelector({ nodeSelectorTerms }: NodeSelector, faults: F
     }
 }
 
-function checkFieldRequirement({ key, operator, values = [] }: NodeSelectorRequirement, faults: FaultList): void {
-  if (operator !== 'In' && operator !== 'NotIn') faults.invalid('operator', operator, 'not a valid selector operator');
+function checkFieldRequirement({ key, operator, values = [] }: NodeSelectorRequirement, errors: FaultList): void {
+  if (operator !== 'In' && operator !== 'NotIn') errors.invalid('operator', operator, 'not a valid selector operator');
   else if (values.length !== 1) {
-    faults.required('values', "must be only one value when `operator` is 'In' or 'NotIn' for node field selector");
+    errors.required('values', "must be only one value when `operator` is 'In' or 'NotIn' for node field selector");
   }
-  if (key !== 'metadata.name') faults.invalid('key', key, 'not a valid field selector key');
+  if (key !== 'metadata.name') errors.invalid('key', key, 'not a valid field selector key');
   values.forEach((value, index) => {
-    const fault = checkDnsSubdomain(value);
-    if (fault !== undefined) faults.invalid(`values[${index}]`, value, fault);
+    const error = checkDnsSubdomain(value);
+    if (error !== undefined) errors.invalid(`values[${index}]`, value, error);
   });
 }
 
-export function checkPodAffinityTerm(term: PodAffinityTerm, faults: FaultList): void {
-  checkKey('topologyKey', term.topologyKey, faults);
+export function checkPodAffinityTerm(term: PodAffinityTerm, errors: FaultList): void {
+  checkKey('topologyKey', term.topologyKey, errors);
   term.namespaces?.forEach((namespace, index) => {
-    const fault = checkDnsLabel(namespace);
-    if (fault !== undefined) faults.invalid(`namespaces[${index}]`, namespace, fault);
+    const error = checkDnsLabel(namespace);
+    if (error !== undefined) errors.invalid(`namespaces[${index}]`, namespace, error);
   });
-  checkLabelKeys('matchLabelKeys', term.matchLabelKeys, term.labelSelector, faults);
-  checkLabelKeys('mismatchLabelKeys', term.mismatchLabelKeys, term.labelSelector, faults);
+  checkLabelKeys('matchLabelKeys', term.matchLabelKeys, term.labelSelector, errors);
+  checkLabelKeys('mismatchLabelKeys', term.mismatchLabelKeys, term.labelSelector, errors);
   for (const [index, key] of (term.matchLabelKeys ?? []).entries()) {
     if (term.mismatchLabelKeys?.includes(key) === true)
-      faults.invalid(`matchLabelKeys[${index}]`, key, 'exists in both matchLabelKeys and mismatchLabelKeys');
+      errors.invalid(`matchLabelKeys[${index}]`, key, 'exists in both matchLabelKeys and mismatchLabelKeys');
     // One requirement with the key is the one that the server has added.
     const { matchLabels = {}, matchExpressions = [] } = term.labelSelector ?? {};
     const added = matchExpressions.filter((requirement) => requirement.key === key).length;
     if (added > 0 && added + Number(Object.hasOwn(matchLabels, key)) > 1)
-      faults.invalid(`[${index}]`, key, 'exists in both matchLabelKeys and labelSelector');
+      errors.invalid(`[${index}]`, key, 'exists in both matchLabelKeys and labelSelector');
   }
 }
 
-export function checkTopologySpreadConstraint(constraint: TopologySpreadConstraint, faults: FaultList): void {
+export function checkTopologySpreadConstraint(constraint: TopologySpreadConstraint, errors: FaultList): void {
   const { maxSkew, minDomains, whenUnsatisfiable } = constraint;
-  if (maxSkew !== undefined && maxSkew <= 0) faults.invalid('maxSkew', maxSkew, 'must be greater than zero');
+  if (maxSkew !== undefined && maxSkew <= 0) errors.invalid('maxSkew', maxSkew, 'must be greater than zero');
 
   if (minDomains !== undefined) {
-    if (minDomains <= 0) faults.invalid('minDomains', minDomains, 'must be greater than zero');
+    if (minDomains <= 0) errors.invalid('minDomains', minDomains, 'must be greater than zero');
     if (whenUnsatisfiable !== 'DoNotSchedule') {
       const rule = `can only use minDomains if whenUnsatisfiable=DoNotSchedule, not ${whenUnsatisfiable}`;
-      faults.invalid('minDomains', minDomains, rule);
+      errors.invalid('minDomains', minDomains, rule);
     }
   }
-  checkLabelKeys('matchLabelKeys', constraint.matchLabelKeys, constraint.labelSelector, faults);
+  checkLabelKeys('matchLabelKeys', constraint.matchLabelKeys, constraint.labelSelector, errors);
   for (const [index, key] of (constraint.matchLabelKeys ?? []).entries())
     if (Object.hasOwn(constraint.labelSelector?.matchLabels ?? {}, key))
-      faults.invalid(`matchLabelKeys[${index}]`, key, 'exists in both matchLabelKeys and labelSelector');
+      errors.invalid(`matchLabelKeys[${index}]`, key, 'exists in both matchLabelKeys and labelSelector');
 }
 
 function checkLabelKeys(
   field: string,
   keys: readonly string[] | undefined,
   selector: object | undefined,
-  faults: FaultList,
+  errors: FaultList,
 ): void {
   if (keys === undefined || keys.length === 0) return;
-  if (selector === undefined) faults.forbidden(field, 'must not be specified when labelSelector is not set');
+  if (selector === undefined) errors.forbidden(field, 'must not be specified when labelSelector is not set');
   keys.forEach((key, index) => {
-    faults.invalidIf(`${field}[${index}]`, key, checkQualifiedName(key));
+    errors.invalidIf(`${field}[${index}]`, key, checkQualifiedName(key));
   });
 }
 
-function checkKey(field: string, key: string | undefined, faults: FaultList): void {
-  const fault = key === undefined || key === '' ? undefined : checkQualifiedName(key);
-  if (fault !== undefined) faults.invalid(field, key, fault);
+function checkKey(field: string, key: string | undefined, errors: FaultList): void {
+  const error = key === undefined || key === '' ? undefined : checkQualifiedName(key);
+  if (error !== undefined) errors.invalid(field, key, error);
 }

@@ -1,9 +1,9 @@
 import type { FaultList } from '../../errors/fault-list.ts';
 import type { Binding } from './binding.ts';
 
-export function checkBinding({ target }: Binding, faults: FaultList): void {
+export function checkBinding({ target }: Binding, errors: FaultList): void {
   if (target === undefined) return;
   if (target.kind !== undefined && target.kind !== 'Node')
-    faults.unsupported('target.kind', target.kind, ['Node', '<empty>']);
-  if (target.name === undefined || target.name === '') faults.required('target.name');
+    errors.unsupported('target.kind', target.kind, ['Node', '<empty>']);
+  if (target.name === undefined || target.name === '') errors.required('target.name');
 }

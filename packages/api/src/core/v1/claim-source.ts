@@ -19,22 +19,22 @@ export function withoutUnknownSource(spec: PersistentVolumeClaimSpec): Persisten
   return type === '/PersistentVolumeClaim' || type === 'snapshot.storage.k8s.io/VolumeSnapshot' ? spec : rest;
 }
 
-export function checkClaimSource({ dataSource, dataSourceRef }: PersistentVolumeClaimSpec, faults: FaultList): void {
+export function checkClaimSource({ dataSource, dataSourceRef }: PersistentVolumeClaimSpec, errors: FaultList): void {
   for (const [field, source] of Object.entries({ dataSource, dataSourceRef })) {
     if (source !== undefined && (source.apiGroup ?? '') === '' && source.kind !== 'PersistentVolumeClaim')
-      faults.invalid(
+      errors.invalid(
         `spec.${field}`,
         source.kind,
         "must be 'PersistentVolumeClaim' when referencing the default apiGroup",
       );
     const group = source?.apiGroup ?? '';
-    if (group !== '') faults.invalidIf(`spec.${field}.apiGroup`, group, checkDnsSubdomain(group));
+    if (group !== '') errors.invalidIf(`spec.${field}.apiGroup`, group, checkDnsSubdomain(group));
   }
   if (dataSource === undefined || dataSourceRef === undefined) return;
   if ((dataSourceRef.namespace ?? '') !== '')
-    faults.invalid('spec', dataSource, 'dataSource may not be specified when dataSourceRef.namespace is specified');
+    errors.invalid('spec', dataSource, 'dataSource may not be specified when dataSourceRef.namespace is specified');
   else if (identityOf(dataSource) !== identityOf(dataSourceRef))
-    faults.invalid('spec', dataSource, 'dataSource must match dataSourceRef');
+    errors.invalid('spec', dataSource, 'dataSource must match dataSourceRef');
 }
 
 function identityOf({ apiGroup = '', kind, name }: TypedObjectReference): string {

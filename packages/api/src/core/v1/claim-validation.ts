@@ -24,26 +24,26 @@ export function checkAccessAndClass(
     accessModes: modes = [],
     storageClassName = '',
   }: Pick<PersistentVolumeClaimSpec, 'accessModes' | 'storageClassName'>,
-  faults: FaultList,
+  errors: FaultList,
 ): void {
-  if (modes.length === 0) faults.required('spec.accessModes', 'at least 1 access mode is required');
+  if (modes.length === 0) errors.required('spec.accessModes', 'at least 1 access mode is required');
   for (const [index, mode] of modes.entries())
-    if (!knownAccessModes.includes(mode)) faults.unsupported(`spec.accessModes[${index}]`, mode, knownAccessModes);
+    if (!knownAccessModes.includes(mode)) errors.unsupported(`spec.accessModes[${index}]`, mode, knownAccessModes);
   if (modes.includes('ReadWriteOncePod') && new Set(modes).size > 1)
-    faults.forbidden('spec.accessModes', 'may not use ReadWriteOncePod with other access modes');
+    errors.forbidden('spec.accessModes', 'may not use ReadWriteOncePod with other access modes');
   if (storageClassName !== '')
-    faults.invalidIf('spec.storageClassName', storageClassName, checkDnsSubdomain(storageClassName));
+    errors.invalidIf('spec.storageClassName', storageClassName, checkDnsSubdomain(storageClassName));
 }
 
-export function checkStorageSize(field: string, size: string | undefined, faults: FaultList): void {
-  if (size === undefined) faults.required(field);
-  else if (parseQuantity(size).nanos <= 0n) faults.invalid(field, size, 'must be greater than zero');
+export function checkStorageSize(field: string, size: string | undefined, errors: FaultList): void {
+  if (size === undefined) errors.required(field);
+  else if (parseQuantity(size).nanos <= 0n) errors.invalid(field, size, 'must be greater than zero');
 }
 
-export function checkClaimSpec(spec: PersistentVolumeClaimSpec, faults: FaultList): void {
-  checkAccessAndClass(spec, faults);
-  checkStorageSize('spec.resources[storage]', spec.resources?.requests?.['storage'], faults);
-  checkClaimSource(spec, faults);
+export function checkClaimSpec(spec: PersistentVolumeClaimSpec, errors: FaultList): void {
+  checkAccessAndClass(spec, errors);
+  checkStorageSize('spec.resources[storage]', spec.resources?.requests?.['storage'], errors);
+  checkClaimSource(spec, errors);
 }
 
 /**
@@ -52,9 +52,9 @@ export function checkClaimSpec(spec: PersistentVolumeClaimSpec, faults: FaultLis
 export function checkClaimUpdate(
   { metadata, spec = {} }: PersistentVolumeClaim,
   old: PersistentVolumeClaim,
-  faults: FaultList,
+  errors: FaultList,
 ): void {
-  checkClaimSpec(spec, faults);
+  checkClaimSpec(spec, errors);
   const { spec: before = {}, status } = old;
   const fixed = ({ resources, ...rest }: PersistentVolumeClaimSpec): object => {
     if (status?.phase !== 'Bound' || spec.resources?.requests === undefined) return { ...rest, resources };
@@ -64,20 +64,20 @@ export function checkClaimUpdate(
   // The server sets these fields after creation.
   const { storageClassName = spec.storageClassName, volumeName = spec.volumeName } = before;
   if (!deepEqual(fixed(withBothSources(spec)), { ...fixed(withBothSources(before)), storageClassName, volumeName }))
-    faults.forbidden(
+    errors.forbidden(
       'spec',
       'spec is immutable after creation except resources.requests and volumeAttributesClassName for bound claims',
     );
-  if (spec.volumeMode !== before.volumeMode) faults.invalid('spec.volumeMode', spec.volumeMode, 'field is immutable');
+  if (spec.volumeMode !== before.volumeMode) errors.invalid('spec.volumeMode', spec.volumeMode, 'field is immutable');
   const [named, namedBefore] = [metadata, old.metadata].map(({ annotations }) => annotations?.[oldClassAnnotation]);
   const isMovedToField = named === undefined && spec.storageClassName === namedBefore;
   if (named !== namedBefore && !isMovedToField)
-    faults.invalid(`metadata.annotations.${oldClassAnnotation}`, named, 'field is immutable');
+    errors.invalid(`metadata.annotations.${oldClassAnnotation}`, named, 'field is immutable');
   // A size request that the driver could not meet can be lowered, but not below the current capacity.
   const size = parseQuantity(spec.resources?.requests?.['storage'] ?? '0');
   const compared = (other = '0'): number => compareQuantities(size, parseQuantity(other));
   if (compared(before.resources?.requests?.['storage']) < 0 && compared(status?.capacity?.['storage']) <= 0)
-    faults.forbidden('spec.resources.requests.storage', 'field can not be less than status.capacity');
+    errors.forbidden('spec.resources.requests.storage', 'field can not be less than status.capacity');
 }
 
 const resizeStates = [
@@ -91,16 +91,16 @@ const resizeStates = [
 export function checkClaimStatus(
   { status = {} }: PersistentVolumeClaim,
   _old: PersistentVolumeClaim,
-  faults: FaultList,
+  errors: FaultList,
 ): void {
   for (const field of ['capacity', 'allocatedResources'] as const)
-    checkNonNegative(status[field], (name) => `status.${field}[${name}]`, faults);
+    checkNonNegative(status[field], (name) => `status.${field}[${name}]`, errors);
   for (const field of ['allocatedResources', 'allocatedResourceStatuses'] as const)
     for (const name of Object.keys(status[field] ?? {}))
       if (name !== 'storage' && (!isExtended(name) || checkQualifiedName(name) !== undefined))
-        faults.invalid(`status.${field}`, name, "must be 'storage', or a qualified name with a domain");
+        errors.invalid(`status.${field}`, name, "must be 'storage', or a qualified name with a domain");
   for (const state of Object.values(status.allocatedResourceStatuses ?? {}))
-    if (!resizeStates.includes(state)) faults.unsupported('status.allocatedResourceStatuses', state, resizeStates);
+    if (!resizeStates.includes(state)) errors.unsupported('status.allocatedResourceStatuses', state, resizeStates);
 }
 
 export function warnOfClassAnnotation({ metadata }: ApiObject, warnings: WarningList): void {

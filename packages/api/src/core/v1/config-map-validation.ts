@@ -2,13 +2,13 @@ import type { FaultList } from '../../errors/fault-list.ts';
 import type { ConfigMap } from './config-map.ts';
 import { checkDataKeys, checkDataSize } from './data-validation.ts';
 
-export function checkConfigMap({ data, binaryData }: ConfigMap, faults: FaultList): void {
-  checkDataKeys('data', data, faults);
-  checkDataKeys('binaryData', binaryData, faults);
+export function checkConfigMap({ data, binaryData }: ConfigMap, errors: FaultList): void {
+  checkDataKeys('data', data, errors);
+  checkDataKeys('binaryData', binaryData, errors);
   for (const key of Object.keys(data ?? {})) {
     if (binaryData !== undefined && Object.hasOwn(binaryData, key)) {
-      faults.invalid(`data[${key}]`, key, `duplicate of key present in binaryData`);
+      errors.invalid(`data[${key}]`, key, `duplicate of key present in binaryData`);
     }
   }
-  checkDataSize(data, binaryData, faults, '');
+  checkDataSize(data, binaryData, errors, '');
 }

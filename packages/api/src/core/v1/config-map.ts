@@ -39,7 +39,7 @@ export const configMap: Kind<ConfigMap> = kind({
   subresources: [],
   nameFault: checkDnsSubdomain,
   prepareForUpdate: (object, old) => keepStoredEncoding(object.binaryData, old.binaryData),
-  checkUpdate: (next, old, faults) => checkImmutableData(next, old, ['data', 'binaryData'], faults),
+  checkUpdate: (next, old, errors) => checkImmutableData(next, old, ['data', 'binaryData'], errors),
   columns: [
     nameColumn,
     numberColumn(

@@ -9,18 +9,18 @@ const dataBytesMax = 1024 * 1024;
 
 type Data = Readonly<Record<string, string>> | undefined;
 
-export function checkDataKeys(field: string, data: Data, faults: FaultList): void {
+export function checkDataKeys(field: string, data: Data, errors: FaultList): void {
   for (const key of Object.keys(data ?? {})) {
-    const fault = checkDataKey(key);
-    if (fault !== undefined) faults.invalid(`${field}[${key}]`, key, fault);
+    const error = checkDataKey(key);
+    if (error !== undefined) errors.invalid(`${field}[${key}]`, key, error);
   }
 }
 
-export function checkDataSize(texts: Data, base64Texts: Data, faults: FaultList, field: string): void {
+export function checkDataSize(texts: Data, base64Texts: Data, errors: FaultList, field: string): void {
   let bytes = 0;
   for (const text of Object.values(texts ?? {})) bytes += utf8Length(text);
   for (const text of Object.values(base64Texts ?? {})) bytes += base64Length(text);
-  if (bytes > dataBytesMax) faults.tooLong(field, dataBytesMax);
+  if (bytes > dataBytesMax) errors.tooLong(field, dataBytesMax);
 }
 
 /** Once `immutable` is true, neither it nor the given fields can change. */
@@ -28,12 +28,12 @@ export function checkImmutableData<T extends { readonly immutable?: boolean }>(
   next: T,
   old: T,
   fields: readonly (keyof T & string)[],
-  faults: FaultList,
+  errors: FaultList,
 ): void {
   if (old.immutable !== true) return;
-  if (next.immutable !== true) faults.forbidden('immutable', 'field is immutable when `immutable` is set');
+  if (next.immutable !== true) errors.forbidden('immutable', 'field is immutable when `immutable` is set');
   for (const field of fields) {
-    if (!deepEqual(next[field], old[field])) faults.forbidden(field, 'field is immutable when `immutable` is set');
+    if (!deepEqual(next[field], old[field])) errors.forbidden(field, 'field is immutable when `immutable` is set');
   }
 }
 

@@ -12,7 +12,7 @@ export function isDnsAlias(name: string): boolean {
   return name.length <= aliasLengthMax && name.split('.').every((label) => /^[a-z0-9][\w-]{0,62}$/.test(label));
 }
 
-export function dnsAliasesFault(text: string): string | undefined {
+export function dnsAliasesError(text: string): string | undefined {
   const names = text.split(',').map((name) => name.trim());
   if (names.length <= aliasesMax && names.every(isDnsAlias)) return undefined;
   return `must be at most ${aliasesMax} lower-case host names, separated by commas, such as "db.shop.internal"`;
@@ -21,5 +21,5 @@ export function dnsAliasesFault(text: string): string | undefined {
 /** Empty when the annotation is not valid. */
 export function dnsAliasesOf({ annotations }: ObjectMeta): readonly string[] {
   const text = annotations?.[dnsAliasesAnnotation];
-  return text === undefined || dnsAliasesFault(text) !== undefined ? [] : text.split(',').map((name) => name.trim());
+  return text === undefined || dnsAliasesError(text) !== undefined ? [] : text.split(',').map((name) => name.trim());
 }

@@ -44,32 +44,32 @@ export function checkFieldPath(
   field: string,
   { apiVersion, fieldPath }: ObjectFieldSelector,
   supported: readonly string[],
-  faults: FaultList,
+  errors: FaultList,
 ): void {
-  if (apiVersion !== undefined && apiVersion !== 'v1') faults.unsupported(`${field}.apiVersion`, apiVersion, ['v1']);
+  if (apiVersion !== undefined && apiVersion !== 'v1') errors.unsupported(`${field}.apiVersion`, apiVersion, ['v1']);
   if (fieldPath === undefined || fieldPath === '') return;
   const parts = subscript.exec(fieldPath);
   if (parts === null) {
-    if (!supported.includes(fieldPath)) faults.unsupported(`${field}.fieldPath`, fieldPath, supported);
+    if (!supported.includes(fieldPath)) errors.unsupported(`${field}.fieldPath`, fieldPath, supported);
     return;
   }
   const key = parts[2] ?? '';
-  const fault = checkQualifiedName(parts[1] === 'metadata.annotations' ? key.toLowerCase() : key);
-  faults.invalidIf(field, fieldPath, fault);
+  const error = checkQualifiedName(parts[1] === 'metadata.annotations' ? key.toLowerCase() : key);
+  errors.invalidIf(field, fieldPath, error);
 }
 
 /** In a volume, `containerName` is required, because the file does not belong to any one container. */
 export function checkResourceField(
   field: string,
   { resource, divisor, containerName }: ResourceFieldSelector,
-  faults: FaultList,
+  errors: FaultList,
   { containerNeeded }: { readonly containerNeeded: boolean } = { containerNeeded: false },
 ): void {
   if (containerNeeded && (containerName === undefined || containerName === ''))
-    faults.required(`${field}.containerName`);
+    errors.required(`${field}.containerName`);
   if (resource === undefined || resource === '') return;
   if (!resourceFields.includes(resource)) {
-    faults.unsupported(`${field}.resource`, resource, resourceFields);
+    errors.unsupported(`${field}.resource`, resource, resourceFields);
     return;
   }
   const isCpu = resource.endsWith('.cpu');
@@ -77,5 +77,5 @@ export function checkResourceField(
   const rule = isCpu
     ? "only divisor's values 1m and 1 are supported with the cpu resource"
     : "only divisor's values 1, 1k, 1M, 1G, 1T, 1P, 1E, 1Ki, 1Mi, 1Gi, 1Ti, 1Pi, 1Ei are supported with this resource";
-  faults.invalid(`${field}.divisor`, divisor, rule);
+  errors.invalid(`${field}.divisor`, divisor, rule);
 }

@@ -61,7 +61,7 @@ export function engineSettingsOf({ metadata }: Pick<Pod, 'metadata'>, container:
 const expected =
   'must be {"init": true, "ulimits": {"nofile": {"soft": 1024, "hard": 4096}}, "fill": ["/data"], "devices": ["/dev/dri"], "user": "app", "group": "app", "groups": ["video"], "seeds": {"VOLUME": {"image": "IMAGE", "path": "/files"}}} or a subset of these keys';
 
-export function engineSettingsFault(text: string): string | undefined {
+export function engineSettingsError(text: string): string | undefined {
   return parseEngineSettings(text) === undefined ? expected : undefined;
 }
 

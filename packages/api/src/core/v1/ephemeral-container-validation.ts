@@ -20,31 +20,31 @@ export const ephemeralContainersPart: SpecPart<Pod> = {
     const { ephemeralContainers: _before, ...spec } = old.spec;
     return { ...old, spec: ephemeralContainers === undefined ? spec : { ...spec, ephemeralContainers } };
   },
-  checkUpdate({ spec }, { spec: old }, faults) {
+  checkUpdate({ spec }, { spec: old }, errors) {
     const { containers, ephemeralContainers: debug = [], initContainers = [] } = spec;
     const field = 'spec.ephemeralContainers';
     for (const before of old.ephemeralContainers ?? []) {
       const now = debug.find(({ name }) => name === before.name);
       const what = `existing ephemeral containers ${JSON.stringify(before.name)} may not be`;
-      if (now === undefined) faults.forbidden(field, `${what} removed`);
-      else if (!deepEqual(now, before)) faults.forbidden(field, `${what} changed`);
+      if (now === undefined) errors.forbidden(field, `${what} removed`);
+      else if (!deepEqual(now, before)) errors.forbidden(field, `${what} changed`);
     }
     const names = new Set([...containers, ...initContainers].map(({ name }) => name));
     debug.forEach((container, index) => {
       const { name, targetContainerName = '' } = container;
-      if (names.has(name)) faults.duplicate(`${field}[${index}].name`, name);
+      if (names.has(name)) errors.duplicate(`${field}[${index}].name`, name);
       names.add(name);
       if (targetContainerName !== '' && !containers.some((target) => target.name === targetContainerName))
-        faults.notFound(`${field}[${index}].targetContainerName`, targetContainerName);
-      checkUnused(container, `${field}[${index}]`, faults);
+        errors.notFound(`${field}[${index}].targetContainerName`, targetContainerName);
+      checkUnused(container, `${field}[${index}]`, errors);
     });
   },
 };
 
-function checkUnused(container: object, path: string, faults: FaultList): void {
+function checkUnused(container: object, path: string, errors: FaultList): void {
   for (const name of forbidden) {
     const value = (container as Readonly<Record<string, unknown>>)[name];
     if (value !== undefined && !deepEqual(value, {}))
-      faults.forbidden(`${path}.${name}`, 'cannot be set for an Ephemeral Container');
+      errors.forbidden(`${path}.${name}`, 'cannot be set for an Ephemeral Container');
   }
 }

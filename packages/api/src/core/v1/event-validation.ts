@@ -7,18 +7,18 @@ import type { Event } from './event.ts';
  * An event must be in the namespace of its object, or in `default` if the object is cluster-scoped. An event with
  * `eventTime` follows the rules of `events.k8s.io`: its namespace can differ, and more fields are required.
  */
-export function checkEvent(event: Event, faults: FaultList): void {
+export function checkEvent(event: Event, errors: FaultList): void {
   const [objectNamespace, eventNamespace] = [event.involvedObject.namespace ?? '', event.metadata.namespace ?? ''];
   const hasEventTime = event.eventTime !== undefined;
   const isValidNamespace =
     objectNamespace === ''
       ? eventNamespace === '' || eventNamespace === 'default' || (hasEventTime && eventNamespace === 'kube-system')
       : hasEventTime || objectNamespace === eventNamespace;
-  if (!isValidNamespace) faults.invalid('involvedObject.namespace', objectNamespace, 'does not match event.namespace');
+  if (!isValidNamespace) errors.invalid('involvedObject.namespace', objectNamespace, 'does not match event.namespace');
   if (!hasEventTime) return;
   const { reportingComponent = '' } = event;
-  if (reportingComponent === '') faults.required('reportingComponent');
-  else faults.invalidIf('reportingComponent', reportingComponent, checkQualifiedName(reportingComponent));
+  if (reportingComponent === '') errors.required('reportingComponent');
+  else errors.invalidIf('reportingComponent', reportingComponent, checkQualifiedName(reportingComponent));
   for (const [field, bytesMax] of [
     ['reportingInstance', 128],
     ['action', 128],
@@ -26,7 +26,7 @@ export function checkEvent(event: Event, faults: FaultList): void {
     ['message', 1024],
   ] as const) {
     const value = event[field] ?? '';
-    if (value === '' && field !== 'message') faults.required(field);
-    if (utf8Length(value) > bytesMax) faults.tooLong(field, bytesMax);
+    if (value === '' && field !== 'message') errors.required(field);
+    if (utf8Length(value) > bytesMax) errors.tooLong(field, bytesMax);
   }
 }

@@ -8,8 +8,8 @@ import { list, nested, quantityMap, text } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-facts.ts';
 import { type Draft, type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain, checkQualifiedName } from '../../text/name-format.ts';
-import { quotaNameFault } from './quota-rules.ts';
-import { isExtended, resourceNameFault } from './resource-validation.ts';
+import { quotaNameError } from './quota-rules.ts';
+import { isExtended, resourceNameError } from './resource-validation.ts';
 
 export interface LimitRangeItem {
   readonly type: string;
@@ -76,11 +76,11 @@ const orders = [
   ['default', 'max', 'default'],
 ] as const;
 
-function checkLimits(item: LimitRangeItem, faults: FaultList): void {
+function checkLimits(item: LimitRangeItem, errors: FaultList): void {
   const { type, min, max } = item;
   const isOfPods = type === 'Pod' || type === 'Container';
   if (!isOfPods && type !== 'PersistentVolumeClaim')
-    faults.invalidIf(
+    errors.invalidIf(
       'type',
       type,
       type.includes('/')
@@ -88,25 +88,25 @@ function checkLimits(item: LimitRangeItem, faults: FaultList): void {
         : 'must be Container, Pod, PersistentVolumeClaim, or a name with a domain',
     );
   if (type === 'PersistentVolumeClaim' && (min?.['storage'] ?? max?.['storage']) === undefined)
-    faults.required('limits', 'either minimum or maximum storage value is required');
+    errors.required('limits', 'either minimum or maximum storage value is required');
   const names = new Set<string>();
   for (const field of bounds) {
     const own = Object.keys(item[field] ?? {});
     if (type === 'Pod' && field.startsWith('default') && own.length > 0)
-      faults.forbidden(field, "may not be specified when `type` is 'Pod'");
+      errors.forbidden(field, "may not be specified when `type` is 'Pod'");
     for (const name of own) {
-      faults.invalidIf(
+      errors.invalidIf(
         `${field}[${name}]`,
         name,
-        isOfPods ? resourceNameFault(name) : name === 'storage' ? undefined : quotaNameFault(name),
+        isOfPods ? resourceNameError(name) : name === 'storage' ? undefined : quotaNameError(name),
       );
       names.add(name);
     }
   }
-  for (const name of names) checkAmounts(item, name, faults);
+  for (const name of names) checkAmounts(item, name, errors);
 }
 
-function checkAmounts(item: LimitRangeItem, name: string, faults: FaultList): void {
+function checkAmounts(item: LimitRangeItem, name: string, errors: FaultList): void {
   const textOf = (field: (typeof bounds)[number]): string | undefined => item[field]?.[name];
   const nanosOf = (field: (typeof bounds)[number]): number => {
     const amount = textOf(field);
@@ -114,17 +114,17 @@ function checkAmounts(item: LimitRangeItem, name: string, faults: FaultList): vo
   };
   for (const [low, high, field] of orders)
     if (nanosOf(low) > nanosOf(high))
-      faults.invalid(
+      errors.invalid(
         `${field}[${name}]`,
         textOf(field),
         `${low} value ${textOf(low)} is greater than ${high} value ${textOf(high)}`,
       );
   const [ratio, field] = [nanosOf('maxLimitRequestRatio') / 1e9, `maxLimitRequestRatio[${name}]`];
-  if (ratio < 1) faults.invalid(field, textOf('maxLimitRequestRatio'), 'must be at least 1');
+  if (ratio < 1) errors.invalid(field, textOf('maxLimitRequestRatio'), 'must be at least 1');
   if (ratio > nanosOf('max') / nanosOf('min'))
-    faults.invalid(field, textOf('maxLimitRequestRatio'), 'must not be greater than max divided by min');
+    errors.invalid(field, textOf('maxLimitRequestRatio'), 'must not be greater than max divided by min');
   if (isExtended(name) && nanosOf('defaultRequest') < nanosOf('default'))
-    faults.invalid(
+    errors.invalid(
       `defaultRequest[${name}]`,
       textOf('defaultRequest'),
       `must equal the default ${textOf('default')}: this resource cannot be overcommitted`,

@@ -43,7 +43,7 @@ const namespaceSpec: Message<NamespaceSpec> = message({
       each: { format: qualifiedName },
     }),
   },
-  check: ({ finalizers }, faults) => checkFinalizerDomains(finalizers, faults),
+  check: ({ finalizers }, errors) => checkFinalizerDomains(finalizers, errors),
 });
 
 export interface NamespaceStatus {
@@ -95,13 +95,13 @@ function prepareNamespace(namespace: Draft<Namespace>): void {
   if (!finalizers.includes(namespaceFinalizer)) namespace.spec.finalizers = [...finalizers, namespaceFinalizer];
 }
 
-function checkPhase({ metadata, status }: Namespace, _old: Namespace, faults: FaultList): void {
+function checkPhase({ metadata, status }: Namespace, _old: Namespace, errors: FaultList): void {
   const isTerminating = status?.phase === 'Terminating';
   if (metadata.deletionTimestamp === undefined && isTerminating) {
-    faults.invalid('status.phase', status.phase, "may only be 'Active' if `deletionTimestamp` is empty");
+    errors.invalid('status.phase', status.phase, "may only be 'Active' if `deletionTimestamp` is empty");
   }
   if (metadata.deletionTimestamp !== undefined && !isTerminating) {
-    faults.invalid('status.phase', status?.phase, "may only be 'Terminating' if `deletionTimestamp` is not empty");
+    errors.invalid('status.phase', status?.phase, "may only be 'Terminating' if `deletionTimestamp` is not empty");
   }
 }
 

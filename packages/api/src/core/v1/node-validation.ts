@@ -6,16 +6,16 @@ import { ambiguityOfCidr } from '../../text/ip-number.ts';
 import type { Node, NodeSpec } from './node.ts';
 import { checkNonNegative } from './resource-validation.ts';
 
-export function checkNodeSpec({ taints = [], podCIDRs = [] }: NodeSpec, faults: FaultList): void {
+export function checkNodeSpec({ taints = [], podCIDRs = [] }: NodeSpec, errors: FaultList): void {
   const seen = new Set<string>();
   taints.forEach(({ key, effect }, index) => {
     const taint = `${key}:${effect}`;
-    if (seen.has(taint)) faults.duplicate(`taints[${index}]`, taint);
+    if (seen.has(taint)) errors.duplicate(`taints[${index}]`, taint);
     seen.add(taint);
   });
   podCIDRs.forEach((cidr, index) => {
-    const fault = checkCidr(cidr);
-    if (fault !== undefined) faults.invalid(`podCIDRs[${index}]`, cidr, fault);
+    const error = checkCidr(cidr);
+    if (error !== undefined) errors.invalid(`podCIDRs[${index}]`, cidr, error);
   });
 }
 
@@ -24,10 +24,10 @@ export function warnOfNodeSpec({ externalID, podCIDRs = [] }: NodeSpec, warnings
   for (const [index, range] of podCIDRs.entries()) warnings.addIf(`podCIDRs[${index}]`, ambiguityOfCidr(range));
 }
 
-export function checkNodeStatus({ status = {} }: Node, _old: Node, faults: FaultList): void {
+export function checkNodeStatus({ status = {} }: Node, _old: Node, errors: FaultList): void {
   for (const field of ['capacity', 'allocatable'] as const)
-    checkNonNegative(status[field], (name) => `status.${field}.${name}`, faults);
+    checkNonNegative(status[field], (name) => `status.${field}.${name}`, errors);
   const { addresses = [] } = status;
   for (const index of repeatedIndexes(addresses.map(({ type, address }) => `${type}/${address}`)))
-    faults.duplicate(`status.addresses[${index}]`, addresses[index]);
+    errors.duplicate(`status.addresses[${index}]`, addresses[index]);
 }

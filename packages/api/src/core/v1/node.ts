@@ -63,15 +63,15 @@ const nodeMessage: Message<Node> = message({
 });
 
 /** A node's pod CIDR cannot change once it is assigned, because its pods have addresses from it. */
-function checkUpdate({ spec }: Node, old: Node, faults: FaultList): void {
+function checkUpdate({ spec }: Node, old: Node, errors: FaultList): void {
   const given = old.spec.podCIDRs ?? [];
   if (given.length > 0 && !deepEqual(spec.podCIDRs ?? [], given)) {
-    faults.forbidden('spec.podCIDRs', 'node updates may not change podCIDR except from "" to valid');
+    errors.forbidden('spec.podCIDRs', 'node updates may not change podCIDR except from "" to valid');
   }
-  if (spec.externalID !== old.spec.externalID) faults.forbidden('spec.externalID', 'may not be updated');
+  if (spec.externalID !== old.spec.externalID) errors.forbidden('spec.externalID', 'may not be updated');
   const provider = old.spec.providerID;
   if (provider !== undefined && spec.providerID !== provider) {
-    faults.forbidden('spec.providerID', 'node updates may not change providerID except from "" to valid');
+    errors.forbidden('spec.providerID', 'node updates may not change providerID except from "" to valid');
   }
 }
 

@@ -133,7 +133,7 @@ export const persistentVolumeClaim: Kind<PersistentVolumeClaim> = kind({
         'is ignored, and the volume will be empty: expected a PersistentVolumeClaim, or a VolumeSnapshot with apiGroup snapshot.storage.k8s.io',
       );
   },
-  checkCreate: ({ spec = {} }, faults) => checkClaimSpec(spec, faults),
+  checkCreate: ({ spec = {} }, errors) => checkClaimSpec(spec, errors),
   checkClientStatus: checkClaimStatus,
   checkUpdate: checkClaimUpdate,
   columns: [

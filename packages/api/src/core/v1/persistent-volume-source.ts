@@ -48,7 +48,7 @@ export const csiPersistentVolumeSource: Message<CSIPersistentVolumeSource> = mes
     controllerExpandSecretRef: nested(9, 'The Secret for expanding the volume.', secretReference),
     nodeExpandSecretRef: nested(10, 'The Secret for expanding the file system on a node.', secretReference),
   },
-  check(source, faults) {
+  check(source, errors) {
     for (const field of [
       'controllerPublishSecretRef',
       'nodePublishSecretRef',
@@ -60,8 +60,8 @@ export const csiPersistentVolumeSource: Message<CSIPersistentVolumeSource> = mes
         ['namespace', checkDnsLabel],
       ] as const) {
         const value = source[field]?.[part];
-        if (value !== undefined) faults.invalidIf(`${field}.${part}`, value, check(value));
-        else if (source[field] !== undefined) faults.required(`${field}.${part}`);
+        if (value !== undefined) errors.invalidIf(`${field}.${part}`, value, check(value));
+        else if (source[field] !== undefined) errors.required(`${field}.${part}`);
       }
   },
 });

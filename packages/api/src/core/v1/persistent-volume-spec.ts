@@ -68,8 +68,8 @@ const volumeNodeAffinity: Message<VolumeNodeAffinity> = message({
   fields: {
     required: nested(1, 'Selects the nodes that can access the volume.', nodeSelector),
   },
-  check(affinity, faults) {
-    if (affinity.required === undefined) faults.required('required', 'must specify required node constraints');
+  check(affinity, errors) {
+    if (affinity.required === undefined) errors.required('required', 'must specify required node constraints');
   },
 });
 
@@ -178,9 +178,9 @@ const sourceOrder = (
   'vsphereVolume photonPersistentDisk portworxVolume azureDisk scaleIO local storageos csi'
 ).split(' ') as readonly (keyof PersistentVolumeSource)[];
 
-function checkSource(source: PersistentVolumeSource, faults: FaultList): void {
-  if (firstAlternative(source, sourceOrder, 'may not specify more than 1 volume type', faults) === undefined)
-    faults.required('', 'must specify a volume type');
+function checkSource(source: PersistentVolumeSource, errors: FaultList): void {
+  if (firstAlternative(source, sourceOrder, 'may not specify more than 1 volume type', errors) === undefined)
+    errors.required('', 'must specify a volume type');
 }
 
 const removedSources = ['cephfs', 'glusterfs', 'photonPersistentDisk', 'rbd', 'scaleIO', 'storageos'] as const;

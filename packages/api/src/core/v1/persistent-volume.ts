@@ -86,7 +86,7 @@ export const persistentVolume: Kind<PersistentVolume> = kind({
       lastPhaseTransitionTime: isSamePhase ? (sent ?? stored) : sent === undefined || sent === stored ? now : sent,
     });
   },
-  checkUpdate: ({ spec = {} }, { spec: before = {} }, faults) => {
+  checkUpdate: ({ spec = {} }, { spec: before = {} }, errors) => {
     // The Secret for expansion can be added later, for example after the driver gains support for it.
     const secret = before.csi?.controllerExpandSecretRef ?? spec.csi?.controllerExpandSecretRef;
     const old = {
@@ -94,9 +94,9 @@ export const persistentVolume: Kind<PersistentVolume> = kind({
       ...(before.csi !== undefined && { csi: { ...before.csi, controllerExpandSecretRef: secret } }),
     };
     if (!deepEqual(volumeSourceOf(spec), old))
-      faults.forbidden('spec.persistentvolumesource', 'spec.persistentvolumesource is immutable after creation');
+      errors.forbidden('spec.persistentvolumesource', 'spec.persistentvolumesource is immutable after creation');
     if (before.nodeAffinity !== undefined && !deepEqual(spec.nodeAffinity ?? {}, before.nodeAffinity))
-      faults.invalid('spec.nodeAffinity', spec.nodeAffinity ?? null, 'field is immutable');
+      errors.invalid('spec.nodeAffinity', spec.nodeAffinity ?? null, 'field is immutable');
   },
   columns: [
     nameColumn,
@@ -128,15 +128,15 @@ export const persistentVolume: Kind<PersistentVolume> = kind({
   selectableFields: {},
 });
 
-function checkPersistentVolume({ spec = {} }: PersistentVolume, faults: FaultList): void {
-  checkAccessAndClass(spec, faults);
+function checkPersistentVolume({ spec = {} }: PersistentVolume, errors: FaultList): void {
+  checkAccessAndClass(spec, errors);
   const { storage, ...others } = spec.capacity ?? {};
-  checkStorageSize(storage === undefined ? 'spec.capacity' : 'spec.capacity[storage]', storage, faults);
-  for (const name of Object.keys(others)) faults.unsupported('spec.capacity', name, ['storage']);
+  checkStorageSize(storage === undefined ? 'spec.capacity' : 'spec.capacity[storage]', storage, errors);
+  for (const name of Object.keys(others)) errors.unsupported('spec.capacity', name, ['storage']);
   if (spec.local !== undefined && spec.nodeAffinity === undefined)
-    faults.required('spec.nodeAffinity', 'Local volume requires node affinity');
+    errors.required('spec.nodeAffinity', 'Local volume requires node affinity');
   if (spec.persistentVolumeReclaimPolicy === 'Recycle' && /^[/.]+$/.test(spec.hostPath?.path ?? ''))
-    faults.forbidden('spec.persistentVolumeReclaimPolicy', "may not be 'Recycle' for a hostPath mount of '/'");
+    errors.forbidden('spec.persistentVolumeReclaimPolicy', "may not be 'Recycle' for a hostPath mount of '/'");
 }
 
 export function shortAccessModes(modes: readonly string[] = []): string {

@@ -33,7 +33,7 @@ export interface PodDependency {
   readonly name: string;
 }
 
-export function dependenciesFault(text: string): string | undefined {
+export function dependenciesError(text: string): string | undefined {
   try {
     podDependencies({ annotations: { [dependsOnAnnotation]: text } });
     return undefined;

@@ -7,35 +7,35 @@ const nameserversMax = 3;
 const searchesMax = 32;
 const searchCharactersMax = 2048;
 
-export function checkDns({ dnsPolicy, dnsConfig }: PodSpec, faults: FaultList): void {
+export function checkDns({ dnsPolicy, dnsConfig }: PodSpec, errors: FaultList): void {
   const nameservers = dnsConfig?.nameservers ?? [];
   if (dnsPolicy === 'None' && nameservers.length === 0) {
-    faults.required(
+    errors.required(
       dnsConfig === undefined ? 'dnsConfig' : 'dnsConfig.nameservers',
       'must provide at least one DNS nameserver when `dnsPolicy` is None',
     );
   }
   if (nameservers.length > nameserversMax) {
-    faults.invalid('dnsConfig.nameservers', nameservers, `must not have more than ${nameserversMax} nameservers`);
+    errors.invalid('dnsConfig.nameservers', nameservers, `must not have more than ${nameserversMax} nameservers`);
   }
-  checkSearches(dnsConfig?.searches ?? [], faults);
+  checkSearches(dnsConfig?.searches ?? [], errors);
   dnsConfig?.options?.forEach(({ name }, index) => {
-    if (name === undefined || name === '') faults.required(`dnsConfig.options[${index}]`, 'must not be empty');
+    if (name === undefined || name === '') errors.required(`dnsConfig.options[${index}]`, 'must not be empty');
   });
 }
 
-function checkSearches(searches: readonly string[], faults: FaultList): void {
+function checkSearches(searches: readonly string[], errors: FaultList): void {
   if (searches.length > searchesMax) {
-    faults.invalid('dnsConfig.searches', searches, `must not have more than ${searchesMax} search paths`);
+    errors.invalid('dnsConfig.searches', searches, `must not have more than ${searchesMax} search paths`);
   }
   if (searches.join(' ').length > searchCharactersMax) {
     const rule = `must not have more than ${searchCharactersMax} characters (including spaces) in the search list`;
-    faults.invalid('dnsConfig.searches', searches, rule);
+    errors.invalid('dnsConfig.searches', searches, rule);
   }
   searches.forEach((search, index) => {
     const name = search.endsWith('.') && search !== '.' ? search.slice(0, -1) : search;
-    const fault = name === '.' ? undefined : checkDnsSubdomain(withoutUnderscores(name));
-    if (fault !== undefined) faults.invalid(`dnsConfig.searches[${index}]`, search, fault);
+    const error = name === '.' ? undefined : checkDnsSubdomain(withoutUnderscores(name));
+    if (error !== undefined) errors.invalid(`dnsConfig.searches[${index}]`, search, error);
   });
 }
 

@@ -13,23 +13,23 @@ const sizes: ReadonlySet<string> = new Set(['cpu', 'memory']);
 /** `pods/resize`: changes the CPU and memory of a running pod. All other changes in the request are ignored. */
 export const podResize: SpecPart<Pod> = {
   merged: (old, sent) => ({ ...old, spec: withSizes(old.spec, podSizes(sent.spec)) }),
-  checkUpdate({ spec, status }, old, faults) {
+  checkUpdate({ spec, status }, old, errors) {
     const qos = qosClass(spec);
     if (qos !== (status?.qosClass ?? qosClass(old.spec)))
-      faults.invalid('spec', qos, 'Pod QOS Class may not change as a result of resizing');
-    if (!canResize(old)) faults.forbidden('spec', 'Pod running on node without support for resize');
+      errors.invalid('spec', qos, 'Pod QOS Class may not change as a result of resizing');
+    if (!canResize(old)) errors.forbidden('spec', 'Pod running on node without support for resize');
     for (const field of ['containers', 'initContainers'] as const)
       spec[field]?.forEach((container, index) => {
         const before = old.spec[field]?.[index];
         if (before === undefined || deepEqual(container.resources, before.resources)) return;
-        faults.within('spec', () =>
-          faults.within(`${field}[${index}]`, () => checkContainer(container, before, field, faults)),
+        errors.within('spec', () =>
+          errors.within(`${field}[${index}]`, () => checkContainer(container, before, field, errors)),
         );
       });
     if (old.spec.resources === undefined && spec.resources !== undefined)
-      faults.forbidden('spec.resources', 'cannot be added to a pod that was created without pod-level resources');
+      errors.forbidden('spec.resources', 'cannot be added to a pod that was created without pod-level resources');
     else if (!deepEqual(spec.resources, old.spec.resources))
-      faults.within('spec', () => checkSize(spec.resources, old.spec.resources, faults));
+      errors.within('spec', () => checkSize(spec.resources, old.spec.resources, errors));
   },
 };
 
@@ -39,19 +39,19 @@ function canResize({ status }: Pod): boolean {
   return !runs || status?.observedGeneration !== undefined;
 }
 
-function checkContainer(now: Container, before: Container, field: string, faults: FaultList): void {
+function checkContainer(now: Container, before: Container, field: string, errors: FaultList): void {
   if (field === 'initContainers' && now.restartPolicy !== 'Always')
-    faults.forbidden('resources', 'resources of non-sidecar init containers are immutable');
-  else checkSize(now.resources, before.resources, faults);
+    errors.forbidden('resources', 'resources of non-sidecar init containers are immutable');
+  else checkSize(now.resources, before.resources, errors);
 }
 
-function checkSize(now: ResourceRequirements = {}, before: ResourceRequirements = {}, faults: FaultList): void {
+function checkSize(now: ResourceRequirements = {}, before: ResourceRequirements = {}, errors: FaultList): void {
   for (const part of ['requests', 'limits'] as const) {
     const [next = {}, old = {}] = [now[part], before[part]];
     if (Object.keys(old).some((name) => next[name] === undefined))
-      faults.forbidden(`resources.${part}`, `resource ${part} cannot be removed`);
+      errors.forbidden(`resources.${part}`, `resource ${part} cannot be removed`);
     for (const name of Object.keys(next))
-      if (!sizes.has(name) && next[name] !== old[name]) faults.forbidden(`resources.${part}[${name}]`, immutableRule);
+      if (!sizes.has(name) && next[name] !== old[name]) errors.forbidden(`resources.${part}[${name}]`, immutableRule);
   }
-  if (!deepEqual(now.claims ?? [], before.claims ?? [])) faults.forbidden('resources.claims', immutableRule);
+  if (!deepEqual(now.claims ?? [], before.claims ?? [])) errors.forbidden('resources.claims', immutableRule);
 }

@@ -22,18 +22,18 @@ export function fillPodResources(spec: Draft<PodSpec>): void {
 }
 
 /** Containers share the pod-level resources: their total requests and each of their limits must fit within them. */
-export function checkPodResources(spec: PodSpec, faults: FaultList): void {
+export function checkPodResources(spec: PodSpec, errors: FaultList): void {
   const { resources, containers = [] } = spec;
   if (resources === undefined) return;
   for (const part of ['limits', 'requests'] as const)
     for (const name of Object.keys(resources[part] ?? {}))
-      if (!supported.includes(name)) faults.unsupported(`resources.${part}[${name}]`, name, supported);
+      if (!supported.includes(name)) errors.unsupported(`resources.${part}[${name}]`, name, supported);
   const { resources: _, overhead: _overhead, ...parts } = spec;
   for (const [name, together] of podAmounts(parts, 'requests')) {
     const request = resources.requests?.[name];
     if (request !== undefined && compareQuantities(parseQuantity(request), together) < 0) {
       const rule = `must be greater than or equal to aggregate container requests of ${formatQuantity(together)}`;
-      faults.invalid(`resources.requests[${name}]`, request, rule);
+      errors.invalid(`resources.requests[${name}]`, request, rule);
     }
   }
   containers.forEach((container, index) => {
@@ -41,7 +41,7 @@ export function checkPodResources(spec: PodSpec, faults: FaultList): void {
       const most = resources.limits?.[name];
       if (most === undefined || compareQuantities(parseQuantity(limit), parseQuantity(most)) <= 0) continue;
       const field = `containers[${index}].resources.limits[${name}]`;
-      faults.invalid(field, limit, `must be less than or equal to pod limits of ${most}`);
+      errors.invalid(field, limit, `must be less than or equal to pod limits of ${most}`);
     }
   });
 }

@@ -9,93 +9,93 @@ import type { PodSpec } from './pod-spec.ts';
 import { checkOverhead } from './resource-validation.ts';
 
 /** Pod-level validation, shared by pods and templates. */
-export function checkPodSpec(spec: PodSpec, faults: FaultList): void {
-  checkContainerNames(spec, faults);
-  checkInitContainers(spec.initContainers ?? [], faults);
+export function checkPodSpec(spec: PodSpec, errors: FaultList): void {
+  checkContainerNames(spec, errors);
+  checkInitContainers(spec.initContainers ?? [], errors);
   const volumes = new Set(spec.volumes?.map(({ name }) => name));
   for (const field of ['initContainers', 'containers'] as const) {
     spec[field]?.forEach((container, index) => {
-      faults.within(`${field}[${index}]`, () => {
-        checkMounts(container, volumes, faults);
-        checkDevices(container, spec, faults);
-        checkSleepActions(container, spec, faults);
-        checkResizePolicy(container, spec, faults);
+      errors.within(`${field}[${index}]`, () => {
+        checkMounts(container, volumes, errors);
+        checkDevices(container, spec, errors);
+        checkSleepActions(container, spec, errors);
+        checkResizePolicy(container, spec, errors);
       });
     });
   }
-  checkHostPorts(spec, 'initContainers', faults);
-  checkHostPorts(spec, 'containers', faults);
-  checkHostNamespaces(spec, faults);
-  checkLabels('nodeSelector', spec.nodeSelector, faults);
-  checkDns(spec, faults);
-  checkSpread(spec, faults);
-  checkOverhead('overhead', spec.overhead, faults);
-  checkPodResources(spec, faults);
+  checkHostPorts(spec, 'initContainers', errors);
+  checkHostPorts(spec, 'containers', errors);
+  checkHostNamespaces(spec, errors);
+  checkLabels('nodeSelector', spec.nodeSelector, errors);
+  checkDns(spec, errors);
+  checkSpread(spec, errors);
+  checkOverhead('overhead', spec.overhead, errors);
+  checkPodResources(spec, errors);
   spec.containers?.forEach(({ restartPolicy }, index) => {
     if (restartPolicy !== undefined) {
-      faults.forbidden(`containers[${index}].restartPolicy`, 'may not be set for non-init containers');
+      errors.forbidden(`containers[${index}].restartPolicy`, 'may not be set for non-init containers');
     }
   });
-  if (spec.os?.name === 'windows') faults.forbidden('os.name', notServed('Windows nodes'));
+  if (spec.os?.name === 'windows') errors.forbidden('os.name', notServed('Windows nodes'));
 }
 
-function checkContainerNames({ initContainers = [], containers = [] }: PodSpec, faults: FaultList): void {
+function checkContainerNames({ initContainers = [], containers = [] }: PodSpec, errors: FaultList): void {
   const names = new Set<string>();
   const lists = [['initContainers', initContainers] as const, ['containers', containers] as const];
   for (const [field, list] of lists) {
     list.forEach(({ name }, index) => {
-      if (names.has(name)) faults.duplicate(`${field}[${index}].name`, name);
+      if (names.has(name)) errors.duplicate(`${field}[${index}].name`, name);
       names.add(name);
     });
   }
 }
 
 /** Only sidecars can have probes and hooks: other init containers run to completion. */
-function checkInitContainers(containers: readonly Container[], faults: FaultList): void {
+function checkInitContainers(containers: readonly Container[], errors: FaultList): void {
   containers.forEach((container, index) => {
     if (container.restartPolicy === 'Always') return;
     for (const field of ['lifecycle', 'livenessProbe', 'readinessProbe', 'startupProbe'] as const) {
       if (container[field] !== undefined) {
         const rule = 'may not be set for init containers without restartPolicy=Always';
-        faults.forbidden(`initContainers[${index}].${field}`, rule);
+        errors.forbidden(`initContainers[${index}].${field}`, rule);
       }
     }
   });
 }
 
-function checkMounts({ volumeMounts = [] }: Container, volumes: ReadonlySet<string>, faults: FaultList): void {
+function checkMounts({ volumeMounts = [] }: Container, volumes: ReadonlySet<string>, errors: FaultList): void {
   const paths = new Set<string>();
   volumeMounts.forEach(({ name, mountPath }, index) => {
     if (name !== undefined && name !== '' && !volumes.has(name)) {
-      faults.notFound(`volumeMounts[${index}].name`, name);
+      errors.notFound(`volumeMounts[${index}].name`, name);
     }
-    if (paths.has(mountPath)) faults.invalid(`volumeMounts[${index}].mountPath`, mountPath, 'must be unique');
+    if (paths.has(mountPath)) errors.invalid(`volumeMounts[${index}].mountPath`, mountPath, 'must be unique');
     paths.add(mountPath);
   });
 }
 
-function checkDevices({ volumeDevices = [], volumeMounts = [] }: Container, spec: PodSpec, faults: FaultList): void {
+function checkDevices({ volumeDevices = [], volumeMounts = [] }: Container, spec: PodSpec, errors: FaultList): void {
   volumeDevices.forEach(({ name = '', devicePath = '' }, index) => {
     if (name === '' || devicePath === '') return;
-    faults.within(`volumeDevices[${index}]`, () => {
+    errors.within(`volumeDevices[${index}]`, () => {
       const volume = spec.volumes?.find((each) => each.name === name);
-      if (volume === undefined) faults.notFound('name', name);
+      if (volume === undefined) errors.notFound('name', name);
       else if (volume.persistentVolumeClaim === undefined && volume.ephemeral === undefined)
-        faults.invalid(
+        errors.invalid(
           'name',
           name,
           'can only use volume source type of PersistentVolumeClaim or Ephemeral for block mode',
         );
       const earlier = volumeDevices.slice(0, index);
-      if (earlier.some((other) => other.name === name)) faults.invalid('name', name, 'must be unique');
+      if (earlier.some((other) => other.name === name)) errors.invalid('name', name, 'must be unique');
       if (earlier.some((other) => other.devicePath === devicePath))
-        faults.invalid('devicePath', devicePath, 'must be unique');
+        errors.invalid('devicePath', devicePath, 'must be unique');
       if (volumeMounts.some((mount) => mount.name === name))
-        faults.invalid('name', name, 'must not already exist in volumeMounts');
+        errors.invalid('name', name, 'must not already exist in volumeMounts');
       if (volumeMounts.some(({ mountPath }) => mountPath === devicePath))
-        faults.invalid('devicePath', devicePath, 'must not already exist as a path in volumeMounts');
+        errors.invalid('devicePath', devicePath, 'must not already exist as a path in volumeMounts');
       const stepUp = checkNoStepUp(devicePath);
-      if (stepUp !== undefined) faults.invalid('devicePath', devicePath, stepUp);
+      if (stepUp !== undefined) errors.invalid('devicePath', devicePath, stepUp);
     });
   });
 }
@@ -104,23 +104,23 @@ function checkDevices({ volumeDevices = [], volumeMounts = [] }: Container, spec
 function checkSleepActions(
   { lifecycle }: Container,
   { terminationGracePeriodSeconds: grace = 0 }: PodSpec,
-  faults: FaultList,
+  errors: FaultList,
 ): void {
   for (const hook of ['postStart', 'preStop'] as const) {
     const seconds = lifecycle?.[hook]?.sleep?.seconds;
     if (seconds === undefined || (seconds >= 0 && seconds <= grace)) continue;
     const rule = `must be non-negative and less than terminationGracePeriodSeconds (${grace})`;
-    faults.invalid(`lifecycle.${hook}.sleep.seconds`, seconds, rule);
+    errors.invalid(`lifecycle.${hook}.sleep.seconds`, seconds, rule);
   }
 }
 
-function checkResizePolicy({ resizePolicy = [] }: Container, { restartPolicy }: PodSpec, faults: FaultList): void {
+function checkResizePolicy({ resizePolicy = [] }: Container, { restartPolicy }: PodSpec, errors: FaultList): void {
   const seen = new Set<string>();
   resizePolicy.forEach(({ resourceName, restartPolicy: wanted }, index) => {
-    if (seen.has(resourceName)) faults.duplicate(`resizePolicy[${index}]`, resourceName);
+    if (seen.has(resourceName)) errors.duplicate(`resizePolicy[${index}]`, resourceName);
     seen.add(resourceName);
     if (restartPolicy === 'Never' && wanted === 'RestartContainer')
-      faults.invalid(
+      errors.invalid(
         `resizePolicy[${index}].restartPolicy`,
         wanted,
         "must be 'NotRequired' when `restartPolicy` is 'Never'",
@@ -128,7 +128,7 @@ function checkResizePolicy({ resizePolicy = [] }: Container, { restartPolicy }: 
   });
 }
 
-function checkHostPorts(spec: PodSpec, list: 'containers' | 'initContainers', faults: FaultList): void {
+function checkHostPorts(spec: PodSpec, list: 'containers' | 'initContainers', errors: FaultList): void {
   const { [list]: containers = [], hostNetwork } = spec;
   const taken = new Set<string>();
   containers.forEach(({ ports = [] }, index) => {
@@ -138,38 +138,38 @@ function checkHostPorts(spec: PodSpec, list: 'containers' | 'initContainers', fa
       const field = `${list}[${index}].ports[${portIndex}]`;
       if (hostPort === undefined) return;
       if (list === 'containers' && hostNetwork === true && hostPort !== containerPort) {
-        faults.invalid(`${field}.hostPort`, hostPort, 'must match `containerPort` when `hostNetwork` is true');
+        errors.invalid(`${field}.hostPort`, hostPort, 'must match `containerPort` when `hostNetwork` is true');
       }
       const place = `${protocol}/${hostIP}/${hostPort}`;
-      if (taken.has(place)) faults.duplicate(`${field}.hostPort`, place);
+      if (taken.has(place)) errors.duplicate(`${field}.hostPort`, place);
       taken.add(place);
     });
   });
 }
 
-function checkHostNamespaces(spec: PodSpec, faults: FaultList): void {
+function checkHostNamespaces(spec: PodSpec, errors: FaultList): void {
   if (spec.shareProcessNamespace === true && spec.hostPID === true) {
-    faults.invalid('shareProcessNamespace', true, 'ShareProcessNamespace and HostPID cannot both be enabled');
+    errors.invalid('shareProcessNamespace', true, 'ShareProcessNamespace and HostPID cannot both be enabled');
   }
-  checkHostSysctls(spec, faults);
-  if (spec.hostUsers === false) faults.forbidden('hostUsers', notServed('user namespaces'));
+  checkHostSysctls(spec, errors);
+  if (spec.hostUsers === false) errors.forbidden('hostUsers', notServed('user namespaces'));
 }
 
 /** In a host namespace, a sysctl would affect the whole node. */
-function checkHostSysctls({ securityContext, hostNetwork, hostIPC }: PodSpec, faults: FaultList): void {
+function checkHostSysctls({ securityContext, hostNetwork, hostIPC }: PodSpec, errors: FaultList): void {
   securityContext?.sysctls?.forEach(({ name }, index) => {
     const [isShared, flag] = /^net[./]/.test(name) ? [hostNetwork, 'hostNetwork'] : [hostIPC, 'hostIPC'];
     if (isShared === true)
-      faults.invalid(`securityContext.sysctls[${index}].name`, name, `may not be specified when '${flag}' is true`);
+      errors.invalid(`securityContext.sysctls[${index}].name`, name, `may not be specified when '${flag}' is true`);
   });
 }
 
-function checkSpread({ topologySpreadConstraints = [] }: PodSpec, faults: FaultList): void {
+function checkSpread({ topologySpreadConstraints = [] }: PodSpec, errors: FaultList): void {
   const seen = new Map<string, number>();
   topologySpreadConstraints.forEach(({ topologyKey, whenUnsatisfiable }, index) => {
     const pair = `{${topologyKey}, ${whenUnsatisfiable}}`;
     if (seen.has(pair))
-      faults.duplicate(`topologySpreadConstraints[${seen.get(pair)}].{topologyKey, whenUnsatisfiable}`, pair);
+      errors.duplicate(`topologySpreadConstraints[${seen.get(pair)}].{topologyKey, whenUnsatisfiable}`, pair);
     seen.set(pair, index);
   });
 }

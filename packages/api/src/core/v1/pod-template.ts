@@ -16,9 +16,9 @@ export const podTemplateSpec: Message<PodTemplateSpec> = message({
     metadata: nested(1, 'Labels and annotations of the pods.', objectMeta, { default: {} }),
     spec: nested(2, 'The spec of the pods.', podSpec, { default: { containers: [] } }),
   },
-  check({ spec }, faults) {
+  check({ spec }, errors) {
     if (spec?.ephemeralContainers !== undefined)
-      faults.forbidden('spec.ephemeralContainers', 'ephemeral containers not allowed in pod template');
+      errors.forbidden('spec.ephemeralContainers', 'ephemeral containers not allowed in pod template');
   },
   warn: warnOfPodAnnotations,
 });

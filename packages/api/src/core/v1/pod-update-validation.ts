@@ -11,25 +11,25 @@ const rule =
   '`spec.terminationGracePeriodSeconds` (allow it to be set to 1 if it was previously negative)';
 
 /** Most of a pod's spec is immutable. Binding and status changes use their own subresources. */
-export function checkPodUpdate({ spec }: Pod, { spec: old }: Pod, faults: FaultList): void {
+export function checkPodUpdate({ spec }: Pod, { spec: old }: Pod, errors: FaultList): void {
   const resized = (['containers', 'initContainers'] as const).find(
     (field) => spec[field]?.length !== old[field]?.length,
   );
   if (resized !== undefined) {
-    faults.forbidden(`spec.${resized}`, 'pod updates may not add or remove containers');
+    errors.forbidden(`spec.${resized}`, 'pod updates may not add or remove containers');
     return;
   }
   const isGated = old.schedulingGates !== undefined;
-  if (isGated) checkNarrowedPlacement(spec, old, faults);
-  checkDeadline(spec.activeDeadlineSeconds, old.activeDeadlineSeconds, faults);
-  checkTolerations(spec.tolerations ?? [], old.tolerations ?? [], faults);
-  checkGates(spec, old, faults);
+  if (isGated) checkNarrowedPlacement(spec, old, errors);
+  checkDeadline(spec.activeDeadlineSeconds, old.activeDeadlineSeconds, errors);
+  checkTolerations(spec.tolerations ?? [], old.tolerations ?? [], errors);
+  checkGates(spec, old, errors);
   const changed = Object.keys({ ...spec, ...old }).filter(
     (field) => !deepEqual(immutablePart(spec, field, { isGated }), immutablePart(old, field, { isGated })),
   );
   if (changed.length > 0) {
     const list = changed.sort().map((field) => `spec.${field}`);
-    faults.forbidden('spec', `${rule}; changed: ${list.join(', ')}`);
+    errors.forbidden('spec', `${rule}; changed: ${list.join(', ')}`);
   }
 }
 
@@ -53,15 +53,15 @@ function immutablePart(spec: PodSpec, field: string, { isGated }: { readonly isG
 }
 
 /** While a pod has scheduling gates, its set of eligible nodes can be narrowed but not widened. */
-function checkNarrowedPlacement(spec: PodSpec, old: PodSpec, faults: FaultList): void {
+function checkNarrowedPlacement(spec: PodSpec, old: PodSpec, errors: FaultList): void {
   if (Object.entries(old.nodeSelector ?? {}).some(([key, value]) => spec.nodeSelector?.[key] !== value))
-    faults.invalid('spec.nodeSelector', spec.nodeSelector, 'only additions to spec.nodeSelector are allowed');
+    errors.invalid('spec.nodeSelector', spec.nodeSelector, 'only additions to spec.nodeSelector are allowed');
   const [terms = [], before = []] = [spec, old].map(
     ({ affinity }) => affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms,
   );
   const field = 'spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms';
   if (before.length > 0 && terms.length !== before.length) {
-    faults.invalid(field, terms, 'terms may not be added or removed');
+    errors.invalid(field, terms, 'terms may not be added or removed');
     return;
   }
   for (const [index, term] of before.entries()) {
@@ -69,30 +69,30 @@ function checkNarrowedPlacement(spec: PodSpec, old: PodSpec, faults: FaultList):
       (term[list] ?? []).every((requirement, at) => deepEqual(requirement, terms[index]?.[list]?.[at]));
     const wasEmpty = term.matchExpressions === undefined && term.matchFields === undefined;
     if (wasEmpty ? !deepEqual(term, terms[index]) : !isKept('matchExpressions') || !isKept('matchFields'))
-      faults.invalid(`${field}[${index}]`, terms[index], 'only additions are allowed, to a term that is not empty');
+      errors.invalid(`${field}[${index}]`, terms[index], 'only additions are allowed, to a term that is not empty');
   }
 }
 
-function checkDeadline(next: number | undefined, old: number | undefined, faults: FaultList): void {
+function checkDeadline(next: number | undefined, old: number | undefined, errors: FaultList): void {
   if (old === undefined || next === old) return;
   const field = 'spec.activeDeadlineSeconds';
-  if (next === undefined) faults.invalid(field, null, 'must not update from a positive integer to nil value');
-  else if (next > old) faults.invalid(field, next, `must be less than or equal to previous value (${old})`);
+  if (next === undefined) errors.invalid(field, null, 'must not update from a positive integer to nil value');
+  else if (next > old) errors.invalid(field, next, `must be less than or equal to previous value (${old})`);
 }
 
-function checkTolerations(next: readonly Toleration[], old: readonly Toleration[], faults: FaultList): void {
+function checkTolerations(next: readonly Toleration[], old: readonly Toleration[], errors: FaultList): void {
   const withoutTime = ({ effect, key, operator, value }: Toleration) => JSON.stringify([key, operator, value, effect]);
   const kept = new Set(next.map(withoutTime));
   if (old.some((before) => !kept.has(withoutTime(before)))) {
-    faults.forbidden('spec.tolerations', 'existing toleration can not be modified except its tolerationSeconds');
+    errors.forbidden('spec.tolerations', 'existing toleration can not be modified except its tolerationSeconds');
   }
 }
 
-function checkGates({ schedulingGates = [] }: PodSpec, old: PodSpec, faults: FaultList): void {
+function checkGates({ schedulingGates = [] }: PodSpec, old: PodSpec, errors: FaultList): void {
   const before = new Set((old.schedulingGates ?? []).map(({ name }) => name));
   for (const [index, { name }] of schedulingGates.entries()) {
     if (!before.has(name)) {
-      faults.forbidden(
+      errors.forbidden(
         `spec.schedulingGates[${index}].name`,
         `only deletion is allowed, but found new scheduling gate '${name}'`,
       );

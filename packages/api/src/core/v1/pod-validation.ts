@@ -5,11 +5,11 @@ import type { Pod } from './pod.ts';
 import type { Volume } from './volume.ts';
 
 /** Validation for pods but not for templates, which can contain placeholders and have no name. */
-export function checkPod(pod: Pod, faults: FaultList): void {
+export function checkPod(pod: Pod, errors: FaultList): void {
   for (const field of ['initContainers', 'containers'] as const)
     pod.spec[field]?.forEach(({ image = '' }, index) => {
       if (image !== image.trim())
-        faults.invalid(`spec.${field}[${index}].image`, image, 'must not have leading or trailing whitespace');
+        errors.invalid(`spec.${field}[${index}].image`, image, 'must not have leading or trailing whitespace');
     });
   const { volumes = [] } = pod.spec;
   if (!volumes.some(({ ephemeral }) => ephemeral !== undefined)) return;
@@ -18,35 +18,35 @@ export function checkPod(pod: Pod, faults: FaultList): void {
   for (const [index, volume] of volumes.entries()) {
     const used = volume.persistentVolumeClaim?.claimName;
     if (used !== undefined && made.has(used))
-      faults.invalid(
+      errors.invalid(
         `spec.volumes[${index}].persistentVolumeClaim.claimName`,
         used,
         'must not reference a PVC that gets created for an ephemeral volume',
       );
     const problem = volume.ephemeral === undefined ? undefined : checkDnsSubdomain(claimOf(volume));
     if (problem !== undefined)
-      faults.invalid(`spec.volumes[${index}].name`, volume.name, `PVC name "${claimOf(volume)}": ${problem}`);
+      errors.invalid(`spec.volumes[${index}].name`, volume.name, `PVC name "${claimOf(volume)}": ${problem}`);
   }
 }
 
-export function checkNewPod({ spec }: Pod, faults: FaultList): void {
+export function checkNewPod({ spec }: Pod, errors: FaultList): void {
   // Ephemeral containers can only be added to existing pods.
-  if (spec.ephemeralContainers !== undefined) faults.forbidden('spec.ephemeralContainers', 'cannot be set on create');
+  if (spec.ephemeralContainers !== undefined) errors.forbidden('spec.ephemeralContainers', 'cannot be set on create');
   if (spec.nodeName !== undefined && spec.schedulingGates !== undefined)
-    faults.forbidden('spec.nodeName', 'cannot be set until all schedulingGates have been cleared');
+    errors.forbidden('spec.nodeName', 'cannot be set until all schedulingGates have been cleared');
   // As in Kubernetes, a template may leave it out.
   for (const [index, { image }] of (spec.volumes ?? []).entries())
     if (image !== undefined && (image.reference ?? '') === '')
-      faults.required(`spec.volumes[${index}].image.reference`);
+      errors.required(`spec.volumes[${index}].image.reference`);
 }
 
-export function checkPodAddresses({ status = {} }: Pod, _old: Pod, faults: FaultList): void {
+export function checkPodAddresses({ status = {} }: Pod, _old: Pod, errors: FaultList): void {
   const first = status.hostIPs?.[0]?.ip;
   if (first !== undefined && first !== status.hostIP)
-    faults.invalid('status.hostIPs[0].ip', first, 'must be equal to `hostIP`');
+    errors.invalid('status.hostIPs[0].ip', first, 'must be equal to `hostIP`');
   for (const field of ['podIPs', 'hostIPs'] as const) {
     const addresses = status[field] ?? [];
     if (new Set(addresses.map(({ ip }) => isIpv4(ip))).size < addresses.length)
-      faults.invalid(`status.${field}`, addresses, 'may specify no more than one IP for each IP family');
+      errors.invalid(`status.${field}`, addresses, 'may specify no more than one IP for each IP family');
   }
 }

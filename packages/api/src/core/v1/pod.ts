@@ -80,10 +80,10 @@ export const pod: Kind<Pod> = kind({
     status?.qosClass === undefined ? { ...status, ...given({ qosClass: old.status?.qosClass }) } : status,
   checkClientStatus: checkPodAddresses,
   checkUpdate: checkPodUpdate,
-  checkStatusUpdate: ({ status }, old, faults) => {
+  checkStatusUpdate: ({ status }, old, errors) => {
     const before = old.status?.qosClass;
     if (before !== undefined && status?.qosClass !== before) {
-      faults.invalid('status.qosClass', status?.qosClass, 'field is immutable');
+      errors.invalid('status.qosClass', status?.qosClass, 'field is immutable');
     }
   },
   ending: {

@@ -6,51 +6,51 @@ import type { HTTPGetAction, Probe, ProbeHandler } from './container-probe.ts';
 
 const headerName = /^[-A-Za-z0-9]+$/;
 
-export function checkProbe(probe: Probe, faults: FaultList): void {
-  checkHandler(probe, faults);
+export function checkProbe(probe: Probe, errors: FaultList): void {
+  checkHandler(probe, errors);
   const grace = probe.terminationGracePeriodSeconds;
   if (grace !== undefined && grace <= 0) {
-    faults.invalid('terminationGracePeriodSeconds', grace, 'must be greater than 0');
+    errors.invalid('terminationGracePeriodSeconds', grace, 'must be greater than 0');
   }
 }
 
-export function checkLifecycle(lifecycle: Lifecycle, faults: FaultList): void {
+export function checkLifecycle(lifecycle: Lifecycle, errors: FaultList): void {
   for (const name of ['postStart', 'preStop'] as const) {
     const handler = lifecycle[name];
     if (handler === undefined) continue;
-    faults.within(name, () => {
-      checkHandler(handler, faults);
+    errors.within(name, () => {
+      checkHandler(handler, errors);
     });
   }
 }
 
 /** A port by number or by name. */
-export function checkPortReference(field: string, port: number | string | undefined, faults: FaultList): void {
+export function checkPortReference(field: string, port: number | string | undefined, errors: FaultList): void {
   if (typeof port === 'number') {
-    if (port < 1 || port > 65535) faults.invalid(field, port, 'must be between 1 and 65535, inclusive');
+    if (port < 1 || port > 65535) errors.invalid(field, port, 'must be between 1 and 65535, inclusive');
   } else if (port !== undefined) {
-    const fault = port === '' ? 'must contain at least one letter (a-z)' : checkPortName(port);
-    if (fault !== undefined) faults.invalid(field, port, fault);
+    const error = port === '' ? 'must contain at least one letter (a-z)' : checkPortName(port);
+    if (error !== undefined) errors.invalid(field, port, error);
   }
 }
 
 const actions = ['exec', 'httpGet', 'tcpSocket', 'grpc', 'sleep'] as const;
 
-function checkHandler(handler: ProbeHandler | LifecycleHandler, faults: FaultList): void {
-  if (handler.exec !== undefined && (handler.exec.command ?? []).length === 0) faults.required('exec.command');
-  if (handler.tcpSocket !== undefined) checkPortReference('tcpSocket.port', handler.tcpSocket.port, faults);
-  if (handler.httpGet !== undefined) checkHttpGet(handler.httpGet, faults);
-  if (firstAlternative(handler, actions, 'may not specify more than 1 handler type', faults) === undefined)
-    faults.required('', 'must specify a handler type');
+function checkHandler(handler: ProbeHandler | LifecycleHandler, errors: FaultList): void {
+  if (handler.exec !== undefined && (handler.exec.command ?? []).length === 0) errors.required('exec.command');
+  if (handler.tcpSocket !== undefined) checkPortReference('tcpSocket.port', handler.tcpSocket.port, errors);
+  if (handler.httpGet !== undefined) checkHttpGet(handler.httpGet, errors);
+  if (firstAlternative(handler, actions, 'may not specify more than 1 handler type', errors) === undefined)
+    errors.required('', 'must specify a handler type');
 }
 
-function checkHttpGet(action: HTTPGetAction, faults: FaultList): void {
-  checkPortReference('httpGet.port', action.port, faults);
+function checkHttpGet(action: HTTPGetAction, errors: FaultList): void {
+  checkPortReference('httpGet.port', action.port, errors);
   action.httpHeaders?.forEach(({ name }, index) => {
     if (name === undefined || name === '' || headerName.test(name)) return;
     const rule =
       "a valid HTTP header must consist of alphanumeric characters or '-' (e.g. 'X-Header-Name', regex used for validation " +
       "is '[-A-Za-z0-9]+')";
-    faults.invalid(`httpGet.httpHeaders[${index}].name`, name, rule);
+    errors.invalid(`httpGet.httpHeaders[${index}].name`, name, rule);
   });
 }

@@ -43,7 +43,7 @@ const scopeRules: ReadonlyMap<string, ScopeRule> = new Map<string, ScopeRule>([
   ['VolumeAttributesClass', { names: ['persistentvolumeclaims', 'requests.storage'], hasValues: true }],
 ]);
 
-export function quotaNameFault(name: string): string | undefined {
+export function quotaNameError(name: string): string | undefined {
   if (name.includes('/')) return checkQualifiedName(name);
   const isKnown = standardNames.has(name) || /^(requests\.)?hugepages-/.test(name);
   return isKnown ? undefined : 'must be a standard resource for quota, or count/RESOURCE.GROUP';
@@ -52,52 +52,52 @@ export function quotaNameFault(name: string): string | undefined {
 export function checkQuotaAmounts(
   field: string,
   amounts: Readonly<Record<string, string>> = {},
-  faults: FaultList,
+  errors: FaultList,
 ): void {
-  checkNonNegative(amounts, (name) => `${field}[${name}]`, faults);
+  checkNonNegative(amounts, (name) => `${field}[${name}]`, errors);
   for (const [name, amount] of Object.entries(amounts)) {
-    faults.invalidIf(`${field}[${name}]`, name, quotaNameFault(name));
+    errors.invalidIf(`${field}[${name}]`, name, quotaNameError(name));
     const isMeasured =
       computeResources.includes(name) ||
       name.startsWith('requests.') ||
       name.includes('hugepages-') ||
       name.includes('/');
     const isCount = !isMeasured || (isExtended(name) && !name.startsWith('requests.'));
-    if (isCount && isFractional(amount)) faults.invalid(`${field}[${name}]`, amount, 'must be an integer');
+    if (isCount && isFractional(amount)) errors.invalid(`${field}[${name}]`, amount, 'must be an integer');
   }
 }
 
 /** Rejects a quota that would not limit what it appears to limit. */
-export function checkQuotaSpec(spec: ResourceQuotaSpec, faults: FaultList): void {
+export function checkQuotaSpec(spec: ResourceQuotaSpec, errors: FaultList): void {
   const { hard = {}, scopeSelector: { matchExpressions = [] } = {}, scopes = [] } = spec;
   const names = Object.keys(hard);
-  checkQuotaAmounts('hard', hard, faults);
+  checkQuotaAmounts('hard', hard, errors);
   const checkScope = (field: string, scope: string, beside: readonly string[], whole = field): void => {
     const rule = scopeRules.get(scope);
     const unfit = names.find((name) => standardNames.has(name) && rule?.names.includes(name) === false);
-    if (rule === undefined) faults.unsupported(field, scope, [...scopeRules.keys()]);
-    else if (unfit !== undefined) faults.invalid(whole, scope, `unsupported scope applied to resource ${unfit}`);
-    else if (beside.some((other) => other === rule.opposite)) faults.invalid(whole, scope, 'conflicting scopes');
+    if (rule === undefined) errors.unsupported(field, scope, [...scopeRules.keys()]);
+    else if (unfit !== undefined) errors.invalid(whole, scope, `unsupported scope applied to resource ${unfit}`);
+    else if (beside.some((other) => other === rule.opposite)) errors.invalid(whole, scope, 'conflicting scopes');
   };
   for (const [index, scope] of scopes.entries()) checkScope(`scopes[${index}]`, scope, scopes);
   const selected = matchExpressions.map(({ scopeName }) => scopeName);
   for (const [index, condition] of matchExpressions.entries())
-    faults.within(`scopeSelector.matchExpressions[${index}]`, () => {
+    errors.within(`scopeSelector.matchExpressions[${index}]`, () => {
       checkScope('scopeName', condition.scopeName, selected, '');
-      checkOperator(condition, faults);
+      checkOperator(condition, errors);
     });
 }
 
 function checkOperator(
   { operator, scopeName, values = [] }: ScopedResourceSelectorRequirement,
-  faults: FaultList,
+  errors: FaultList,
 ): void {
   const compares = operator === 'In' || operator === 'NotIn';
   const rule = scopeRules.get(scopeName);
   if (operator !== 'Exists' && rule !== undefined && rule.hasValues !== true)
-    faults.invalid('operator', operator, `must be Exists for the scope ${scopeName}`);
+    errors.invalid('operator', operator, `must be Exists for the scope ${scopeName}`);
   else if (compares && values.length === 0)
-    faults.required('values', `at least one value is required for the operator ${operator}`);
+    errors.required('values', `at least one value is required for the operator ${operator}`);
   else if (operator.includes('Exist') && values.length > 0)
-    faults.forbidden('values', `must be empty for the operator ${operator}`);
+    errors.forbidden('values', `must be empty for the operator ${operator}`);
 }

@@ -3,24 +3,24 @@ import { checkDataKey, checkDnsSubdomain } from '../../text/name-format.ts';
 import type { LocalObjectReference } from './object-reference.ts';
 
 /** A reference must name its object. */
-export function checkReference(field: string, reference: LocalObjectReference, faults: FaultList): void {
-  if (reference.name === undefined || reference.name === '') faults.required(`${field}.name`);
+export function checkReference(field: string, reference: LocalObjectReference, errors: FaultList): void {
+  if (reference.name === undefined || reference.name === '') errors.required(`${field}.name`);
 }
 
 /** A source of environment variables must also have a valid object name. */
-export function checkNamedSource(field: string, reference: LocalObjectReference, faults: FaultList): void {
-  checkReference(field, reference, faults);
+export function checkNamedSource(field: string, reference: LocalObjectReference, errors: FaultList): void {
+  checkReference(field, reference, errors);
   if (reference.name !== undefined)
-    faults.invalidIf(`${field}.name`, reference.name, checkDnsSubdomain(reference.name));
+    errors.invalidIf(`${field}.name`, reference.name, checkDnsSubdomain(reference.name));
 }
 
 /** A reference to one key of a ConfigMap or Secret. */
 export function checkKeyReference(
   field: string,
   reference: LocalObjectReference & { readonly key: string },
-  faults: FaultList,
+  errors: FaultList,
 ): void {
-  checkNamedSource(field, reference, faults);
-  const fault = reference.key === undefined || reference.key === '' ? undefined : checkDataKey(reference.key);
-  if (fault !== undefined) faults.invalid(`${field}.key`, reference.key, fault);
+  checkNamedSource(field, reference, errors);
+  const error = reference.key === undefined || reference.key === '' ? undefined : checkDataKey(reference.key);
+  if (error !== undefined) errors.invalid(`${field}.key`, reference.key, error);
 }

@@ -49,12 +49,12 @@ const replicationControllerSpec: Message<ReplicationControllerSpec> = message({
     selector: textMap(2, 'The labels of the managed pods.', { atomic: true }),
     template: nested(3, 'The template for new pods.', podTemplateSpec),
   },
-  check({ selector = {}, template }, faults) {
+  check({ selector = {}, template }, errors) {
     const isEmpty = Object.keys(selector).length === 0;
-    if (isEmpty) faults.required('selector');
-    if (template === undefined) faults.required('template');
-    else if (!isEmpty) checkTemplateLabels({ matchLabels: selector }, template, faults);
-    checkTemplate(template, faults);
+    if (isEmpty) errors.required('selector');
+    if (template === undefined) errors.required('template');
+    else if (!isEmpty) checkTemplateLabels({ matchLabels: selector }, template, errors);
+    checkTemplate(template, errors);
   },
 });
 
@@ -117,7 +117,7 @@ export const replicationController: Kind<ReplicationController> = kind({
     object.status = { replicas: 0 };
   },
   specChanged: specDiffers,
-  checkClientStatus: ({ status }, _old, faults) => checkReplicaCounts(status, ['fullyLabeledReplicas'], faults),
+  checkClientStatus: ({ status }, _old, errors) => checkReplicaCounts(status, ['fullyLabeledReplicas'], errors),
   warnOfCreate: warnOfPodNames,
   columns: [
     nameColumn,

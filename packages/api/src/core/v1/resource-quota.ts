@@ -101,14 +101,14 @@ export const resourceQuota: Kind<ResourceQuota> = kind({
   prepareForCreate: (object) => {
     object.status = {};
   },
-  checkCreate: ({ spec = {} }, faults) => faults.within('spec', () => checkQuotaSpec(spec, faults)),
-  checkUpdate({ spec = {} }, old, faults) {
-    faults.within('spec', () => checkQuotaSpec(spec, faults));
+  checkCreate: ({ spec = {} }, errors) => errors.within('spec', () => checkQuotaSpec(spec, errors)),
+  checkUpdate({ spec = {} }, old, errors) {
+    errors.within('spec', () => checkQuotaSpec(spec, errors));
     if (new Set(spec.scopes).symmetricDifference(new Set(old.spec?.scopes)).size > 0)
-      faults.invalid('spec.scopes', spec.scopes, 'field is immutable');
+      errors.invalid('spec.scopes', spec.scopes, 'field is immutable');
   },
-  checkClientStatus({ status }, _old, faults) {
-    for (const field of ['hard', 'used'] as const) checkQuotaAmounts(`status.${field}`, status?.[field], faults);
+  checkClientStatus({ status }, _old, errors) {
+    for (const field of ['hard', 'used'] as const) checkQuotaAmounts(`status.${field}`, status?.[field], errors);
   },
   columns: [
     nameColumn,

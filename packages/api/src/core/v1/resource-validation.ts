@@ -10,38 +10,38 @@ type Amounts = Readonly<Record<string, string>>;
 
 const hugePages = 'hugepages-';
 
-export function checkResources({ limits = {}, requests = {} }: ResourceRequirements, faults: FaultList): void {
-  for (const [name, text] of Object.entries(limits)) checkAmount(`limits[${name}]`, name, text, faults);
+export function checkResources({ limits = {}, requests = {} }: ResourceRequirements, errors: FaultList): void {
+  for (const [name, text] of Object.entries(limits)) checkAmount(`limits[${name}]`, name, text, errors);
   for (const [name, text] of Object.entries(requests)) {
-    checkAmount(`requests[${name}]`, name, text, faults);
+    checkAmount(`requests[${name}]`, name, text, errors);
     const limit = limits[name];
-    if (limit !== undefined) checkAgainstLimit(name, text, limit, faults);
-    else if (isExtended(name)) faults.required('limits', 'Limit must be set for non overcommitable resources');
+    if (limit !== undefined) checkAgainstLimit(name, text, limit, errors);
+    else if (isExtended(name)) errors.required('limits', 'Limit must be set for non overcommitable resources');
   }
 }
 
 /** Validates the pod overhead. */
-export function checkOverhead(field: string, amounts: Amounts = {}, faults: FaultList): void {
-  for (const [name, text] of Object.entries(amounts)) checkAmount(`${field}[${name}]`, name, text, faults);
+export function checkOverhead(field: string, amounts: Amounts = {}, errors: FaultList): void {
+  for (const [name, text] of Object.entries(amounts)) checkAmount(`${field}[${name}]`, name, text, errors);
 }
 
-function checkAmount(field: string, name: string, text: string, faults: FaultList): void {
-  const nameFault = resourceNameFault(name);
+function checkAmount(field: string, name: string, text: string, errors: FaultList): void {
+  const nameFault = resourceNameError(name);
   if (name.startsWith(hugePages)) {
-    if (asksForSomething(text)) faults.forbidden(field, notServed('huge pages'));
-  } else if (nameFault !== undefined) faults.invalid(field, name, nameFault);
+    if (asksForSomething(text)) errors.forbidden(field, notServed('huge pages'));
+  } else if (nameFault !== undefined) errors.invalid(field, name, nameFault);
   if (text.startsWith('-') && isNegative(parseQuantity(text))) {
-    faults.invalid(field, text, 'must be greater than or equal to 0');
+    errors.invalid(field, text, 'must be greater than or equal to 0');
   }
   if (isExtended(name) && isFractional(text)) {
-    faults.invalid(field, text, 'must be an integer');
+    errors.invalid(field, text, 'must be an integer');
   }
 }
 
 /** Validates the name of a container resource. Returns the error, if any. */
-export function resourceNameFault(name: string): string | undefined {
-  const fault = checkQualifiedName(name);
-  if (fault !== undefined) return fault;
+export function resourceNameError(name: string): string | undefined {
+  const error = checkQualifiedName(name);
+  if (error !== undefined) return error;
   if (name.includes('/'))
     return name.startsWith('requests.') && isExtended(name) ? "must not begin with 'requests.'" : undefined;
   return containerResources.has(name) || name.startsWith(hugePages)
@@ -50,9 +50,9 @@ export function resourceNameFault(name: string): string | undefined {
 }
 
 /** Validates that no quantity in a resource list is negative. */
-export function checkNonNegative(amounts: Amounts = {}, fieldOf: (name: string) => string, faults: FaultList): void {
+export function checkNonNegative(amounts: Amounts = {}, fieldOf: (name: string) => string, errors: FaultList): void {
   for (const [name, amount] of Object.entries(amounts))
-    if (isNegative(parseQuantity(amount))) faults.invalid(fieldOf(name), amount, 'must be greater than or equal to 0');
+    if (isNegative(parseQuantity(amount))) errors.invalid(fieldOf(name), amount, 'must be greater than or equal to 0');
 }
 
 export function isFractional(amount: string): boolean {
@@ -64,10 +64,10 @@ export function isExtended(name: string): boolean {
   return name.includes('/') && !name.includes('kubernetes.io/');
 }
 
-function checkAgainstLimit(name: string, request: string, limit: string, faults: FaultList): void {
+function checkAgainstLimit(name: string, request: string, limit: string, errors: FaultList): void {
   if (request === limit) return;
   const order = compareQuantities(parseQuantity(request), parseQuantity(limit));
   if (isExtended(name) && order !== 0)
-    faults.invalid('requests', request, `must be equal to ${name} limit of ${limit}`);
-  else if (order > 0) faults.invalid('requests', request, `must be less than or equal to ${name} limit of ${limit}`);
+    errors.invalid('requests', request, `must be equal to ${name} limit of ${limit}`);
+  else if (order > 0) errors.invalid('requests', request, `must be less than or equal to ${name} limit of ${limit}`);
 }

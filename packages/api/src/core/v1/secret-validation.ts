@@ -14,34 +14,34 @@ const neededKeys: Readonly<Record<string, readonly string[]>> = {
 };
 const serviceAccountName = 'kubernetes.io/service-account.name';
 
-export function checkSecret(secret: Secret, faults: FaultList): void {
+export function checkSecret(secret: Secret, errors: FaultList): void {
   const { data, type = '' } = secret;
-  checkDataKeys('data', data, faults);
-  checkDataSize(undefined, data, faults, 'data');
+  checkDataKeys('data', data, errors);
+  checkDataSize(undefined, data, errors, 'data');
   for (const key of neededKeys[type] ?? []) {
-    if (data?.[key] === undefined || (key === 'ssh-privatekey' && data[key] === '')) faults.required(`data[${key}]`);
+    if (data?.[key] === undefined || (key === 'ssh-privatekey' && data[key] === '')) errors.required(`data[${key}]`);
   }
-  if (type === 'kubernetes.io/dockercfg') checkJson(data, '.dockercfg', faults);
-  if (type === 'kubernetes.io/dockerconfigjson') checkJson(data, '.dockerconfigjson', faults);
+  if (type === 'kubernetes.io/dockercfg') checkJson(data, '.dockercfg', errors);
+  if (type === 'kubernetes.io/dockerconfigjson') checkJson(data, '.dockerconfigjson', errors);
   if (type === 'kubernetes.io/basic-auth' && data?.['username'] === undefined && data?.['password'] === undefined) {
-    faults.required('data[username]');
-    faults.required('data[password]');
+    errors.required('data[username]');
+    errors.required('data[password]');
   }
   if (
     type === 'kubernetes.io/service-account-token' &&
     (secret.metadata.annotations?.[serviceAccountName] ?? '') === ''
   ) {
-    faults.required(`metadata.annotations[${serviceAccountName}]`);
+    errors.required(`metadata.annotations[${serviceAccountName}]`);
   }
 }
 
-function checkJson(data: Secret['data'], key: string, faults: FaultList): void {
+function checkJson(data: Secret['data'], key: string, errors: FaultList): void {
   const text = data?.[key];
   if (text === undefined) return;
   try {
     JSON.parse(new TextDecoder().decode(base64Decode(text)));
   } catch {
-    faults.invalid(`data[${key}]`, '<secret contents redacted>', 'must be JSON');
+    errors.invalid(`data[${key}]`, '<secret contents redacted>', 'must be JSON');
   }
 }
 

@@ -44,7 +44,7 @@ export const secret: Kind<Secret> = kind({
   subresources: [],
   nameFault: checkDnsSubdomain,
   prepareForUpdate: (object, old) => keepStoredEncoding(object.data, old.data),
-  checkUpdate: (next, old, faults) => checkImmutableData(next, old, ['data'], faults),
+  checkUpdate: (next, old, errors) => checkImmutableData(next, old, ['data'], errors),
   columns: [
     nameColumn,
     textColumn('Type', 'The type of the Secret.', ({ type }) => type ?? ''),

@@ -49,16 +49,16 @@ function followClusterIp(spec: Draft<ServiceSpec>, old: ServiceSpec): void {
   else if (spec.clusterIPs !== undefined) spec.clusterIPs = [spec.clusterIP, ...spec.clusterIPs.slice(1)];
 }
 
-export function checkServiceUpdate({ spec }: Service, { spec: old }: Service, faults: FaultList): void {
+export function checkServiceUpdate({ spec }: Service, { spec: old }: Service, errors: FaultList): void {
   const fixed = needsClusterIp(spec) && needsClusterIp(old) && old.clusterIP !== undefined;
   if (fixed && spec.clusterIP !== old.clusterIP) {
-    faults.invalid('spec.clusterIPs[0]', spec.clusterIPs ?? [], 'may not change once set');
+    errors.invalid('spec.clusterIPs[0]', spec.clusterIPs ?? [], 'may not change once set');
   }
   if (spec.type === 'LoadBalancer' && old.type === 'LoadBalancer' && spec.loadBalancerClass !== old.loadBalancerClass)
-    faults.invalid('spec.loadBalancerClass', spec.loadBalancerClass, 'may not change once set');
+    errors.invalid('spec.loadBalancerClass', spec.loadBalancerClass, 'may not change once set');
   const port = old.healthCheckNodePort;
   if (needsHealthCheckPort(spec) && port !== undefined && spec.healthCheckNodePort !== port)
-    faults.forbidden('spec.healthCheckNodePort', 'field is immutable');
+    errors.forbidden('spec.healthCheckNodePort', 'field is immutable');
 }
 
 /** Every type except ExternalName has a `clusterIP`, which can be `None`. */

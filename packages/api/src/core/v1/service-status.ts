@@ -44,9 +44,9 @@ const loadBalancerIngress: Message<LoadBalancerIngress> = message({
   fill(ingress) {
     if (ingress.ip !== undefined) ingress.ipMode ??= 'VIP';
   },
-  check({ ip, ipMode }, faults) {
+  check({ ip, ipMode }, errors) {
     if (ip === undefined && ipMode !== undefined)
-      faults.forbidden('ipMode', 'may not be specified when `ip` is not set');
+      errors.forbidden('ipMode', 'may not be specified when `ip` is not set');
   },
 });
 

@@ -17,7 +17,7 @@ export function volumeHandoversOf({ metadata }: Annotated): readonly VolumeHando
   return jsonAnnotation(metadata.annotations?.[volumeHandoverAnnotation], isHandovers) ?? [];
 }
 
-export function volumeHandoverFault(text: string): string | undefined {
+export function volumeHandoverError(text: string): string | undefined {
   if (jsonAnnotation(text, isHandovers) !== undefined) return undefined;
   return 'must be a list such as [{"container": "db", "path": "/data", "image": "berth.local/NAMESPACE/data:1"}]';
 }
@@ -45,7 +45,7 @@ export function isNfsOption(option: string): boolean {
   return nfsFlag.test(option) || nfsValue.test(option);
 }
 
-export function nfsOptionsFault(text: string): string | undefined {
+export function nfsOptionsError(text: string): string | undefined {
   const unknown = text.split(',').find((option) => !isNfsOption(option));
   return unknown === undefined
     ? undefined
@@ -55,7 +55,7 @@ export function nfsOptionsFault(text: string): string | undefined {
 /** Throws when an option is not allowed. */
 export function nfsOptionsOf({ metadata }: Annotated, volume: string): readonly string[] {
   const text = metadata.annotations?.[nfsOptionsKey(volume)];
-  const fault = text === undefined ? undefined : nfsOptionsFault(text);
-  if (fault !== undefined) throw new Error(`annotation ${nfsOptionsKey(volume)}: ${fault}`);
+  const error = text === undefined ? undefined : nfsOptionsError(text);
+  if (error !== undefined) throw new Error(`annotation ${nfsOptionsKey(volume)}: ${error}`);
   return text?.split(',') ?? [];
 }

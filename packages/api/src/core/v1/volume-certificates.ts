@@ -35,17 +35,17 @@ export const clusterTrustBundleProjection: Message<ClusterTrustBundleProjection>
   check: checkBundleChoice,
 });
 
-function checkBundleChoice(wanted: ClusterTrustBundleProjection, faults: FaultList): void {
+function checkBundleChoice(wanted: ClusterTrustBundleProjection, errors: FaultList): void {
   const { name, signerName: signer, labelSelector: selector } = wanted;
-  if (name === undefined && signer === undefined) faults.required('', 'either name or signerName must be specified');
+  if (name === undefined && signer === undefined) errors.required('', 'either name or signerName must be specified');
   if (name === undefined) return;
-  if (signer !== undefined) faults.invalid('', wanted, 'only one of name and signerName may be used');
+  if (signer !== undefined) errors.invalid('', wanted, 'only one of name and signerName may be used');
   if (selector !== undefined)
-    faults.invalid('labelSelector', selector, 'labelSelector must be unset if name is specified');
+    errors.invalid('labelSelector', selector, 'labelSelector must be unset if name is specified');
   // Skip the signer prefix, if there is one.
-  const fault = checkDnsSubdomain(name.slice(name.lastIndexOf(':') + 1));
-  if (name === '') faults.required('name', 'must be a valid object name');
-  else if (fault !== undefined) faults.invalid('name', name, `not a valid clustertrustbundlename: ${fault}`);
+  const error = checkDnsSubdomain(name.slice(name.lastIndexOf(':') + 1));
+  if (name === '') errors.required('name', 'must be a valid object name');
+  else if (error !== undefined) errors.invalid('name', name, `not a valid clustertrustbundlename: ${error}`);
 }
 
 const keyTypes = ['RSA3072', 'RSA4096', 'ECDSAP256', 'ECDSAP384', 'ECDSAP521', 'ED25519'];
@@ -76,12 +76,12 @@ export const podCertificateProjection: Message<PodCertificateProjection> = messa
     certificateChainPath: text(6, 'Path of a file with the certificates.'),
     userAnnotations: textMap(7, 'Unverified data to pass to the signer.'),
   },
-  check(wanted, faults) {
+  check(wanted, errors) {
     const { maxExpirationSeconds: seconds, signerName: signer, userAnnotations } = wanted;
-    if (seconds !== undefined) checkCertificateLifetime(signer, seconds, faults);
-    if (userAnnotations !== undefined) checkSignerAnnotations('userAnnotations', userAnnotations, faults);
+    if (seconds !== undefined) checkCertificateLifetime(signer, seconds, errors);
+    if (userAnnotations !== undefined) checkSignerAnnotations('userAnnotations', userAnnotations, errors);
     if (certificatePaths(wanted).length === 0)
-      faults.required('', 'specify at least one of credentialBundlePath, keyPath, and certificateChainPath');
+      errors.required('', 'specify at least one of credentialBundlePath, keyPath, and certificateChainPath');
   },
 });
 

@@ -36,9 +36,9 @@ export const emptyDirVolumeSource: Message<EmptyDirVolumeSource> = message({
     medium: text(1, "Empty for the node's disk, Memory for a tmpfs."),
     sizeLimit: quantity(2, 'The maximum size of the volume.'),
   },
-  check({ medium = '', sizeLimit = '0' }, faults) {
-    if (medium.startsWith('HugePages')) faults.forbidden('medium', notServed('huge pages'));
+  check({ medium = '', sizeLimit = '0' }, errors) {
+    if (medium.startsWith('HugePages')) errors.forbidden('medium', notServed('huge pages'));
     if (isNegative(parseQuantity(sizeLimit)))
-      faults.invalid('sizeLimit', sizeLimit, 'must be greater than or equal to 0');
+      errors.invalid('sizeLimit', sizeLimit, 'must be greater than or equal to 0');
   },
 });

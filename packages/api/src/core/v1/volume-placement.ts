@@ -21,7 +21,7 @@ export function volumePlacementOf({ metadata }: { readonly metadata: ObjectMeta 
   return jsonAnnotation(metadata.annotations?.[volumePlacementAnnotation], isPlacement);
 }
 
-export function volumePlacementFault(text: string): string | undefined {
+export function volumePlacementError(text: string): string | undefined {
   if (jsonAnnotation(text, isPlacement) !== undefined) return undefined;
   return 'must be {"group": "NAME", "node": "NAME", "requests": {"cpu": "500m", "memory": "1Gi"}, "requirements": [{"key": "LABEL", "operator": "In", "values": ["VALUE"]}]} or a subset of these keys';
 }

@@ -26,13 +26,13 @@ const sourceOrder = [
   'ephemeral',
 ];
 
-export function checkVolume(volume: Volume, faults: FaultList): void {
-  checkSource(volume, faults);
+export function checkVolume(volume: Volume, errors: FaultList): void {
+  checkSource(volume, errors);
   const sources = Object.keys(volume).filter((name) => name !== 'name');
-  if (sources.length === 0) faults.required('', 'must specify a volume type');
+  if (sources.length === 0) errors.required('', 'must specify a volume type');
   if (sources.length < 2) return;
   const ordered = [...new Set([...sourceOrder, ...sources])] as (keyof Volume)[];
-  firstAlternative(volume, ordered, 'may not specify more than 1 volume type', faults);
+  firstAlternative(volume, ordered, 'may not specify more than 1 volume type', errors);
 }
 
 export function warnOfVolume(volume: Volume, warnings: WarningList): void {
@@ -52,84 +52,84 @@ export function warnOfVolume(volume: Volume, warnings: WarningList): void {
   }
 }
 
-function checkSource(source: VolumeSource, faults: FaultList): void {
+function checkSource(source: VolumeSource, errors: FaultList): void {
   const { csi, secret, configMap, downwardAPI, projected, ephemeral } = source;
   if (csi?.nodePublishSecretRef !== undefined)
-    checkReference('csi.nodePublishSecretRef', csi.nodePublishSecretRef, faults);
+    checkReference('csi.nodePublishSecretRef', csi.nodePublishSecretRef, errors);
   if (secret !== undefined) {
-    if (secret.secretName === undefined || secret.secretName === '') faults.required('secret.secretName');
-    faults.within('secret', () => checkItems(secret.items, faults));
+    if (secret.secretName === undefined || secret.secretName === '') errors.required('secret.secretName');
+    errors.within('secret', () => checkItems(secret.items, errors));
   }
   if (configMap !== undefined) {
-    checkReference('configMap', configMap, faults);
-    faults.within('configMap', () => checkItems(configMap.items, faults));
+    checkReference('configMap', configMap, errors);
+    errors.within('configMap', () => checkItems(configMap.items, errors));
   }
-  if (downwardAPI !== undefined) faults.within('downwardAPI', () => checkDownwardFiles(downwardAPI.items, faults));
-  if (projected !== undefined) faults.within('projected', () => checkProjected(projected, faults));
+  if (downwardAPI !== undefined) errors.within('downwardAPI', () => checkDownwardFiles(downwardAPI.items, errors));
+  if (projected !== undefined) errors.within('projected', () => checkProjected(projected, errors));
   if (ephemeral === undefined) return;
   const { volumeClaimTemplate } = ephemeral;
-  if (volumeClaimTemplate === undefined) faults.required('ephemeral.volumeClaimTemplate');
-  else faults.within('ephemeral.volumeClaimTemplate', () => checkClaimSpec(volumeClaimTemplate.spec, faults));
+  if (volumeClaimTemplate === undefined) errors.required('ephemeral.volumeClaimTemplate');
+  else errors.within('ephemeral.volumeClaimTemplate', () => checkClaimSpec(volumeClaimTemplate.spec, errors));
 }
 
-function checkItems(items: readonly KeyToPath[] | undefined, faults: FaultList): void {
+function checkItems(items: readonly KeyToPath[] | undefined, errors: FaultList): void {
   items?.forEach(({ path }, index) => {
-    checkFilePath(`items[${index}].path`, path, faults);
+    checkFilePath(`items[${index}].path`, path, errors);
   });
 }
 
-function checkFilePath(field: string, path: string | undefined, faults: FaultList): void {
-  const fault = path === undefined || path === '' ? undefined : checkVolumeFilePath(path);
-  if (fault !== undefined) faults.invalid(field, path, fault);
+function checkFilePath(field: string, path: string | undefined, errors: FaultList): void {
+  const error = path === undefined || path === '' ? undefined : checkVolumeFilePath(path);
+  if (error !== undefined) errors.invalid(field, path, error);
 }
 
-function checkDownwardFiles(items: readonly DownwardAPIVolumeFile[] | undefined, faults: FaultList): void {
+function checkDownwardFiles(items: readonly DownwardAPIVolumeFile[] | undefined, errors: FaultList): void {
   items?.forEach(({ path, fieldRef, resourceFieldRef }, index) => {
-    faults.within('items', () => {
-      faults.within(index, () => {
-        checkFilePath('path', path, faults);
+    errors.within('items', () => {
+      errors.within(index, () => {
+        checkFilePath('path', path, errors);
         if (fieldRef === undefined && resourceFieldRef === undefined) {
-          faults.required('', 'one of fieldRef and resourceFieldRef is required');
+          errors.required('', 'one of fieldRef and resourceFieldRef is required');
         }
         if (fieldRef !== undefined && resourceFieldRef !== undefined) {
-          faults.discard('resourceFieldRef');
-          faults.invalid('', 'resource', 'fieldRef and resourceFieldRef can not be specified simultaneously');
+          errors.discard('resourceFieldRef');
+          errors.invalid('', 'resource', 'fieldRef and resourceFieldRef can not be specified simultaneously');
         }
-        if (fieldRef !== undefined) checkFieldPath('fieldRef', fieldRef, volumeFieldPaths, faults);
+        if (fieldRef !== undefined) checkFieldPath('fieldRef', fieldRef, volumeFieldPaths, errors);
         else if (resourceFieldRef !== undefined) {
-          checkResourceField('resourceFieldRef', resourceFieldRef, faults, { containerNeeded: true });
+          checkResourceField('resourceFieldRef', resourceFieldRef, errors, { containerNeeded: true });
         }
       });
     });
   });
 }
 
-function checkProjected({ sources = [] }: ProjectedVolumeSource, faults: FaultList): void {
+function checkProjected({ sources = [] }: ProjectedVolumeSource, errors: FaultList): void {
   const paths = new Set<string>();
   for (const [index, source] of sources.entries()) {
-    faults.within(`sources[${index}]`, () => checkProjection(source, faults));
+    errors.within(`sources[${index}]`, () => checkProjection(source, errors));
     // Kubernetes only warns when the token has the path of another file.
     const { serviceAccountToken: _, ...files } = source;
     for (const path of projectedPaths(files)) {
-      if (paths.has(path)) faults.invalid('', path, 'conflicting duplicate paths');
+      if (paths.has(path)) errors.invalid('', path, 'conflicting duplicate paths');
       paths.add(path);
     }
   }
 }
 
-function checkProjection(source: VolumeProjection, faults: FaultList): void {
+function checkProjection(source: VolumeProjection, errors: FaultList): void {
   const { secret, configMap, downwardAPI, serviceAccountToken, clusterTrustBundle, podCertificate } = source;
-  if (Object.keys(source).length > 1) faults.forbidden('', 'may not specify more than 1 volume type per source');
+  if (Object.keys(source).length > 1) errors.forbidden('', 'may not specify more than 1 volume type per source');
   for (const [name, projection] of Object.entries({ secret, configMap })) {
     if (projection === undefined) continue;
-    checkReference(name, projection, faults);
-    faults.within(name, () => checkItems(projection.items, faults));
+    checkReference(name, projection, errors);
+    errors.within(name, () => checkItems(projection.items, errors));
   }
-  if (downwardAPI !== undefined) faults.within('downwardAPI', () => checkDownwardFiles(downwardAPI.items, faults));
-  checkFilePath('serviceAccountToken.path', serviceAccountToken?.path, faults);
-  checkFilePath('clusterTrustBundle.path', clusterTrustBundle?.path, faults);
+  if (downwardAPI !== undefined) errors.within('downwardAPI', () => checkDownwardFiles(downwardAPI.items, errors));
+  checkFilePath('serviceAccountToken.path', serviceAccountToken?.path, errors);
+  checkFilePath('clusterTrustBundle.path', clusterTrustBundle?.path, errors);
   for (const field of ['credentialBundlePath', 'keyPath', 'certificateChainPath'] as const)
-    checkFilePath(`podCertificate.${field}`, podCertificate?.[field], faults);
+    checkFilePath(`podCertificate.${field}`, podCertificate?.[field], errors);
 }
 
 function projectedPaths(source: VolumeProjection): readonly string[] {
@@ -147,15 +147,15 @@ function projectedPaths(source: VolumeProjection): readonly string[] {
   return podCertificate === undefined ? paths : [...paths, ...certificatePaths(podCertificate)];
 }
 
-export function checkVolumeMount(mount: VolumeMount, faults: FaultList): void {
-  const fault = mount.subPath === undefined ? undefined : checkRelativePath(mount.subPath);
-  if (fault !== undefined) faults.invalid('subPath', mount.subPath, fault);
-  const exprFault = mount.subPathExpr === undefined ? undefined : checkRelativePath(mount.subPathExpr);
-  if (exprFault !== undefined) faults.invalid('subPathExpr', mount.subPathExpr, exprFault);
+export function checkVolumeMount(mount: VolumeMount, errors: FaultList): void {
+  const error = mount.subPath === undefined ? undefined : checkRelativePath(mount.subPath);
+  if (error !== undefined) errors.invalid('subPath', mount.subPath, error);
+  const exprError = mount.subPathExpr === undefined ? undefined : checkRelativePath(mount.subPathExpr);
+  if (exprError !== undefined) errors.invalid('subPathExpr', mount.subPathExpr, exprError);
   if (mount.subPath !== undefined && mount.subPathExpr !== undefined) {
-    faults.invalid('subPathExpr', mount.subPathExpr, 'subPathExpr and subPath are mutually exclusive');
+    errors.invalid('subPathExpr', mount.subPathExpr, 'subPathExpr and subPath are mutually exclusive');
   }
   if (mount.recursiveReadOnly !== undefined && mount.recursiveReadOnly !== 'Disabled') {
-    faults.forbidden('recursiveReadOnly', `the mode ${mount.recursiveReadOnly} is not served by Berth yet`);
+    errors.forbidden('recursiveReadOnly', `the mode ${mount.recursiveReadOnly} is not served by Berth yet`);
   }
 }

@@ -6,22 +6,22 @@ import type { EndpointSlice } from './endpoint-slice.ts';
 
 export function checkEndpointSlice(
   { endpoints = [], ports = [], addressType }: EndpointSlice,
-  faults: FaultList,
+  errors: FaultList,
 ): void {
   endpoints.forEach(({ addresses = [] }, index) => {
     addresses.forEach((address, addressIndex) => {
-      const fault = addressFault(addressType, address);
-      if (fault !== undefined) faults.invalid(`endpoints[${index}].addresses[${addressIndex}]`, address, fault);
+      const error = addressError(addressType, address);
+      if (error !== undefined) errors.invalid(`endpoints[${index}].addresses[${addressIndex}]`, address, error);
     });
   });
   const names = new Set<string>();
   ports.forEach(({ name = '' }, index) => {
-    if (names.has(name)) faults.duplicate(`ports[${index}].name`, name);
+    if (names.has(name)) errors.duplicate(`ports[${index}].name`, name);
     names.add(name);
   });
 }
 
-function addressFault(addressType: string, address: string): string | undefined {
+function addressError(addressType: string, address: string): string | undefined {
   if (addressType.startsWith('IPv') && !isIpAddress(address)) return checkIpAddress(address);
   switch (addressType) {
     case 'IPv4':

@@ -79,33 +79,33 @@ const legacyFields = {
 } as const;
 
 /** Stricter than core/v1, where most of these fields are optional. */
-function checkCreate(event: Event, faults: FaultList): void {
+function checkCreate(event: Event, errors: FaultList): void {
   const {
     metadata: { name },
     reportingController,
     type = '',
     deprecatedSource,
   } = event;
-  if (name !== undefined) faults.invalidIf('metadata.name', name, checkDnsSubdomain(name));
+  if (name !== undefined) errors.invalidIf('metadata.name', name, checkDnsSubdomain(name));
   for (const field of ['eventTime', 'reportingController', 'reportingInstance', 'action', 'reason'] as const)
-    if ((event[field] ?? '') === '') faults.required(field);
+    if ((event[field] ?? '') === '') errors.required(field);
   if (reportingController !== undefined)
-    faults.invalidIf('reportingController', reportingController, checkQualifiedName(reportingController));
-  if (type !== 'Normal' && type !== 'Warning') faults.unsupported('type', type, ['Normal', 'Warning']);
+    errors.invalidIf('reportingController', reportingController, checkQualifiedName(reportingController));
+  if (type !== 'Normal' && type !== 'Warning') errors.unsupported('type', type, ['Normal', 'Warning']);
   for (const [field, path] of Object.entries(legacyFields)) {
     const value = event[field as keyof typeof legacyFields];
-    if (value !== undefined) faults.invalid(path, value, `${field} needs to be unset`);
+    if (value !== undefined) errors.invalid(path, value, `${field} needs to be unset`);
   }
   if (asksForSomething(deprecatedSource))
-    faults.invalid('source', deprecatedSource, 'deprecatedSource needs to be unset');
+    errors.invalid('source', deprecatedSource, 'deprecatedSource needs to be unset');
 }
 
 /** Only the series and the metadata of an event can change. */
-function checkUpdate(event: Event, old: Event, faults: FaultList): void {
+function checkUpdate(event: Event, old: Event, errors: FaultList): void {
   const [{ metadata: _, series: _series, ...next }, before] = [toCoreEvent(event), toCoreEvent(old)];
   for (const field of Object.keys({ ...next, ...before }) as (keyof typeof next | 'metadata' | 'series')[]) {
     if (field === 'metadata' || field === 'series' || deepEqual(next[field], before[field])) continue;
-    faults.invalid(field === 'reportingComponent' ? 'reportingController' : field, next[field], 'field is immutable');
+    errors.invalid(field === 'reportingComponent' ? 'reportingController' : field, next[field], 'field is immutable');
   }
 }
 

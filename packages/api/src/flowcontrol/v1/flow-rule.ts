@@ -26,11 +26,11 @@ const resourceRule: Message<ResourceRule> = message({
     clusterScope: flag(4, 'Whether to also match requests without a namespace.'),
     namespaces: texts(5, 'Namespaces, or * for all.', set),
   },
-  check(rule, faults) {
+  check(rule, errors) {
     for (const field of ['verbs', 'apiGroups', 'resources', 'namespaces'] as const)
-      checkWildcardAlone(field, rule[field] ?? [], faults);
+      checkWildcardAlone(field, rule[field] ?? [], errors);
     if (rule.clusterScope !== true && (rule.namespaces ?? []).length === 0)
-      faults.required('namespaces', 'resource rules that are not cluster scoped must supply at least one namespace');
+      errors.required('namespaces', 'resource rules that are not cluster scoped must supply at least one namespace');
   },
 });
 
@@ -46,8 +46,8 @@ const pathRule: Message<PathRule> = message({
     verbs: required(texts(1, 'The verbs to match, or * for all.', set)),
     nonResourceURLs: required(texts(6, 'Paths such as /healthz, /a/* or * for all.', set)),
   },
-  check(rule, faults) {
-    for (const field of ['verbs', 'nonResourceURLs'] as const) checkWildcardAlone(field, rule[field], faults);
+  check(rule, errors) {
+    for (const field of ['verbs', 'nonResourceURLs'] as const) checkWildcardAlone(field, rule[field], errors);
   },
 });
 
@@ -65,13 +65,13 @@ export const flowRule: Message<FlowRule> = message({
     resourceRules: list(2, 'Matches resource requests.', resourceRule, atomicList),
     nonResourceRules: list(3, 'Matches non-resource requests.', pathRule, atomicList),
   },
-  check({ nonResourceRules = [], resourceRules = [] }, faults) {
+  check({ nonResourceRules = [], resourceRules = [] }, errors) {
     if (resourceRules.length + nonResourceRules.length === 0)
-      faults.required('', 'at least one of resourceRules and nonResourceRules has to be non-empty');
+      errors.required('', 'at least one of resourceRules and nonResourceRules has to be non-empty');
   },
 });
 
-function checkWildcardAlone(field: string, values: readonly string[], faults: FaultList): void {
+function checkWildcardAlone(field: string, values: readonly string[], errors: FaultList): void {
   if (values.length > 1 && values.includes('*'))
-    faults.invalid(field, values, "if '*' is present, must not specify other values");
+    errors.invalid(field, values, "if '*' is present, must not specify other values");
 }

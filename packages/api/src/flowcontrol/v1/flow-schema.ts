@@ -99,12 +99,12 @@ export const flowSchema: Kind<FlowSchema> = kind({
   verbs: allVerbs,
   subresources: [statusSubresource],
   nameFault: checkDnsSubdomain,
-  checkCreate: (object, faults) => {
-    if (object.spec === undefined) faults.required('spec');
-    else checkMandatorySpec(object, defaultFlowSchemas, faults);
+  checkCreate: (object, errors) => {
+    if (object.spec === undefined) errors.required('spec');
+    else checkMandatorySpec(object, defaultFlowSchemas, errors);
   },
-  checkUpdate: (object, old, faults) => {
-    if (specDiffers(object, old)) checkMandatorySpec(object, defaultFlowSchemas, faults);
+  checkUpdate: (object, old, errors) => {
+    if (specDiffers(object, old)) checkMandatorySpec(object, defaultFlowSchemas, errors);
   },
   specChanged: specDiffers,
   columns: [

@@ -56,11 +56,11 @@ export const flowSubject: Message<FlowSubject> = message({
   check: checkSubject,
 });
 
-function checkSubject(subject: FlowSubject, faults: FaultList): void {
+function checkSubject(subject: FlowSubject, errors: FaultList): void {
   for (const [kind, member] of Object.entries(memberOfKind)) {
     if (subject.kind === kind && subject[member] === undefined)
-      faults.required(member, `${member} is required when subject kind is '${kind}'`);
+      errors.required(member, `${member} is required when subject kind is '${kind}'`);
     if (subject.kind !== kind && subject[member] !== undefined)
-      faults.forbidden(member, `${member} is forbidden when subject kind is not '${kind}'`);
+      errors.forbidden(member, `${member} is forbidden when subject kind is not '${kind}'`);
   }
 }

@@ -24,8 +24,8 @@ const queuing: Message<Queuing> = message({
     handSize: int32(2, 'The number of queues that one flow can use.', { default: 8, min: 1 }),
     queueLengthLimit: int32(3, 'The maximum number of requests in one queue.', { default: 50, min: 1 }),
   },
-  check({ handSize = 8, queues = 64 }, faults) {
-    if (handSize > queues) faults.invalid('handSize', handSize, `should not be greater than queues (${queues})`);
+  check({ handSize = 8, queues = 64 }, errors) {
+    if (handSize > queues) errors.invalid('handSize', handSize, `should not be greater than queues (${queues})`);
   },
 });
 
@@ -41,10 +41,10 @@ const limitResponse: Message<LimitResponse> = message({
     type: required(text(1, 'Whether the requests are queued or rejected.', { values: ['Queue', 'Reject'] })),
     queuing: nested(2, 'The queuing parameters, if type is Queue.', queuing),
   },
-  check({ queuing: waiting, type }, faults) {
-    if (type === 'Queue' && waiting === undefined) faults.required('queuing', 'must not be empty if queuing');
+  check({ queuing: waiting, type }, errors) {
+    if (type === 'Queue' && waiting === undefined) errors.required('queuing', 'must not be empty if queuing');
     if (type === 'Reject' && waiting !== undefined)
-      faults.forbidden('queuing', 'must be nil if limited.type is not Queue');
+      errors.forbidden('queuing', 'must be nil if limited.type is not Queue');
   },
 });
 
@@ -120,10 +120,10 @@ const priorityLevelConfigurationSpec: Message<PriorityLevelConfigurationSpec> = 
   check: checkLevel,
 });
 
-function checkLevel({ exempt, limited, type }: PriorityLevelConfigurationSpec, faults: FaultList): void {
-  if (type === 'Limited' && limited === undefined) faults.required('limited', 'must not be empty when type is Limited');
-  if (type === 'Limited' && exempt !== undefined) faults.forbidden('exempt', 'must be nil if the type is Limited');
-  if (type === 'Exempt' && limited !== undefined) faults.forbidden('limited', 'must be nil if the type is not Limited');
+function checkLevel({ exempt, limited, type }: PriorityLevelConfigurationSpec, errors: FaultList): void {
+  if (type === 'Limited' && limited === undefined) errors.required('limited', 'must not be empty when type is Limited');
+  if (type === 'Limited' && exempt !== undefined) errors.forbidden('exempt', 'must be nil if the type is Limited');
+  if (type === 'Exempt' && limited !== undefined) errors.forbidden('limited', 'must be nil if the type is not Limited');
 }
 
 interface PriorityLevelConfigurationStatus {
@@ -172,12 +172,12 @@ export const priorityLevelConfiguration: Kind<PriorityLevelConfiguration> = kind
   verbs: allVerbs,
   subresources: [statusSubresource],
   nameFault: checkDnsSubdomain,
-  checkCreate: (object, faults) => {
-    if (object.spec === undefined) faults.required('spec');
-    else checkMandatorySpec(object, defaultPriorityLevels, faults);
+  checkCreate: (object, errors) => {
+    if (object.spec === undefined) errors.required('spec');
+    else checkMandatorySpec(object, defaultPriorityLevels, errors);
   },
-  checkUpdate: (object, old, faults) => {
-    if (specDiffers(object, old)) checkMandatorySpec(object, defaultPriorityLevels, faults);
+  checkUpdate: (object, old, errors) => {
+    if (specDiffers(object, old)) checkMandatorySpec(object, defaultPriorityLevels, errors);
   },
   specChanged: specDiffers,
   columns: [

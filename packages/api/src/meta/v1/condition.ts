@@ -29,15 +29,15 @@ export const condition: Message<Condition> = message({
 });
 
 /** Validates conditions that clients write, beyond the rules of their individual fields. */
-export function checkConditions(conditions: readonly Condition[] = [], faults: FaultList): void {
+export function checkConditions(conditions: readonly Condition[] = [], errors: FaultList): void {
   const types = new Set<string>();
   for (const [index, { type, reason, lastTransitionTime }] of conditions.entries())
-    faults.within(`status.conditions[${index}]`, () => {
-      if (types.has(type)) faults.duplicate('type', type);
+    errors.within(`status.conditions[${index}]`, () => {
+      if (types.has(type)) errors.duplicate('type', type);
       types.add(type);
-      faults.invalidIf('type', type, checkQualifiedName(type));
-      if (lastTransitionTime === undefined) faults.required('lastTransitionTime');
+      errors.invalidIf('type', type, checkQualifiedName(type));
+      if (lastTransitionTime === undefined) errors.required('lastTransitionTime');
       if (!/^[A-Za-z](?:[\w,:]*\w)?$/.test(reason))
-        faults.invalid('reason', reason, "must be one word that starts with a letter, e.g. 'DisruptionAllowed'");
+        errors.invalid('reason', reason, "must be one word that starts with a letter, e.g. 'DisruptionAllowed'");
     });
 }

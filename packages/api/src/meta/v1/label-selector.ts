@@ -44,7 +44,7 @@ export const labelSelector: Message<LabelSelector> = message({
 
 /** Whether the selector passes validation. */
 export function isValidSelector(selector: LabelSelector): boolean {
-  const faults = new FaultList();
-  validateFields(labelSelector, selector, faults);
-  return faults.faults.length === 0;
+  const errors = new FaultList();
+  validateFields(labelSelector, selector, errors);
+  return errors.faults.length === 0;
 }

@@ -54,24 +54,24 @@ export const ingressBackend: Message<IngressBackend> = message({
   check: checkBackend,
 });
 
-function checkPort({ name = '', number = 0 }: ServiceBackendPort, faults: FaultList): void {
+function checkPort({ name = '', number = 0 }: ServiceBackendPort, errors: FaultList): void {
   if (name !== '' && number !== 0) {
-    faults.discard('');
-    faults.invalid('', { name, number }, 'cannot set both port name & port number');
-  } else if (name === '' && number === 0) faults.required('', 'port name or number is required');
+    errors.discard('');
+    errors.invalid('', { name, number }, 'cannot set both port name & port number');
+  } else if (name === '' && number === 0) errors.required('', 'port name or number is required');
 }
 
-function checkBackend({ resource, service }: IngressBackend, faults: FaultList): void {
+function checkBackend({ resource, service }: IngressBackend, errors: FaultList): void {
   if (resource !== undefined && service !== undefined) {
-    faults.discard('');
-    faults.invalid('', '', 'cannot set both resource and service backends');
-  } else if (resource !== undefined) faults.within('resource', () => checkTypedReference(resource, faults));
-  else if (service === undefined) faults.invalid('', '', 'resource or service backend is required');
+    errors.discard('');
+    errors.invalid('', '', 'cannot set both resource and service backends');
+  } else if (resource !== undefined) errors.within('resource', () => checkTypedReference(resource, errors));
+  else if (service === undefined) errors.invalid('', '', 'resource or service backend is required');
 }
 
 /** A controller builds a URL from the three parts, so each must be a valid path segment. */
-export function checkTypedReference({ apiGroup, kind, name }: TypedLocalObjectReference, faults: FaultList): void {
-  if (apiGroup !== undefined) faults.invalidIf('apiGroup', apiGroup, checkDnsSubdomain(apiGroup));
-  faults.invalidIf('kind', kind, checkPathSegment(kind));
-  faults.invalidIf('name', name, checkPathSegment(name));
+export function checkTypedReference({ apiGroup, kind, name }: TypedLocalObjectReference, errors: FaultList): void {
+  if (apiGroup !== undefined) errors.invalidIf('apiGroup', apiGroup, checkDnsSubdomain(apiGroup));
+  errors.invalidIf('kind', kind, checkPathSegment(kind));
+  errors.invalidIf('name', name, checkPathSegment(name));
 }

@@ -30,13 +30,13 @@ const ingressClassParametersReference: Message<IngressClassParametersReference> 
     }),
     namespace: text(5, 'The namespace of the object.', { keepZero: true, format: dnsLabel }),
   },
-  check(reference, faults) {
-    checkTypedReference(reference, faults);
+  check(reference, errors) {
+    checkTypedReference(reference, errors);
     const { scope, namespace } = reference;
     if (scope === 'Namespace' && namespace === undefined)
-      faults.required('namespace', "`parameters.scope` is set to 'Namespace'");
+      errors.required('namespace', "`parameters.scope` is set to 'Namespace'");
     if (scope === 'Cluster' && namespace !== undefined)
-      faults.forbidden('namespace', "`parameters.scope` is set to 'Cluster'");
+      errors.forbidden('namespace', "`parameters.scope` is set to 'Cluster'");
   },
 });
 
@@ -56,8 +56,8 @@ const ingressClassSpec: Message<IngressClassSpec> = message({
     }),
     parameters: nested(2, 'The parameters for the controller.', ingressClassParametersReference),
   },
-  check({ controller }, faults) {
-    if (controller === undefined) faults.required('controller');
+  check({ controller }, errors) {
+    if (controller === undefined) errors.required('controller');
   },
 });
 

@@ -186,17 +186,17 @@ const ingressMessage: Message<Ingress> = message({
   },
 });
 
-function checkPath({ path = '', pathType }: HTTPIngressPath, faults: FaultList): void {
+function checkPath({ path = '', pathType }: HTTPIngressPath, errors: FaultList): void {
   const isCompared = pathType === 'Exact' || pathType === 'Prefix';
   if (!isCompared && (pathType !== 'ImplementationSpecific' || path === '')) return;
-  if (!path.startsWith('/')) faults.invalid('path', path, 'must be an absolute path');
+  if (!path.startsWith('/')) errors.invalid('path', path, 'must be an absolute path');
   const unclear = isCompared ? /\/\/|\/\.\.?(?:\/|$)|%2f/i.exec(path) : null;
-  if (unclear !== null) faults.invalid('path', path, `must not contain '${unclear[0]}'`);
+  if (unclear !== null) errors.invalid('path', path, `must not contain '${unclear[0]}'`);
 }
 
-function checkIngress({ defaultBackend, rules = [] }: IngressSpec, faults: FaultList): void {
+function checkIngress({ defaultBackend, rules = [] }: IngressSpec, errors: FaultList): void {
   if (defaultBackend === undefined && rules.length === 0)
-    faults.invalid('', '', 'either `defaultBackend` or `rules` must be specified');
+    errors.invalid('', '', 'either `defaultBackend` or `rules` must be specified');
 }
 
 export const ingress: Kind<Ingress> = kind({
@@ -216,10 +216,10 @@ export const ingress: Kind<Ingress> = kind({
     object.status = { loadBalancer: {} };
   },
   specChanged: specDiffers,
-  checkCreate({ metadata, spec }, faults) {
+  checkCreate({ metadata, spec }, errors) {
     const named = metadata.annotations?.[ingressClassAnnotation];
     if (named !== undefined && (spec?.ingressClassName ?? named) !== named)
-      faults.invalid(
+      errors.invalid(
         `annotations.${ingressClassAnnotation}`,
         named,
         'must match `ingressClassName` when both are specified',

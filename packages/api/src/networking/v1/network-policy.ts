@@ -131,14 +131,14 @@ const networkPolicyMessage: Message<NetworkPolicy> = message({
   },
 });
 
-function checkPort({ port, endPort }: NetworkPolicyPort, faults: FaultList): void {
-  checkPortReference('port', port, faults);
+function checkPort({ port, endPort }: NetworkPolicyPort, errors: FaultList): void {
+  checkPortReference('port', port, errors);
   if (endPort === undefined) return;
-  if (typeof port !== 'number') faults.invalid('endPort', endPort, 'may only be specified when `port` is a number');
-  else if (endPort < port) faults.invalid('endPort', endPort, 'must be greater than or equal to `port`');
+  if (typeof port !== 'number') errors.invalid('endPort', endPort, 'may only be specified when `port` is a number');
+  else if (endPort < port) errors.invalid('endPort', endPort, 'must be greater than or equal to `port`');
 }
 
-function checkIpBlock({ cidr: range, except = [] }: IPBlock, faults: FaultList): void {
+function checkIpBlock({ cidr: range, except = [] }: IPBlock, errors: FaultList): void {
   const outer = parseNetwork(range);
   if (outer === undefined) return;
   const hostBits = BigInt(outer.bits - outer.prefix);
@@ -147,14 +147,14 @@ function checkIpBlock({ cidr: range, except = [] }: IPBlock, faults: FaultList):
     if (inner === undefined) continue;
     const isInside =
       inner.bits === outer.bits && inner.prefix > outer.prefix && inner.value >> hostBits === outer.value >> hostBits;
-    if (!isInside) faults.invalid(`except[${index}]`, excluded, 'must be a strict subset of `cidr`');
+    if (!isInside) errors.invalid(`except[${index}]`, excluded, 'must be a strict subset of `cidr`');
   }
 }
 
-function checkPeer({ ipBlock, namespaceSelector, podSelector }: NetworkPolicyPeer, faults: FaultList): void {
+function checkPeer({ ipBlock, namespaceSelector, podSelector }: NetworkPolicyPeer, errors: FaultList): void {
   const selects = podSelector !== undefined || namespaceSelector !== undefined;
-  if (!selects && ipBlock === undefined) faults.required('', 'must specify a peer');
-  if (selects && ipBlock !== undefined) faults.forbidden('', 'may not specify both ipBlock and another peer');
+  if (!selects && ipBlock === undefined) errors.required('', 'must specify a peer');
+  if (selects && ipBlock !== undefined) errors.forbidden('', 'may not specify both ipBlock and another peer');
 }
 
 function fillPolicyTypes(spec: Draft<NetworkPolicySpec>): void {

@@ -22,7 +22,7 @@ const overhead: Message<Overhead> = message({
   fields: {
     podFixed: quantityMap(1, 'The amounts added to the resources of each pod.'),
   },
-  check: ({ podFixed }, faults) => checkOverhead('podFixed', podFixed, faults),
+  check: ({ podFixed }, errors) => checkOverhead('podFixed', podFixed, errors),
 });
 
 export interface Scheduling {
@@ -37,10 +37,10 @@ const scheduling: Message<Scheduling> = message({
     nodeSelector: textMap(1, 'The labels of the nodes that support the runtime.', { atomic: true }),
     tolerations: list(2, 'Tolerations that are added to the pods.', toleration, atomicList),
   },
-  check({ nodeSelector, tolerations = [] }, faults) {
-    checkLabels('nodeSelector', nodeSelector, faults);
+  check({ nodeSelector, tolerations = [] }, errors) {
+    checkLabels('nodeSelector', nodeSelector, errors);
     const keys = tolerations.map(({ key, operator, value, effect }) => JSON.stringify([key, operator, value, effect]));
-    for (const index of repeatedIndexes(keys)) faults.duplicate(`tolerations[${index}]`, tolerations[index]);
+    for (const index of repeatedIndexes(keys)) errors.duplicate(`tolerations[${index}]`, tolerations[index]);
   },
 });
 

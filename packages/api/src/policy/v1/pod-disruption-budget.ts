@@ -85,11 +85,11 @@ const podDisruptionBudgetMessage: Message<PodDisruptionBudget> = message({
   },
 });
 
-function checkBudget({ maxUnavailable, minAvailable }: PodDisruptionBudgetSpec, faults: FaultList): void {
+function checkBudget({ maxUnavailable, minAvailable }: PodDisruptionBudgetSpec, errors: FaultList): void {
   if (maxUnavailable !== undefined && minAvailable !== undefined)
-    faults.invalid('', { minAvailable, maxUnavailable }, 'minAvailable and maxUnavailable cannot be both set');
-  checkCountOrPercentUpTo100('minAvailable', minAvailable, faults);
-  checkCountOrPercentUpTo100('maxUnavailable', maxUnavailable, faults);
+    errors.invalid('', { minAvailable, maxUnavailable }, 'minAvailable and maxUnavailable cannot be both set');
+  checkCountOrPercentUpTo100('minAvailable', minAvailable, errors);
+  checkCountOrPercentUpTo100('maxUnavailable', maxUnavailable, errors);
 }
 
 export const podDisruptionBudget: Kind<PodDisruptionBudget> = kind({
@@ -106,7 +106,7 @@ export const podDisruptionBudget: Kind<PodDisruptionBudget> = kind({
   subresources: [statusSubresource],
   nameFault: checkPathSegment,
 
-  checkClientStatus: ({ status }, _old, faults) => checkConditions(status?.conditions, faults),
+  checkClientStatus: ({ status }, _old, errors) => checkConditions(status?.conditions, errors),
   prepareForCreate: (object) => {
     object.status = { ...noBudget };
   },

@@ -26,10 +26,10 @@ const clusterRoleBindingMessage: Message<ClusterRoleBinding> = message({
 });
 
 /** ServiceAccount subjects need a namespace, because a ClusterRoleBinding has none to default to. */
-function checkAccounts({ subjects = [] }: ClusterRoleBinding, faults: FaultList): void {
+function checkAccounts({ subjects = [] }: ClusterRoleBinding, errors: FaultList): void {
   for (const [at, { kind, namespace = '' }] of subjects.entries())
     if (kind === 'ServiceAccount' && namespace === '')
-      faults.within('subjects', () => faults.within(at, () => faults.required('namespace')));
+      errors.within('subjects', () => errors.within(at, () => errors.required('namespace')));
 }
 
 export const clusterRoleBinding: Kind<ClusterRoleBinding> = kind({
@@ -46,8 +46,8 @@ export const clusterRoleBinding: Kind<ClusterRoleBinding> = kind({
   createdByUpdate: true,
   subresources: [],
   nameFault: checkPathSegment,
-  checkCreate: ({ roleRef }, faults) => {
-    if (roleRef.kind === 'Role') faults.unsupported('roleRef.kind', roleRef.kind, ['ClusterRole']);
+  checkCreate: ({ roleRef }, errors) => {
+    if (roleRef.kind === 'Role') errors.unsupported('roleRef.kind', roleRef.kind, ['ClusterRole']);
   },
   columns: bindingColumns,
   selectableFields: {},

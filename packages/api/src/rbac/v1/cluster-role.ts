@@ -23,11 +23,11 @@ const aggregationRule: Message<AggregationRule> = message({
       atomicList,
     ),
   },
-  check({ clusterRoleSelectors = [] }, faults) {
+  check({ clusterRoleSelectors = [] }, errors) {
     if (clusterRoleSelectors.length === 0)
-      faults.required('clusterRoleSelectors', 'at least one is required in an aggregationRule');
+      errors.required('clusterRoleSelectors', 'at least one is required in an aggregationRule');
     for (const [index, selector] of clusterRoleSelectors.entries())
-      if (!isValidSelector(selector)) faults.unfit(`clusterRoleSelectors[${index}]`, 'invalid label selector');
+      if (!isValidSelector(selector)) errors.unfit(`clusterRoleSelectors[${index}]`, 'invalid label selector');
   },
 });
 

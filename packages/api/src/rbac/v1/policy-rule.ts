@@ -25,17 +25,17 @@ export const policyRule: Message<PolicyRule> = message({
   check: checkPolicyRule,
 });
 
-function checkPolicyRule(rule: PolicyRule, faults: FaultList): void {
+function checkPolicyRule(rule: PolicyRule, errors: FaultList): void {
   const { apiGroups = [], nonResourceURLs = [], resourceNames = [], resources = [] } = rule;
   if (nonResourceURLs.length > 0) {
     if (apiGroups.length + resources.length + resourceNames.length > 0)
-      faults.invalid(
+      errors.invalid(
         'nonResourceURLs',
         nonResourceURLs,
         'rules cannot apply to both regular resources and non-resource URLs',
       );
     return;
   }
-  if (apiGroups.length === 0) faults.required('apiGroups', 'resource rules must supply at least one api group');
-  if (resources.length === 0) faults.required('resources', 'resource rules must supply at least one resource');
+  if (apiGroups.length === 0) errors.required('apiGroups', 'resource rules must supply at least one api group');
+  if (resources.length === 0) errors.required('resources', 'resource rules must supply at least one resource');
 }

@@ -21,10 +21,10 @@ const roleMessage: Message<Role> = message({
   },
 });
 
-function checkNamespacedRules({ rules = [] }: Role, faults: FaultList): void {
+function checkNamespacedRules({ rules = [] }: Role, errors: FaultList): void {
   for (const [index, { nonResourceURLs = [] }] of rules.entries())
     if (nonResourceURLs.length > 0)
-      faults.invalid(
+      errors.invalid(
         `rules[${index}].nonResourceURLs`,
         nonResourceURLs,
         'namespaced rules cannot apply to non-resource URLs',
@@ -46,7 +46,7 @@ export const role: Kind<Role> = kind({
   subresources: [],
   nameFault: checkPathSegment,
   checkCreate: checkNamespacedRules,
-  checkUpdate: (object, _old, faults) => checkNamespacedRules(object, faults),
+  checkUpdate: (object, _old, errors) => checkNamespacedRules(object, errors),
   columns: [nameColumn, createdColumn],
   selectableFields: {},
 });

@@ -49,13 +49,13 @@ function fillSubject(subject: Draft<Subject>): void {
   if (subject.kind === 'User' || subject.kind === 'Group') subject.apiGroup ??= rbacGroup;
 }
 
-function checkSubject({ apiGroup = '', kind, name }: Subject, faults: FaultList): void {
+function checkSubject({ apiGroup = '', kind, name }: Subject, errors: FaultList): void {
   if (kind !== 'ServiceAccount') {
     if ((kind === 'User' || kind === 'Group') && apiGroup !== rbacGroup)
-      faults.unsupported('apiGroup', apiGroup, [rbacGroup]);
+      errors.unsupported('apiGroup', apiGroup, [rbacGroup]);
     return;
   }
-  const fault = checkDnsSubdomain(name);
-  if (fault !== undefined) faults.invalid('name', name, fault);
-  if (apiGroup !== '') faults.unsupported('apiGroup', apiGroup, ['']);
+  const error = checkDnsSubdomain(name);
+  if (error !== undefined) errors.invalid('name', name, error);
+  if (apiGroup !== '') errors.unsupported('apiGroup', apiGroup, ['']);
 }

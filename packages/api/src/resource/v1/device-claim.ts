@@ -21,18 +21,18 @@ const deviceConstraint: Message<DeviceConstraint> = message({
     matchAttribute: text(2, 'An attribute that must be the same, e.g. gpu.example.com/numa.'),
     distinctAttribute: text(3, 'An attribute that must differ.'),
   },
-  check({ distinctAttribute, matchAttribute }, faults) {
+  check({ distinctAttribute, matchAttribute }, errors) {
     if (matchAttribute === undefined && distinctAttribute === undefined)
-      faults.required('', 'one of `matchAttribute` or `distinctAttribute` is required');
-    if (matchAttribute !== undefined) checkAttribute('matchAttribute', matchAttribute, faults);
-    if (distinctAttribute !== undefined) checkAttribute('distinctAttribute', distinctAttribute, faults);
+      errors.required('', 'one of `matchAttribute` or `distinctAttribute` is required');
+    if (matchAttribute !== undefined) checkAttribute('matchAttribute', matchAttribute, errors);
+    if (distinctAttribute !== undefined) checkAttribute('distinctAttribute', distinctAttribute, errors);
   },
 });
 
 /** An attribute name must be prefixed with the driver's domain. */
-function checkAttribute(field: string, name: string, faults: FaultList): void {
+function checkAttribute(field: string, name: string, errors: FaultList): void {
   if (!/^[a-z0-9.-]+\/[A-Za-z_][A-Za-z0-9_]{0,31}$/.test(name))
-    faults.invalid(field, name, 'must be a domain and an identifier, separated by a slash, e.g. gpu.example.com/numa');
+    errors.invalid(field, name, 'must be a domain and an identifier, separated by a slash, e.g. gpu.example.com/numa');
 }
 
 export interface DeviceClaimConfiguration extends DeviceConfiguration {
@@ -70,10 +70,10 @@ export const deviceClaim: Message<DeviceClaim> = message({
     }),
     config: list(3, 'Configuration for the device drivers.', deviceClaimConfiguration, { ...atomicList, itemsMax: 32 }),
   },
-  check({ requests = [], constraints = [], config = [] }, faults) {
+  check({ requests = [], constraints = [], config = [] }, errors) {
     const names = new Set(requests.flatMap(requestNamesOf));
-    checkNames('constraints', constraints, names, faults);
-    checkNames('config', config, names, faults);
+    checkNames('constraints', constraints, names, errors);
+    checkNames('config', config, names, errors);
   },
 });
 
@@ -86,12 +86,12 @@ function checkNames(
   field: string,
   entries: readonly { readonly requests?: readonly string[] }[],
   known: ReadonlySet<string>,
-  faults: FaultList,
+  errors: FaultList,
 ): void {
   for (const [index, { requests = [] }] of entries.entries())
     for (const [place, name] of requests.entries())
       if (!known.has(name))
-        faults.invalid(
+        errors.invalid(
           `${field}[${index}].requests[${place}]`,
           name,
           "must be the name of a request in the claim or the name of a request and a subrequest separated by '/'",

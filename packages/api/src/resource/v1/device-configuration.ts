@@ -31,6 +31,6 @@ export const deviceConfiguration: Message<DeviceConfiguration> = message({
 });
 
 /** A configuration entry must not be empty. */
-export function checkConfiguration({ opaque }: DeviceConfiguration, faults: FaultList): void {
-  if (opaque === undefined) faults.required('opaque');
+export function checkConfiguration({ opaque }: DeviceConfiguration, errors: FaultList): void {
+  if (opaque === undefined) errors.required('opaque');
 }

@@ -25,10 +25,10 @@ export const deviceToleration: Message<DeviceToleration> = message({
     effect: text(4, "The taint's effect; empty means every effect.", { values: ['NoExecute', 'NoSchedule'] }),
     tolerationSeconds: int64(5, 'For NoExecute: seconds until eviction. If unset, there is none.', { keepZero: true }),
   },
-  check({ key, operator, value }, faults) {
+  check({ key, operator, value }, errors) {
     if (operator === 'Exists' && value !== undefined)
-      faults.invalid('value', value, 'must be empty for operator `Exists`');
-    if (operator !== 'Exists' && key === undefined) faults.required('key', 'must be set for operator `Equal`');
+      errors.invalid('value', value, 'must be empty for operator `Exists`');
+    if (operator !== 'Exists' && key === undefined) errors.required('key', 'must be set for operator `Equal`');
   },
 });
 
@@ -127,11 +127,11 @@ export const deviceRequest: Message<DeviceRequest> = message({
       unique: 'name',
     }),
   },
-  check(request, faults) {
+  check(request, errors) {
     const given = [request.exactly, request.firstAvailable].filter((choice) => choice !== undefined);
-    if (given.length === 0) faults.required('', 'exactly one of `exactly` or `firstAvailable` is required');
+    if (given.length === 0) errors.required('', 'exactly one of `exactly` or `firstAvailable` is required');
     if (given.length > 1)
-      faults.invalid(
+      errors.invalid(
         '',
         request.name,
         'exactly one of `exactly` or `firstAvailable` is required, but multiple fields are set',
@@ -143,8 +143,8 @@ function fillCount(choice: { allocationMode?: string; count?: Int64 }): void {
   if ((choice.allocationMode ?? 'ExactCount') === 'ExactCount') choice.count ??= 1;
 }
 
-function checkCount({ allocationMode: mode, count = 0 }: DeviceChoice, faults: FaultList): void {
-  if (mode === 'ExactCount' && count <= 0) faults.invalid('count', count, 'must be greater than zero');
+function checkCount({ allocationMode: mode, count = 0 }: DeviceChoice, errors: FaultList): void {
+  if (mode === 'ExactCount' && count <= 0) errors.invalid('count', count, 'must be greater than zero');
   if (mode === 'All' && count !== 0)
-    faults.invalid('count', count, "must not be specified when allocationMode is 'All'");
+    errors.invalid('count', count, "must not be specified when allocationMode is 'All'");
 }

@@ -17,16 +17,16 @@ const celDeviceSelector: Message<CELDeviceSelector> = message({
       text(1, 'True for matching devices, e.g. device.driver == "gpu.example.com".', { bytesMax: 10 * 2 ** 10 }),
     ),
   },
-  check: ({ expression }, faults) => checkSyntax(expression, faults),
+  check: ({ expression }, errors) => checkSyntax(expression, errors),
 });
 
 /** Checks only the syntax: drivers define attributes that are unknown here. */
-function checkSyntax(expression: string, faults: FaultList): void {
+function checkSyntax(expression: string, errors: FaultList): void {
   try {
     readExpression(expression);
   } catch (error) {
     if (!(error instanceof ExpressionFault)) throw error;
-    faults.invalid('expression', expression, `compilation failed: ${error.message}`);
+    errors.invalid('expression', expression, `compilation failed: ${error.message}`);
   }
 }
 
@@ -40,7 +40,7 @@ export const deviceSelector: Message<DeviceSelector> = message({
   fields: {
     cel: nested(1, 'A CEL expression that selects devices.', celDeviceSelector),
   },
-  check({ cel }, faults) {
-    if (cel === undefined) faults.required('cel');
+  check({ cel }, errors) {
+    if (cel === undefined) errors.required('cel');
   },
 });

@@ -29,7 +29,7 @@ export const poolName: TextFormat = {
     return text
       .split('/')
       .map(checkDnsSubdomain)
-      .find((fault) => fault !== undefined);
+      .find((error) => error !== undefined);
   },
 };
 
@@ -82,14 +82,14 @@ const resourceSliceSpec: Message<ResourceSliceSpec> = message({
 });
 
 /** A slice must specify which nodes can access its devices. */
-function checkNodeSelection(spec: ResourceSliceSpec, faults: FaultList): void {
+function checkNodeSelection(spec: ResourceSliceSpec, errors: FaultList): void {
   const { allNodes, nodeName, nodeSelector: selector, perDeviceNodeSelection } = spec;
   const given = Object.entries({ nodeName, nodeSelector: selector, allNodes, perDeviceNodeSelection })
     .filter(([, value]) => value !== undefined && value !== false && value !== '')
     .map(([name]) => `\`${name}\``);
   const wanted = 'exactly one of `nodeName`, `nodeSelector`, `allNodes`, `perDeviceNodeSelection` is required';
-  if (given.length === 0) faults.required('', wanted);
-  if (given.length > 1) faults.invalid('', `{${given.join(', ')}}`, `${wanted}, but multiple fields are set`);
+  if (given.length === 0) errors.required('', wanted);
+  if (given.length > 1) errors.invalid('', `{${given.join(', ')}}`, `${wanted}, but multiple fields are set`);
 }
 
 export interface ResourceSlice extends ApiObject {

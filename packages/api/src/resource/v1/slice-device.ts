@@ -33,10 +33,10 @@ const deviceAttribute: Message<DeviceAttribute> = message({
     string: text(4, 'A string value.', { keepZero: true, bytesMax: 64 }),
     version: text(5, 'A semantic version.', { keepZero: true, bytesMax: 64 }),
   },
-  check(attribute, faults) {
+  check(attribute, errors) {
     const given = Object.values(attribute).filter((value) => value !== undefined);
-    if (given.length === 0) faults.required('', 'exactly one value must be specified');
-    if (given.length > 1) faults.invalid('', attribute, 'exactly one value must be specified');
+    if (given.length === 0) errors.required('', 'exactly one value must be specified');
+    if (given.length > 1) errors.invalid('', attribute, 'exactly one value must be specified');
   },
 });
 

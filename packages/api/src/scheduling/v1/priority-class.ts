@@ -54,15 +54,15 @@ export const priorityClass: Kind<PriorityClass> = kind({
   nameFault: checkDnsSubdomain,
   // The generation stays 1, because the value and the preemption policy are immutable.
   specChanged: () => false,
-  checkCreate: ({ metadata: { name = '' }, value }, faults) => {
+  checkCreate: ({ metadata: { name = '' }, value }, errors) => {
     if (name.startsWith('system-')) {
       if (systemPriorities[name] !== value)
-        faults.forbidden(
+        errors.forbidden(
           'metadata.name',
           "priority class names with 'system-' prefix are reserved for system use only",
         );
     } else if (value > userPriorityMax) {
-      faults.forbidden('value', `maximum allowed value of a user defined priority is ${userPriorityMax}`);
+      errors.forbidden('value', `maximum allowed value of a user defined priority is ${userPriorityMax}`);
     }
   },
   columns: [

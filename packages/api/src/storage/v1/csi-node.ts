@@ -40,8 +40,8 @@ const csiNodeDriver: Message<CSINodeDriver> = message({
     }),
     allocatable: nested(4, 'The volume limit on this node.', volumeNodeResources),
   },
-  check({ topologyKeys = [] }, faults) {
-    for (const index of repeatedIndexes(topologyKeys)) faults.duplicate(`topologyKeys[${index}]`, topologyKeys[index]);
+  check({ topologyKeys = [] }, errors) {
+    for (const index of repeatedIndexes(topologyKeys)) errors.duplicate(`topologyKeys[${index}]`, topologyKeys[index]);
   },
 });
 

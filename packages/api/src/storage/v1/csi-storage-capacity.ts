@@ -26,7 +26,7 @@ const csiStorageCapacityMessage: Message<CSIStorageCapacity> = message({
     capacity: quantity(4, 'The available capacity.', { keepZero: true }),
     maximumVolumeSize: quantity(5, 'The size of the largest volume that can be created.', { keepZero: true }),
   },
-  check: ({ capacity = '0' }, faults) => checkNonNegative({ capacity }, (name) => name, faults),
+  check: ({ capacity = '0' }, errors) => checkNonNegative({ capacity }, (name) => name, errors),
 });
 
 export const csiStorageCapacity: Kind<CSIStorageCapacity> = kind({

@@ -22,8 +22,8 @@ const topologySelectorLabelRequirement: Message<TopologySelectorLabelRequirement
     key: required(text(1, 'The label key.', { format: qualifiedName })),
     values: required(texts(2, 'The label must have one of these values.', atomicList)),
   },
-  check({ values }, faults) {
-    for (const index of repeatedIndexes(values)) faults.duplicate(`values[${index}]`, values[index]);
+  check({ values }, errors) {
+    for (const index of repeatedIndexes(values)) errors.duplicate(`values[${index}]`, values[index]);
   },
 });
 
@@ -83,14 +83,14 @@ const storageClassMessage: Message<StorageClass> = message({
   fill(storage) {
     if (storage.reclaimPolicy === '') delete storage.reclaimPolicy;
   },
-  check({ provisioner, allowedTopologies = [] }, faults) {
-    if (provisioner !== '') faults.invalidIf('provisioner', provisioner, checkQualifiedName(provisioner.toLowerCase()));
+  check({ provisioner, allowedTopologies = [] }, errors) {
+    if (provisioner !== '') errors.invalidIf('provisioner', provisioner, checkQualifiedName(provisioner.toLowerCase()));
     const terms = allowedTopologies.map(({ matchLabelExpressions = [] }) =>
       String(matchLabelExpressions.map(({ key, values }) => `${key}=${values.toSorted()};`).sort()),
     );
-    if (terms.includes('')) faults.required(`allowedTopologies[${terms.indexOf('')}].matchLabelExpressions`);
+    if (terms.includes('')) errors.required(`allowedTopologies[${terms.indexOf('')}].matchLabelExpressions`);
     for (const index of repeatedIndexes(terms))
-      faults.duplicate(`allowedTopologies[${index}].matchLabelExpressions`, terms[index]);
+      errors.duplicate(`allowedTopologies[${index}].matchLabelExpressions`, terms[index]);
   },
 });
 

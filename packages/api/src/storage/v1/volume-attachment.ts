@@ -20,10 +20,10 @@ const volumeAttachmentSource: Message<VolumeAttachmentSource> = message({
     persistentVolumeName: text(1, 'The name of a PersistentVolume.', { keepZero: true, format: dnsSubdomain }),
     inlineVolumeSpec: nested(2, 'The spec of an inline volume, which has no PersistentVolume.', persistentVolumeSpec),
   },
-  check(source, faults) {
+  check(source, errors) {
     if (Object.keys(source).length === 1) return;
-    faults.discard('');
-    faults.required('', 'must specify exactly one of inlineVolumeSpec and persistentVolumeName');
+    errors.discard('');
+    errors.required('', 'must specify exactly one of inlineVolumeSpec and persistentVolumeName');
   },
 });
 
