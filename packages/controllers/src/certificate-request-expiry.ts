@@ -4,12 +4,12 @@ import { objectKey } from './object-key.ts';
 
 const { certificateSigningRequests, podCertificateRequests } = resources;
 const hourMs = 3_600_000;
-/** Of requests that were answered, from the answer on; whoever asked has his certificate by then. */
+/** How long a request is kept after it was answered. The client has fetched its certificate by then. */
 const answeredMs = hourMs;
-/** Of requests that nobody looked at. */
+/** How long a pending request is kept. */
 const pendingMs = 24 * hourMs;
 
-/** Deletes requests for certificates when nobody needs them any more, after as long as Kubernetes. */
+/** Deletes old CertificateSigningRequests, with the same retention periods as Kubernetes. */
 export const certificateRequestExpiryController: Controller = {
   name: 'certificate-request-expiry',
   watches: [{ resource: certificateSigningRequests.resource, keys: ({ metadata }) => [metadata.name] }],
@@ -23,10 +23,10 @@ export const certificateRequestExpiryController: Controller = {
   },
 };
 
-/** A node that still waits for an answer by then asks anew. */
+/** A node that is still waiting after this time creates a new request. */
 const ofPodMs = hourMs / 4;
 
-/** Deletes requests for certificates of pods, answered or not, after as long as Kubernetes. */
+/** Deletes old PodCertificateRequests, answered or not, with the same retention period as Kubernetes. */
 export const podCertificateExpiryController: Controller = {
   name: 'pod-certificate-expiry',
   watches: [{ resource: podCertificateRequests.resource, keys: (request) => [objectKey(request)] }],

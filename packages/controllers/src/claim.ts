@@ -25,12 +25,12 @@ const controllerLabels: Readonly<Record<string, readonly string[]>> = {
   StatefulSet: ['controller-revision-hash', 'statefulset.kubernetes.io/pod-name', 'apps.kubernetes.io/pod-index'],
 };
 
-/** A generated name keeps no more of its prefix. */
+/** A generated name keeps at most this many characters of its prefix. */
 const namePrefixMax = 58;
 
 /**
- * An empty selector would adopt every pod of the namespace. One that does not match what its owner creates would release each new pod and create the next,
- * without end. Earlier releases stored such objects.
+ * An empty selector would adopt every pod in the namespace. A selector that does not match the owner's template would
+ * release each new pod and create another, forever. Earlier releases stored such objects.
  */
 export function isUsableSelector(owner: AnyObject, selector: LabelSelector): boolean {
   const { spec } = owner as AnyObject & { readonly spec?: { readonly template?: PodTemplateSpec } };
@@ -47,8 +47,9 @@ function isNamedAfter({ metadata }: AnyObject, owner: AnyObject): boolean {
 }
 
 /**
- * Makes ownership follow the selector: objects that match, suit and have no controller are adopted, owned ones that no longer
- * do are released. An owner that is being deleted does neither. One with an unusable selector keeps what it has created, and nothing else.
+ * Adopts objects that match the selector and the filter and have no controller, and releases owned objects that no
+ * longer match. An owner that is being deleted does neither. An owner with an unusable selector keeps only the objects
+ * that it created.
  */
 export function claimDependents<T extends ApiObject>(
   view: View,

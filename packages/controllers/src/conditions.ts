@@ -12,7 +12,7 @@ export function findCondition<C extends ConditionShape>(
   return conditions?.find((condition) => condition.type === type);
 }
 
-/** Puts `next` in the place of its predecessor; `lastTransitionTime` moves only when the status does. */
+/** Adds or replaces a condition. `lastTransitionTime` changes only when the status does. */
 export function withCondition<C extends ConditionShape>(conditions: readonly C[] | undefined, next: C): readonly C[] {
   const before = findCondition(conditions, next.type);
   if (before === undefined) return [...(conditions ?? []), next];

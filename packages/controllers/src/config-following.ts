@@ -12,13 +12,13 @@ import type { AnyObject, Controller, Plan, View } from './controller.ts';
 import { keyOf, objectKey } from './object-key.ts';
 import { isDeleting } from './ownership.ts';
 
-/** On a workload, with the value `true`: a change of what its pods are configured by is rolled out. */
+/** When set to `true` on a workload, a change of its ConfigMaps or Secrets starts a rollout. */
 const followAnnotation = 'berth.dev/follow-config';
-/** On the workload: the configuration that its pods were last rolled out for. */
+/** On the workload: a hash of the configuration that was last rolled out. */
 const seenAnnotation = 'berth.dev/config-seen';
-/** Beside it: which objects that is made of. */
+/** On the workload: a hash of the names of the referenced objects. */
 const sourcesAnnotation = 'berth.dev/config-sources';
-/** In the template, where another value makes another revision. */
+/** On the pod template, where a new value creates a new revision. */
 const hashAnnotation = 'berth.dev/config-hash';
 
 interface Workload extends Stored<ApiObject> {
@@ -28,7 +28,10 @@ interface Workload extends Stored<ApiObject> {
 const { configMaps, daemonSets, deployments, secrets, statefulSets } = resources;
 const followers = [deployments.resource, statefulSets.resource, daemonSets.resource];
 
-/** Makes a rolling update of a changed ConfigMap or Secret, for workloads that ask for it. Keys are `RESOURCE NAMESPACE/NAME`. */
+/**
+ * Starts a rolling update when a ConfigMap or Secret changes, for workloads that opt in. Keys are `RESOURCE
+ * NAMESPACE/NAME`.
+ */
 export const configFollowingController: Controller = {
   name: 'config-following',
   watches: [
@@ -51,14 +54,15 @@ export const configFollowingController: Controller = {
       ...workload.metadata,
       annotations: { ...annotations, [seenAnnotation]: now, [sourcesAnnotation]: sources },
     };
-    // What the pods were first made with needs no second start, nor does a template that names other objects: it is rolled out as it is.
+    // The initial configuration needs no restart. Neither does a template that refers to different objects: that change
+    // causes its own rollout.
     const hasChanged = (seen ?? now) !== now && (seenSources ?? sources) === sources;
     const object: Workload = {
       ...workload,
       metadata,
       spec: hasChanged ? rolledOut(workload.spec, now) : workload.spec,
     };
-    const message = 'rolls out the present ConfigMaps and Secrets, since they have changed';
+    const message = 'Started a rollout because a referenced ConfigMap or Secret changed';
     const event = { about: workload, type: 'Normal', reason: 'ConfigurationChanged', message } as const;
     return { writes: [{ kind: 'update', resource, object, ...(hasChanged ? { event } : {}) }] };
   },
@@ -95,8 +99,8 @@ function referencesOf({ metadata, spec }: Workload, options = { withOptional: tr
 }
 
 /**
- * A short text that changes with the contents. Undefined while something is missing that the pods need: it may be on its way. That of a Secret begins with its uid, which nobody
- * knows who may not read it, so that the text does not help to guess what is inside.
+ * A hash of the configuration. Undefined while a required object is missing, since it may be created soon. The uid of a
+ * Secret is included as a salt, so that users who cannot read the Secret cannot use the hash to guess its contents.
  */
 function configurationOf(workload: Workload, view: View): string | undefined {
   const contents: unknown[] = [];

@@ -44,7 +44,7 @@ import { defaultClassController } from './volume/default-class.ts';
 import { ephemeralClaimController } from './volume/ephemeral-claims.ts';
 import { volumeController } from './volume/volume-controller.ts';
 
-/** Every control loop of a cluster. Their order means nothing: they meet only in the store. */
+/** All controllers of a cluster. The order does not matter: they interact only through the store. */
 export function allControllers(settings: ControllerSettings): readonly Controller[] {
   return [
     systemNamespacesController,

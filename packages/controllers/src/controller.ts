@@ -10,26 +10,26 @@ import type {
   Stored,
 } from '@berth/api';
 
-/** Any object of the API, as the loops see it. */
+/** Any stored API object. */
 export type AnyObject = Stored<ApiObject>;
 
 /** Plural and group as in URLs: `pods`, `deployments.apps`. */
 export type Resource = string;
 
-/** In place of a resource that is watched. */
+/** Use in place of a resource name to watch all resources. */
 export const everyKind = '*';
 
 /** `namespace/name`, or `name` for cluster-scoped kinds. */
 export type ObjectKey = string;
 
-/** What a loop is asked to look at: mostly the key of an object; opaque to everyone but the controller that named it. */
+/** A work queue key, usually an object key. Only the controller that produced it interprets it. */
 export type ReconcileKey = string;
 
 /** All objects of one kind, frozen; lists are in the order of their keys. */
 export interface KindView<T extends ApiObject> {
   get(key: ObjectKey): Stored<T> | undefined;
   list(namespace?: string): readonly Stored<T>[];
-  /** Whose controlling owner reference has this uid. */
+  /** The objects whose controller reference has this uid. */
   ownedBy(uid: string): readonly Stored<T>[];
   /** Objects of a namespace that carry all these labels; cheaper than filtering `list`. All of them when `labels` is empty. */
   labelled(namespace: string, labels: Readonly<Record<string, string>>): readonly Stored<T>[];
@@ -45,29 +45,41 @@ export interface View {
   of<T extends ApiObject>(kind: Kind<T>): KindView<T>;
   /** Where the type does not matter. */
   of(resource: Resource): KindView<ApiObject>;
-  /** Every kind that is served now; another array after each change. */
+  /** Every kind that is currently served. Returns a new array after each change. */
   kinds(): readonly Kind[];
-  /** With those of servers of other APIs, for a controller that `seesExtensions`; another array after each change. Default: `kinds`. */
+  /**
+   * Includes the kinds of extension API servers, for a controller with `seesExtensions`. Returns a new array after each
+   * change. Default: `kinds`.
+   */
   ownerKinds?(): readonly OwnerKind[];
   /** Objects of every kind that name this uid in any owner reference, sorted by resource, then key. */
   dependents(uid: string): readonly Dependent[];
-  /** When the servers last heard of a node's agent, on the same clock as `now`; undefined: not since this leader reigns. */
+  /**
+   * The session state of a node's agent, on the same clock as `now`. Undefined if it has not connected in this
+   * leadership term.
+   */
   nodeSession(nodeName: string): NodeSession | undefined;
-  /** Since when at least one agent has been connected at any time, on the clock of `now.monotonicMs`; undefined while none is. */
+  /**
+   * Since when at least one agent has been connected without interruption, on the clock of `now.monotonicMs`. Undefined
+   * while none is connected.
+   */
   agentsHeardSinceMs(): number | undefined;
-  /** Where the servers of this cluster answer HTTPS, as pods can reach them. */
+  /** The HTTPS addresses at which pods can reach the servers of this cluster. */
   apiServers(): readonly ApiServerAddress[];
-  /** What a pod uses, as its agent has measured last; undefined while nobody knows. */
+  /** The latest resource usage that the pod's agent measured, if any. */
   podUsage(pod: Stored<Pod>): PodUsage | undefined;
   readonly metrics: MetricReadings;
-  /** Of a namespace that is being deleted; undefined while nobody knows. No watch tells when it changes. */
+  /**
+   * What extension API servers still hold in a terminating namespace, or undefined if not known yet. Changes trigger no
+   * watch.
+   */
   extensionContent(namespace: Stored<Namespace>): ExtensionContent | undefined;
 }
 
-/** What it takes to find an owner. */
+/** The information needed to look up an owner. */
 export type OwnerKind = Pick<Kind, 'apiVersion' | 'kind' | 'namespaced' | 'resource'>;
 
-/** What servers of other APIs still have of a namespace, or may have, after they were asked to delete it all. */
+/** The objects that extension API servers still have, or may have, in a namespace after the request to delete them. */
 export interface ExtensionContent {
   readonly remaining: readonly ExtensionRemainder[];
   /** APIs whose kinds are not known, each with the reason. */
@@ -79,18 +91,18 @@ export interface ExtensionContent {
 export interface ExtensionRemainder {
   readonly resource: Resource;
   readonly count: number;
-  /** Each as often as objects have it. */
+  /** Contains a finalizer once for each object that has it. */
   readonly finalizers: readonly string[];
 }
 
-/** Whatever is measured besides processor time and memory, as it was last heard of. */
+/** The latest values of custom and external metrics. */
 export interface MetricReadings {
   /** `selector` is that of the pod's workload: an adapter is asked once for all its pods. */
   ofPod(pod: Stored<Pod>, metric: MetricIdentifier, selector: LabelRequirements): number | undefined;
   ofObject(namespace: string, object: CrossVersionObjectReference, metric: MetricIdentifier): number | undefined;
-  /** One value for each series; none while nobody tells them. */
+  /** One value for each series. Empty if the metric is not reported. */
   external(namespace: string, metric: MetricIdentifier): readonly number[];
-  /** Why the adapter that was asked for a metric gives no figure; undefined where no adapter is asked. */
+  /** Why the metrics adapter returned no value. Undefined if no adapter serves the metric. */
   whyUntold?(namespace: string, subject: MetricSubject, metric: MetricIdentifier): string | undefined;
 }
 
@@ -103,7 +115,7 @@ export type MetricSubject =
 export interface PodUsage {
   /** By the clock of the node. */
   readonly takenAtMs: number;
-  /** Time before it over which the processor was watched. */
+  /** The length of the CPU sampling window that ends at `takenAtMs`. */
   readonly windowMs: number;
   /** Every container that runs. */
   readonly containers: readonly ContainerUsage[];
@@ -118,12 +130,12 @@ export interface ContainerUsage {
   readonly probe?: ProbeTimes;
 }
 
-/** Of the last few good answers of a container to its readiness probe, or without one to its liveness probe. */
+/** Latencies of a container's last few successful readiness probes, or liveness probes if it has no readiness probe. */
 export interface ProbeTimes {
   readonly answers: number;
   readonly fastestMs: number;
   readonly slowestMs: number;
-  /** At any time since the first of them. */
+  /** Whether the node was busy at any time since the first of these probes. */
   readonly nodeWasBusy: boolean;
 }
 
@@ -134,7 +146,7 @@ export interface Dependent {
 
 export interface NodeSession {
   readonly connected: boolean;
-  /** Of the change to `connected`, in milliseconds on the clock of `now.monotonicMs`. */
+  /** When `connected` last changed, on the clock of `now.monotonicMs`. */
   readonly sinceMonotonicMs: number;
   /** The latest periods without a session from which the node has returned, oldest first. */
   readonly absences?: readonly NodeAbsence[];
@@ -159,14 +171,17 @@ export interface ApiServerAddress {
 export interface Now {
   readonly wallMs: number;
   readonly monotonicMs: number;
-  /** Since when this leader hears of agents: since its reign began, or since it last woke from a standstill; on the monotonic clock. */
+  /**
+   * Since when this leader has been receiving agent sessions: the start of its leadership term, or the end of its last
+   * process stall. On the monotonic clock.
+   */
   readonly hearingSinceMonotonicMs: number;
 }
 
-/** An object as a controller proposes it; the registry names, identifies and defaults it. */
+/** An object as a controller proposes it. The registry assigns its name, uid and defaults. */
 export type NewObject = Omit<AnyObject, 'metadata'> & { readonly metadata: ObjectMeta };
 
-/** Something to tell the owner of `about`. */
+/** An event to record on the object `about`. */
 export interface EventDraft {
   readonly about: AnyObject;
   readonly type: 'Normal' | 'Warning';
@@ -177,12 +192,12 @@ export interface EventDraft {
 }
 
 /**
- * What a controller wants done. Every write is conditional: `create` fails if the name exists, all others carry
- * the uid and resourceVersion of the object they were decided on. A conflict ends the plan; the key is reconciled again.
+ * A write that a controller requests. Every write is conditional: `create` fails if the name exists, and all others
+ * carry the uid and resourceVersion of the object that was read. A conflict aborts the plan and requeues the key.
  *
- * Writes are carried out in order. Neighbours of one `kind` and `resource` do not depend on each other and may go side by
- * side, 1, 2, 4 … at a time; the first that fails ends the plan. Several writes of one plan to one object build on
- * each other. The `event` of a write is recorded once the write has succeeded.
+ * Writes run in order. Adjacent writes of the same `kind` and `resource` are independent and may run concurrently, in
+ * batches of 1, 2, 4 … The first failure aborts the plan. Several writes of one plan to the same object build on each
+ * other. The `event` of a write is recorded after the write has succeeded.
  */
 export type Write =
   | {
@@ -205,7 +220,7 @@ export type Write =
       readonly alsoAnnotations?: true;
       readonly event?: EventDraft;
     }
-  /** Replaces `spec.finalizers` of a namespace that is being deleted; the last one gone, the namespace goes. */
+  /** Replaces `spec.finalizers` of a terminating namespace. Removing the last finalizer deletes the namespace. */
   | { readonly kind: 'finalizeNamespace'; readonly object: AnyObject }
   | {
       readonly kind: 'delete';
@@ -214,18 +229,18 @@ export type Write =
       readonly uid: string;
       readonly resourceVersion?: string;
       readonly gracePeriodSeconds?: number;
-      /** What becomes of the dependents; default `Background`. */
+      /** The propagation policy for dependents. Default: `Background`. */
       readonly propagation?: 'Orphan' | 'Background' | 'Foreground';
-      /** Of a pod that has to go for the cluster's sake: its condition `DisruptionTarget`. */
+      /** Sets the `DisruptionTarget` condition on a pod that the cluster evicts. */
       readonly disruption?: { readonly reason: string; readonly message: string };
       readonly event?: EventDraft;
     }
   | ({ readonly kind: 'event' } & EventDraft);
 
-/** What a plan has concluded from objects that no precondition of its writes guards. */
+/** An assumption of a plan about objects that the preconditions of its writes do not cover. */
 export type Premise = OwnerIsOver | NobodyHolds;
 
-/** An owner is gone, or waits for its dependents to go. */
+/** An owner no longer exists, or is waiting for its dependents to be deleted. */
 export interface OwnerIsOver {
   readonly kind: 'ownerIsOver';
   readonly dependent: Resource;
@@ -234,7 +249,7 @@ export interface OwnerIsOver {
   readonly uid: string;
 }
 
-/** No dependent is left that an owner which is being deleted has to wait for. */
+/** No remaining dependent blocks the deletion of an owner. */
 export interface NobodyHolds {
   readonly kind: 'nobodyHolds';
   readonly owner: Dependent;
@@ -243,15 +258,18 @@ export interface NobodyHolds {
 
 export interface Plan {
   readonly writes: readonly Write[];
-  /** Where they reach across servers, whose watches lag each by itself, nothing is written before live reads have confirmed them. */
+  /**
+   * Assumptions that span API servers are confirmed by live reads before any write, because the watch of each server
+   * can lag independently.
+   */
   readonly premises?: readonly Premise[];
-  /** The owner whose dependents these writes free: it is told when they wait for another server. */
+  /** The owner whose dependents these writes orphan. It gets an event if they have to wait for another API server. */
   readonly orphaning?: AnyObject;
-  /** Look at this key again after so long, even if nothing changes. */
+  /** Reconcile this key again after this delay, even if nothing changes. */
   readonly requeueAfterMs?: number;
 }
 
-/** A write that the registry refused for good: not for a conflict, and not for want of a quorum. */
+/** A write that the registry rejected permanently, that is, not because of a conflict or a missing quorum. */
 export interface Refusal {
   readonly write: Write;
   /** `reason` of the metav1.Status, e.g. `Forbidden`. */
@@ -260,30 +278,38 @@ export interface Refusal {
 }
 
 /**
- * One control loop. Pure: same view, key and now, same plan; an empty plan when there is nothing to do.
- * It never sees another controller; they meet in the store.
+ * One control loop. It is pure: the same view, key and time give the same plan, and the plan is empty when there is
+ * nothing to do. Controllers interact only through the store.
  */
 export interface Controller {
   /** e.g. `deployment`; used in metrics, logs and as the cause of its writes. */
   readonly name: string;
-  /** Which changes concern which keys. Called with the new state of an object, and with the old one when it changes or goes. */
+  /**
+   * Maps changed objects to keys. Called with the new state of an object, and with the old state on update or deletion.
+   */
   readonly watches: readonly {
     /** `everyKind` for all of them, also those that are served later. */
     readonly resource: Resource | typeof everyKind;
     keys(object: AnyObject, view: View, resource: Resource): readonly ReconcileKey[];
   }[];
-  /** Its view and watches include the metadata of objects of servers of other APIs. It may update that and delete them, and names its `premises`. */
+  /**
+   * The view and watches include the metadata of objects of extension API servers. The controller may update that
+   * metadata and delete those objects, and must declare its `premises`.
+   */
   readonly seesExtensions?: true;
-  /** How many times as long as a look at a key took it rests before the next; ten, unless nobody waits for this loop. */
+  /**
+   * The pause before a key is reconciled again, as a multiple of the time that its last reconciliation took. Default:
+   * 10. Background controllers use more.
+   */
   readonly restPerPlan?: number;
-  /** Reconciled at the start whatever exists. */
+  /** Keys that are reconciled at startup even if no object exists. */
   readonly standingKeys?: readonly ReconcileKey[];
-  /** Also woken for these keys when a node's session changes. */
+  /** The keys to reconcile when a node's session changes. */
   nodeSessionKeys?(nodeName: string): readonly ReconcileKey[];
   reconcile(view: View, key: ReconcileKey, now: Now): Plan;
   /**
-   * What to write down after a refusal ended a plan, so that users see why nothing happens. The key is reconciled again
-   * with growing delays in any case.
+   * Returns the status updates and events that show users why a write was rejected. The key is retried with backoff in
+   * any case.
    */
   refused?(view: View, key: ReconcileKey, now: Now, refusal: Refusal): Plan;
 }

@@ -6,11 +6,13 @@ import { remainingDelayMs } from './stored-time.ts';
 
 const allEvents = '*events';
 
-/** Deletions in one plan, and the pause between full plans: expiry must never crowd out the writes of users. */
+/**
+ * The number of deletions in one plan, and the pause between full plans. Expiry must not starve the writes of users.
+ */
 const batch = 100;
 const batchPauseMs = 200;
 
-/** Looked at this often even when the next expiry is far. */
+/** The longest interval between two checks. */
 const idleMs = 60_000;
 
 /** Deletes events an hour after they last happened. */

@@ -1,12 +1,12 @@
 import type { ObjectMeta, OwnerReference } from '@berth/api';
 import type { AnyObject } from './controller.ts';
 
-/** The one reference that says who manages the object. */
+/** The owner reference of the object's controller. */
 export function controllerOf({ metadata }: { readonly metadata: ObjectMeta }): OwnerReference | undefined {
   return metadata.ownerReferences?.find((owner) => owner.controller === true);
 }
 
-/** What a dependent that `owner` manages carries. */
+/** The controller reference to set on a dependent of `owner`. */
 export function controllerReference(owner: AnyObject): OwnerReference {
   return {
     apiVersion: owner.apiVersion,

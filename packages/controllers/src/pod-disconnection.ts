@@ -7,11 +7,14 @@ import type { NodeLossSettings } from './settings.ts';
 import { remainingDelayMs } from './stored-time.ts';
 import { toleratedMs, unreachableTaint } from './toleration.ts';
 
-/** On pods whose node nobody hears of; written by the node lifecycle controller, read by all who count pods. */
+/**
+ * The condition on pods of an unreachable node. The node lifecycle controller writes it, and the controllers that count
+ * pods read it.
+ */
 export const disconnectedCondition = 'berth.dev/Disconnected';
 export const nodeLostReason = 'NodeLost';
 
-/** Whether whoever counts pods should count this one. */
+/** Whether controllers should count a pod as a replica. */
 export type Presence =
   | { readonly kind: 'present' }
   /** Disconnected, but not for long enough: it still counts for `remainingMs` (may be infinite). */
@@ -24,19 +27,22 @@ export function disconnection(pod: Stored<Pod>): PodCondition | undefined {
   return condition?.status === 'True' ? condition : undefined;
 }
 
-/** Whether a pod is unready only because its node has no contact with the servers: it was ready until then, and may well still serve. */
+/**
+ * Whether a pod is unready only because its node lost contact with the servers. It was ready until then and may still
+ * be serving.
+ */
 export function wasReadyWhenDisconnected(pod: Stored<Pod>): boolean {
   if (readyCondition(pod)?.reason !== nodeLostReason) return false;
   const gates = (pod.spec.readinessGates ?? []).map(({ conditionType }) => conditionType);
   return ['ContainersReady', ...gates].every((type) => findCondition(pod.status?.conditions, type)?.status === 'True');
 }
 
-/** While nobody is heard of, there is no event to wait for. */
+/** The polling interval while no agent is connected, since there is no event to wait for. */
 const lookAgainMs = 5_000;
 
 /**
- * How long nobody may be judged for the silence of a node. When the servers hear of no agent at all, the fault is likelier theirs than that of every
- * node at once; and once they hear of one again, the others have `graceMs` to come back as well.
+ * How long to suspend the handling of unreachable nodes. If no agent is connected, a control plane failure is more
+ * likely than the failure of every node. Once the first agent reconnects, the others get `graceMs` to follow.
  */
 export function commonSilenceMs(view: View, now: Now, graceMs: number): number {
   const heardSinceMs = view.agentsHeardSinceMs();
@@ -44,9 +50,10 @@ export function commonSilenceMs(view: View, now: Now, graceMs: number): number {
 }
 
 /**
- * The condition's time has whole seconds and another clock may have written it, so the session's monotonic time
- * decides wherever this leader has seen the session end; the condition's time, rounded up, holds when sessions flap.
- * A pod that tolerates `unreachable:NoExecute` is waited for as long as it says, and after an outage of all nodes as long again.
+ * The condition's timestamp has a resolution of one second and may come from another clock. So the session's monotonic
+ * time is used if this leader saw the session close, and the timestamp, rounded up, is the limit when sessions flap. A
+ * pod that tolerates `unreachable:NoExecute` is waited for as long as its toleration, which restarts after an outage of
+ * all nodes.
  */
 export function presenceOf(pod: Stored<Pod>, view: View, now: Now, settings: NodeLossSettings): Presence {
   const condition = disconnection(pod);

@@ -13,7 +13,7 @@ import { writesAlone } from './volume/claim-sharing.ts';
 
 type Settings = Pick<ControllerSettings, 'lostPodLifetimeMs' | 'terminatedPodsMax'>;
 
-/** Not a pod: the number of finished pods in the whole cluster. */
+/** A special key for checking the number of finished pods in the whole cluster. */
 const finishedPods = '*finished';
 
 /** Deletions in one plan. */
@@ -59,7 +59,8 @@ function collect(pod: Stored<Pod>, view: View, now: Now, settings: Settings): Pl
   if (disconnected === undefined) return { writes: [] };
   if (isRemoved(pod) && !writesAlone(pod, view)) return end;
   const tolerated = toleratedMs(pod.spec.tolerations, { key: unreachableTaint, effect: 'NoExecute' });
-  // Whoever took over its volume would be the second to write it: only its node can say that it has ended, or an administrator that the node has.
+  // The next user of the pod's volume would be a second writer. Only the node can confirm that the pod has stopped, or
+  // an administrator that the node is down.
   if (tolerated === Number.POSITIVE_INFINITY || writesAlone(pod, view)) return { writes: [] };
   const since = parseTime(disconnected.lastTransitionTime ?? '') ?? now.wallMs;
   const lifetimeMs = Math.max(settings.lostPodLifetimeMs, tolerated ?? 0);
@@ -69,12 +70,12 @@ function collect(pod: Stored<Pod>, view: View, now: Now, settings: Settings): Pl
   return remainingMs <= 0 ? end : { writes: [], requeueAfterMs: remainingMs };
 }
 
-/** Only somebody's finalizer holds it. */
+/** Only a finalizer keeps the pod. */
 function isRemoved(pod: Stored<Pod>): boolean {
   return isDeleting(pod) && pod.metadata.deletionGracePeriodSeconds === 0;
 }
 
-/** Whoever holds a pod by a finalizer, as a Job does, waits to hear of its end. */
+/** Marks the pod as failed, because the owner of a finalizer, such as a Job, waits for a terminal phase. */
 function failure(pod: Stored<Pod>, now: Now): readonly Write[] {
   const { metadata, spec, status } = pod;
   if (isFinished(pod) || (metadata.finalizers ?? []).length === 0) return [];
@@ -82,7 +83,7 @@ function failure(pod: Stored<Pod>, now: Now): readonly Write[] {
     type: 'DisruptionTarget',
     status: 'True',
     reason: 'DeletionByPodGC',
-    message: `node ${spec.nodeName} is gone or stays away`,
+    message: `node ${spec.nodeName} was deleted or has been unreachable for too long`,
     lastTransitionTime: formatTime(now.wallMs),
   });
   const disrupted = (spec.nodeName ?? '') === '' ? {} : { conditions };
@@ -90,7 +91,7 @@ function failure(pod: Stored<Pod>, now: Now): readonly Write[] {
   return [{ kind: 'updateStatus', resource: 'pods', object }];
 }
 
-/** At once: there is nobody who could end its containers gracefully and say so. */
+/** Deletes immediately: no agent can stop the containers gracefully and confirm it. */
 function removal(pod: Stored<Pod>): Write {
   const { uid, resourceVersion } = pod.metadata;
   return { kind: 'delete', resource: 'pods', key: objectKey(pod), uid, resourceVersion, gracePeriodSeconds: 0 };

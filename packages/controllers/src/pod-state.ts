@@ -4,21 +4,23 @@ import type { Now } from './controller.ts';
 import { isDeleting } from './ownership.ts';
 import { remainingDelayMs } from './stored-time.ts';
 
-/** All containers have ended and none will start again. */
+/** All containers have terminated and none will restart. */
 export function isFinished(pod: Stored<Pod>): boolean {
   return isFinalPhase(pod.status?.phase);
 }
 
-/** A pod that fails as soon as it is made, such as one that its node refuses, is not made anew faster than this. */
+/**
+ * A pod that fails right after its creation, for example because its node rejects it, is not replaced sooner than this.
+ */
 const failureRestMs = 2_000;
 
-/** Until a pod that has ended may be replaced; 0: now. */
+/** The time until a finished pod can be replaced, or 0. */
 export function restAfterEndMs(pod: Stored<Pod>, now: Now): number {
   const madeMs = parseTime(pod.metadata.creationTimestamp) ?? 0;
   return isFinished(pod) ? remainingDelayMs(madeMs, failureRestMs, now) : 0;
 }
 
-/** Counts for whoever asked for it: neither finished nor on its way out. */
+/** The pod is neither finished nor terminating. */
 export function isActive(pod: Stored<Pod>): boolean {
   return !isFinished(pod) && !isDeleting(pod);
 }
@@ -31,7 +33,7 @@ export function isReady(pod: Stored<Pod>): boolean {
   return readyCondition(pod)?.status === 'True';
 }
 
-/** 0: available now; more: if it stays ready, after so long; undefined: not ready. */
+/** The time until the pod is available if it stays ready: 0 if it is available now, undefined if it is not ready. */
 export function availableInMs(pod: Stored<Pod>, minReadySeconds: number, now: Now): number | undefined {
   const ready = readyCondition(pod);
   if (ready?.status !== 'True') return undefined;

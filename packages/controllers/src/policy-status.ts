@@ -4,7 +4,7 @@ import { statusWrites } from './status-write.ts';
 
 const { customResourceDefinitions, validatingAdmissionPolicies } = resources;
 
-/** Says in the status of a policy which of its expressions do not fit the objects it is about. */
+/** Reports type-checking warnings in the status of each ValidatingAdmissionPolicy. */
 export const policyStatusController: Controller = {
   name: 'policy-status',
   watches: [{ resource: validatingAdmissionPolicies.resource, keys: ({ metadata }) => [metadata.name] }],

@@ -19,11 +19,11 @@ import { statusWrites } from './status-write.ts';
 
 const { resourceQuotas } = resources;
 
-/** Counts what a namespace holds of all that its quotas limit. What is added was counted with the write itself. */
+/** Recalculates the usage of each ResourceQuota. Additions were already counted when they were written. */
 export const resourceQuotaController: Controller = {
   name: 'resource-quota',
   watches: [{ resource: everyKind, keys: quotasBeside }],
-  // Every change in the namespace has all of it counted, and hardly one changes the sum.
+  // Every change in the namespace causes a full recount, and few changes affect the totals.
   restPerPlan: 100,
   reconcile(view, key): Plan {
     const quota = view.of(resourceQuotas).get(key);
@@ -49,7 +49,7 @@ function quotasBeside({ metadata: { namespace } }: AnyObject, view: View): reado
   return namespace === undefined ? [] : view.of(resourceQuotas).list(namespace).map(objectKey);
 }
 
-/** Objects of the cache never change, and with each that comes all are counted. */
+/** Cached objects are immutable, and each new object causes a recount of all of them. */
 const usages = new WeakMap<AnyObject, Amounts>();
 
 function usageOf(kind: Kind, object: AnyObject): Amounts {
@@ -60,7 +60,10 @@ function usageOf(kind: Kind, object: AnyObject): Amounts {
   return usage;
 }
 
-/** Of what the quota limits. In place: there may be many objects, and each that comes or goes has all of them counted. */
+/**
+ * Sums the usage of the limited resources. Accumulates in place, because every creation or deletion recounts all
+ * objects.
+ */
 function holdings(view: View, { metadata, spec = {} }: Stored<ResourceQuota>): Amounts {
   const names = Object.keys(spec.hard ?? {});
   const held = new Map<string, Quantity>();

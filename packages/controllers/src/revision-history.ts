@@ -18,7 +18,7 @@ import { controllerOf, controllerReference } from './ownership.ts';
 
 const { controllerRevisions } = resources;
 
-/** On pods and revisions: the state that a pod was made from. */
+/** On pods and revisions: identifies the revision that a pod was created from. */
 export const revisionLabel = 'controller-revision-hash';
 
 /** On the revisions of a StatefulSet, in place of `revisionLabel`. */
@@ -39,22 +39,22 @@ interface Workload extends AnyObject {
   };
 }
 
-/** The states of a workload that are kept, and what is to be written so that the present one is among them. */
+/** The stored revisions of a workload, and the writes that add the current one. */
 export interface RevisionHistory {
-  /** Name of the revision that holds the present template. */
+  /** The name of the revision that holds the current template. */
   readonly updateRevision: string;
   /** What its pods carry as `revisionLabel`. */
   readonly updateLabel: string;
   /** Undefined until it is stored. */
   readonly present: Stored<ControllerRevision> | undefined;
-  /** Oldest first, without the present one when it is new. */
+  /** Oldest first. Excludes the current revision until it is stored. */
   readonly known: readonly Stored<ControllerRevision>[];
   readonly writes: readonly Write[];
 }
 
 /**
- * `kubectl rollout undo` sends this back as a patch: the template is replaced as a whole. In the form that Kubernetes
- * gives it, since kubectl compares texts to tell whether there is anything to undo.
+ * `kubectl rollout undo` sends this back as a patch that replaces the whole template. The format must match that of
+ * Kubernetes, because kubectl compares the text to decide whether a rollback is needed.
  */
 function contentOf({ template }: Workload['spec']): Readonly<Record<string, unknown>> {
   const { spec } = template;
@@ -77,14 +77,14 @@ export function templateOf({ data }: ControllerRevision): PodTemplateSpec {
   return template;
 }
 
-/** `live` are the labels of the revisions that pods were made from: they stay, whatever the limit. */
+/** `live` holds the labels of the revisions that pods use. They are kept regardless of the history limit. */
 export function revisionHistory(workload: Workload, view: View, live: ReadonlySet<string>): RevisionHistory {
   const known = view
     .of(controllerRevisions)
     .ownedBy(workload.metadata.uid)
     .toSorted((left, right) => Number(BigInt(left.revision) - BigInt(right.revision)));
   const data = contentOf(workload.spec);
-  // Somebody may have made a copy: that is no reason to replace pods, nor to number one after the other for ever.
+  // Duplicates may exist. They must not cause pods to be replaced or revisions to be renumbered forever.
   const equal = known.filter((revision) => deepEqual(revision.data, data));
   const same = equal.findLast((revision) => live.has(labelOf(revision))) ?? equal.at(-1);
   const newest = known.at(-1);
@@ -119,7 +119,10 @@ export function revisionHistory(workload: Workload, view: View, live: ReadonlySe
   };
 }
 
-/** A workload that was deleted with `--cascade=orphan` and made again goes on with its history: the names are taken. */
+/**
+ * A workload that was deleted with `--cascade=orphan` and created again adopts its old revisions, whose names are
+ * taken.
+ */
 function adoptions(workload: Workload, view: View): readonly Write[] {
   const suits = ({ metadata: { name } }: AnyObject): boolean =>
     name.slice(0, name.lastIndexOf('-')) === workload.metadata.name;

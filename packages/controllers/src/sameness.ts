@@ -1,7 +1,4 @@
-/**
- * Whether two values of the API mean the same: keys in any order, and an absent list is an empty one, as Kubernetes'
- * semantic equality has it.
- */
+/** Semantic equality as in Kubernetes: the order of keys is ignored, and an absent list equals an empty one. */
 export function sameValue(left: unknown, right: unknown): boolean {
   if (left === right) return true;
   if (Array.isArray(left) || Array.isArray(right)) return sameList(left, right);

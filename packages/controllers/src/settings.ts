@@ -1,8 +1,8 @@
-/** When a silent node counts as lost, and what follows. */
+/** Timeouts for detecting and handling a lost node. */
 export interface NodeLossSettings {
   /** From the end of a node's last session to `Ready=Unknown`. Default 2 s. */
   readonly nodeLossAfterMs: number;
-  /** What a leader that is new, or stood still for a second, gives every node to report before it judges. Default 4 s. */
+  /** How long nodes have to report to a leader that is new or was stalled for a second. Default 4 s. */
   readonly newLeaderGraceMs: number;
   /** From `Ready=Unknown` to the start of replacements elsewhere. Default 1 s. */
   readonly replaceLostAfterMs: number;
@@ -15,7 +15,7 @@ export interface ControllerSettings extends NodeLossSettings {
   readonly terminatedPodsMax: number;
   /** From the last occurrence of an event to its deletion. Default 1 h. */
   readonly eventLifetimeMs: number;
-  /** Certificate of the cluster's CA, PEM: what pods verify the API server with. */
+  /** The cluster's CA certificate in PEM format, which pods use to verify the API server. */
   readonly rootCaPem: string;
   /** First address of the service range: the cluster IP of the service `kubernetes`. */
   readonly kubernetesServiceIp: string;

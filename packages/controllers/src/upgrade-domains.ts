@@ -2,7 +2,7 @@ import { type ObjectMeta, resources, upgradeDomainLabel } from '@berth/api';
 import type { View } from './controller.ts';
 import { compareText } from './object-key.ts';
 
-/** Names the upgrade domain that a node is in; those without the label are one together. */
+/** Returns the upgrade domain of a node. Nodes without the label form one domain. */
 export type DomainOf = (nodeName: string | undefined) => string;
 
 /** Undefined where a workload is not to be updated domain by domain. */
@@ -13,8 +13,8 @@ export function upgradeDomains({ metadata }: { readonly metadata: ObjectMeta }, 
 }
 
 /**
- * Of old copies those that an update may replace now: all where there are no domains, else those of the first one. `isWell`: all new copies are, or the next domain
- * has to wait.
+ * The old replicas that an update may replace now: all of them without upgrade domains, otherwise those in the first
+ * domain. `isWell` means that all new replicas are healthy. If not, the next domain has to wait.
  */
 export function copiesInTurn<Copy>(
   copies: readonly Copy[],
@@ -25,7 +25,7 @@ export function copiesInTurn<Copy>(
   return isWell ? ofFirstDomain(copies, (copy) => domainOf(nodeOf(copy))) : [];
 }
 
-/** Of copies that are to be replaced those whose turn it is: all of the first domain that has any. */
+/** The replicas in the first domain that has any. */
 export function ofFirstDomain<Copy>(copies: readonly Copy[], domainOf: (copy: Copy) => string): readonly Copy[] {
   const [first] = copies.map(domainOf).sort(compareText);
   return copies.filter((copy) => domainOf(copy) === first);

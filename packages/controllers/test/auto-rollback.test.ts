@@ -6,7 +6,7 @@ import { Rollout } from './rollout.ts';
 
 const key = 'default/web';
 
-/** A Deployment of `web:1`, rolled out to its end, whose bad releases are undone. */
+/** A fully rolled out Deployment of `web:1` with automatic rollback. */
 function monitored(replicas: number, spec: object = {}): Rollout {
   const rollout = new Rollout(replicas, spec);
   annotate(rollout, { 'berth.dev/auto-rollback': '10s' });
@@ -20,7 +20,9 @@ function annotate({ cluster }: Rollout, annotations: Readonly<Record<string, str
   }));
 }
 
-/** Ten seconds at a time: what is deleted ends, what is new gets ready, or crashes where its image is a bad one. */
+/**
+ * Simulates ten seconds in each round: deleted pods terminate, and new pods become ready or, with a bad image, crash.
+ */
 function live(rollout: Rollout, rounds: number): void {
   const { cluster } = rollout;
   for (let round = 0; round < rounds; round++) {
@@ -61,7 +63,7 @@ function crash({ cluster }: Rollout, { metadata, status }: Loose): void {
 const undone = (rollout: Rollout) => condition(rollout.deployment, 'RolledBack');
 const uids = (rollout: Rollout) => rollout.pods.map(({ metadata }) => metadata.uid).sort();
 
-test('a release that fails is undone once, and its template stays in the Deployment', () => {
+test('a failed rollout is rolled back once, and its template stays in the Deployment', () => {
   const rollout = monitored(4);
   const served = uids(rollout);
   rollout.setImage('bad:1');
@@ -75,7 +77,7 @@ test('a release that fails is undone once, and its template stays in the Deploym
   expect(rollout.deployment.status).toMatchObject({ updatedReplicas: 0, availableReplicas: 4 });
 });
 
-test('`kubectl rollout undo` writes down what serves, without touching a pod', () => {
+test('`kubectl rollout undo` restores the template of the serving revision without touching a pod', () => {
   const rollout = monitored(3);
   rollout.setImage('bad:1');
   live(rollout, 6);
@@ -91,7 +93,7 @@ test.each([
   ['one that was good', 'web:1', 'bad:2', { 'web:1': 2 }],
   ['one that was undone', 'bad:1', 'web:2', { 'web:2': 2 }],
 ])(
-  'the marks of %s, which `kubectl rollout undo` copies, do not pass to the next release',
+  'the annotations of %s, which `kubectl rollout undo` copies, are not passed to the next revision',
   (_which, image, next, left) => {
     const rollout = monitored(2);
     rollout.setImage('bad:1');
@@ -116,7 +118,7 @@ test('it can be scaled while the last good revision serves', () => {
   expect(rollout.images).toEqual({ 'web:1': 5 });
 });
 
-test('who takes the annotation away insists on the release', () => {
+test('removing the annotation forces the rollout of the failed revision', () => {
   const rollout = monitored(2);
   rollout.setImage('bad:1');
   live(rollout, 6);
@@ -126,7 +128,7 @@ test('who takes the annotation away insists on the release', () => {
   expect(undone(rollout)).toBeUndefined();
 });
 
-test('the same release may be tried again after another one', () => {
+test('the same revision can be tried again after another one', () => {
   const rollout = monitored(2);
   rollout.setImage('bad:1');
   live(rollout, 6);
@@ -140,14 +142,14 @@ test('the same release may be tried again after another one', () => {
   expect(rollout.images).toEqual({ 'web:2': 2 });
 });
 
-test('with Recreate the last good revision comes back as well', () => {
+test('the last good revision is also restored with Recreate', () => {
   const rollout = monitored(2, { strategy: { type: 'Recreate' } });
   rollout.setImage('bad:1');
   live(rollout, 8);
   expect(rollout.images).toEqual({ 'web:1': 2 });
 });
 
-test('nothing is undone when the old copies suffer as well, or when there was no good release yet', () => {
+test('there is no rollback if the old replicas fail too, or if there is no good revision yet', () => {
   const rollout = monitored(4);
   rollout.setImage('web:2');
   rollout.settle();
@@ -161,7 +163,7 @@ test('nothing is undone when the old copies suffer as well, or when there was no
   expect(undone(first)).toBeUndefined();
 });
 
-test('what befalls a release after its end is not held against it', () => {
+test('failures after a completed rollout cause no rollback', () => {
   const rollout = monitored(3);
   rollout.setImage('web:2');
   live(rollout, 6);

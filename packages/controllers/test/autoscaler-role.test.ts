@@ -5,7 +5,7 @@ import { defaultRolesController } from '../src/roles/default-roles-controller.ts
 import { FakeCluster } from './fake-cluster.ts';
 import { Loops } from './loops.ts';
 
-test('the account in whose name adapters are asked may read their metrics from the start, and nothing else', () => {
+test('the account that queries metrics adapters may read their metrics by default, and nothing else', () => {
   const cluster = new FakeCluster();
   new Loops(cluster, [defaultRolesController]).settle();
   const rules = cluster

@@ -14,7 +14,7 @@ beforeEach(() => {
   cluster = new FakeCluster();
 });
 
-/** An autoscaler over a Deployment whose pods have run for an hour; each asks for 100m of a processor and 64Mi of memory. */
+/** An autoscaler for a Deployment whose pods have run for an hour. Each requests 100m of CPU and 64Mi of memory. */
 function scaled(replicas: number, spec: object = {}): void {
   cluster.create('deployments.apps', deployment(replicas));
   for (let at = 1; at <= replicas; at++) addPod(`web-${at}`);
@@ -49,7 +49,7 @@ function addPod(name: string, readyForMs = 60 * minuteMs, ready = 'True'): void 
   );
 }
 
-/** Each pod uses so many thousandths of a processor. */
+/** Sets the CPU usage of each pod in millicores. */
 function use(
   millis: number,
   names: readonly string[] = cluster.all('pods').map(({ metadata }) => metadata.name),
@@ -74,7 +74,7 @@ function replicas(): number {
 const autoscaler = () => cluster.at('horizontalpodautoscalers.autoscaling', key);
 
 describe('the number of pods', () => {
-  test('follows the load, and the decision is kept with what it was made by', () => {
+  test('follows the load, and the decision is recorded with its metric', () => {
     scaled(3);
     use(160);
     expect(look()).toBe(6);
@@ -121,7 +121,7 @@ describe('the number of pods', () => {
     expect(look()).toBe(pods);
   });
 
-  test('counts what sidecars ask for, and not what other init containers do', () => {
+  test('counts the requests of sidecars, but not of other init containers', () => {
     scaled(1);
     const resources = { requests: { cpu: '100m' } };
     const initContainers = [
@@ -133,7 +133,7 @@ describe('the number of pods', () => {
     expect(look()).toBe(3);
   });
 
-  test('falls when nothing within five minutes has asked for more', () => {
+  test('decreases when no higher recommendation was made within five minutes', () => {
     scaled(10);
     use(80);
     look();
@@ -146,11 +146,11 @@ describe('the number of pods', () => {
     expect(look()).toBe(10);
     cluster.advance(3 * minuteMs);
     use(20);
-    // Ten were asked for more than five minutes ago, five until now.
+    // Ten were recommended more than five minutes ago, and five since then.
     expect(look()).toBe(5);
   });
 
-  test('is held by its bounds, which is said', () => {
+  test('is limited by its bounds, and the status reports that', () => {
     scaled(5, { maxReplicas: 7 });
     use(800);
     expect(look()).toBe(7);
@@ -160,7 +160,7 @@ describe('the number of pods', () => {
     expect(look()).toBe(4);
   });
 
-  test('follows at once when a load turns out higher than its first measurement said, but no faster than the policies allow', () => {
+  test('increases immediately when the load is higher than first measured, but no faster than the policies allow', () => {
     scaled(4);
     use(100);
     expect(look()).toBe(5);
@@ -215,8 +215,8 @@ describe('the number of pods', () => {
   });
 });
 
-describe('pods of which little is known', () => {
-  test('count as idle when more are wanted', () => {
+describe('pods without usable metrics', () => {
+  test('count as idle when scaling up', () => {
     scaled(4);
     cluster.delete('pods', 'default/web-4', { gracePeriodSeconds: 0 });
     addPod('new', 1_000, 'False');
@@ -225,15 +225,15 @@ describe('pods of which little is known', () => {
     expect(look()).toBe(4);
   });
 
-  test('count as busy when fewer are wanted', () => {
+  test('count as busy when scaling down', () => {
     const behavior = { scaleDown: { stabilizationWindowSeconds: 0 } };
     scaled(4, { behavior });
     use(20, ['web-1', 'web-2']);
-    // Two use 20%, two are taken to use all they ask for: 60% of 80%.
+    // Two use 20%, and two are assumed to use their full request: 60% against a target of 80%.
     expect(look()).toBe(3);
   });
 
-  test('change nothing when they could turn it round', () => {
+  test('prevent scaling if they could reverse its direction', () => {
     scaled(4, { behavior: { scaleDown: { stabilizationWindowSeconds: 0 } } });
     use(60, ['web-1']);
     expect(look()).toBe(4);
@@ -297,7 +297,7 @@ describe('an autoscaler that cannot work says why', () => {
     ]);
   });
 
-  test('in the words of an adapter, where one is asked', () => {
+  test('with the error of the metrics adapter, if one is queried', () => {
     const external = { metric: { name: 'queue' }, target: { type: 'AverageValue', averageValue: '10' } };
     scaled(1, { metrics: [{ type: 'External', external }] });
     cluster.metrics.whyUntold = (_namespace, { kind }) => `the adapter has no ${kind} metrics`;
@@ -330,7 +330,7 @@ describe('an autoscaler that cannot work says why', () => {
   });
 });
 
-test('memory is followed as an amount, by one container alone if so asked', () => {
+test('memory can be an absolute target, optionally for a single container', () => {
   const target = { type: 'AverageValue', averageValue: '16Mi' };
   scaled(2, {
     metrics: [{ type: 'ContainerResource', containerResource: { name: 'memory', container: 'web', target } }],
@@ -342,13 +342,13 @@ test('memory is followed as an amount, by one container alone if so asked', () =
   });
 });
 
-describe('metrics that pods tell of themselves', () => {
+describe('custom and external metrics', () => {
   const tell = (metric: string, ...values: readonly number[]): void => {
     for (const [at, value] of values.entries()) cluster.told.set(`web-${at + 1} ${metric}`, value);
   };
   const metric = { name: 'requests' };
 
-  test('are followed as an average of the pods', () => {
+  test('are averaged over the pods', () => {
     const target = { type: 'AverageValue', averageValue: '750m' };
     scaled(2, { metrics: [{ type: 'Pods', pods: { metric, target } }] });
     tell('requests', 1, 2);
@@ -361,7 +361,7 @@ describe('metrics that pods tell of themselves', () => {
     });
   });
 
-  test('of a pod that tells nothing are taken for what speaks against a change', () => {
+  test('that a pod does not report are treated conservatively', () => {
     scaled(2, { metrics: [{ type: 'Pods', pods: { metric, target: { type: 'AverageValue', averageValue: '10' } } }] });
     tell('requests', 15);
     expect(look()).toBe(2);
@@ -370,7 +370,7 @@ describe('metrics that pods tell of themselves', () => {
   test.each([
     ['as a whole', { type: 'Value', value: '10' }, 6],
     ['for each pod', { type: 'AverageValue', averageValue: '10' }, 3],
-  ])('of another object are to be so much %s', (_case, target, pods) => {
+  ])('of another object have a target %s', (_case, target, pods) => {
     const describedObject = { apiVersion: 'v1', kind: 'Service', name: 'shop' };
     scaled(2, { metrics: [{ type: 'Object', object: { describedObject, metric, target } }] });
     cluster.told.set('Service/shop requests', 30);
@@ -379,14 +379,14 @@ describe('metrics that pods tell of themselves', () => {
     expect(look()).toBe(target.type === 'Value' ? 6 : 3);
   });
 
-  test('from outside are the sum of all their series', () => {
+  test('that are external are the sum of all their series', () => {
     const target = { type: 'AverageValue', averageValue: '5' };
     scaled(1, { metrics: [{ type: 'External', external: { metric, target } }] });
     cluster.metrics.external = () => [4, 10];
     expect(look()).toBe(3);
   });
 
-  test('from outside bring a workload back from zero', () => {
+  test('that are external scale a workload up from zero', () => {
     const target = { type: 'AverageValue', averageValue: '5' };
     scaled(0, { minReplicas: 0, metrics: [{ type: 'External', external: { metric, target } }] });
     cluster.told.set('requests', 14);

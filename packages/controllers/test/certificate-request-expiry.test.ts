@@ -26,7 +26,7 @@ test.each([
   ['nobody looked at for a day', 25, undefined, true],
   ['was approved half an hour ago', 30, 0.5, false],
   ['was approved two hours ago', 3, 2, true],
-])('a request that %s: gone is %s', (_what, ageHours, answeredHours, isGone) => {
+])('a request that %s: deleted is %s', (_what, ageHours, answeredHours, isGone) => {
   const lastUpdateTime = formatTime(cluster.now.wallMs - (answeredHours ?? 0) * hourMs);
   request(
     'ann',

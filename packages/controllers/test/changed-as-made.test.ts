@@ -9,7 +9,7 @@ import { Loops } from './loops.ts';
 const slices = 'endpointslices.discovery.k8s.io';
 const nodeNames = ['n0', 'n1', 'n2'];
 
-/** Everything that the user of this cluster says. */
+/** The user's desired state for this cluster. */
 interface Wishes {
   readonly replicas: number;
   readonly image: string;
@@ -76,7 +76,7 @@ const otherwise: Wishes = {
 
 const wishNames = Object.keys(usual) as (keyof Wishes)[];
 
-/** A change of some of the wishes, the others left as they were. */
+/** A change of some settings, with the others unchanged. */
 const edits: fc.Arbitrary<readonly Partial<Wishes>[]> = fc.array(
   fc
     .tuple(wishes, fc.subarray(wishNames, { minLength: 1, maxLength: 3 }))
@@ -84,7 +84,7 @@ const edits: fc.Arbitrary<readonly Partial<Wishes>[]> = fc.array(
   { minLength: 1, maxLength: 6 },
 );
 
-/** Each wish changed alone, and back: among drawn changes another one may wake the loop that missed it. */
+/** Each setting changed alone and then reverted. Among random changes, another one could wake a loop that missed it. */
 const singleChanges = wishNames.map((name): [Wishes, readonly Partial<Wishes>[]] => [
   usual,
   [{ [name]: otherwise[name] }, { [name]: usual[name] }],
@@ -140,7 +140,7 @@ class LivingCluster {
     for (const [resource, , object] of wishedObjects(wished)) this.cluster.create(resource, object);
   }
 
-  /** As `kubectl apply` does it: what the user does not say stays. */
+  /** Like `kubectl apply`: fields that the user does not set are kept. */
   change(edit: Partial<Wishes>): void {
     this.#wished = { ...this.#wished, ...edit };
     for (const [resource, key, { metadata, spec }] of wishedObjects(this.#wished))
@@ -154,7 +154,7 @@ class LivingCluster {
       }));
   }
 
-  /** Loops, scheduler and agents do their part, until nothing moves and every wait is over. */
+  /** Runs the loops and the simulated scheduler and agents until nothing changes and no timer is pending. */
   rest(): void {
     for (let rounds = 0; rounds < 100; rounds += 1) {
       this.#loops.settle();
@@ -183,7 +183,7 @@ class LivingCluster {
     return moved;
   }
 
-  /** Lets time pass as the loops have asked for; says whether anybody had something to do then. */
+  /** Advances time to the loops' timers, and returns whether any loop had work. */
   #wait(): boolean {
     this.cluster.advance(10_000);
     this.#loops.wakeDue();
@@ -193,7 +193,9 @@ class LivingCluster {
   }
 }
 
-/** What the loops have made of the wishes; without names, times and the old ReplicaSets that are kept for an undo. */
+/**
+ * The objects that the loops have produced, without names, times and the old ReplicaSets that are kept for rollback.
+ */
 function made({ cluster }: LivingCluster): unknown {
   const sets = cluster
     .all('replicasets.apps')
@@ -201,7 +203,7 @@ function made({ cluster }: LivingCluster): unknown {
   const endpoints = cluster.all(slices).map((slice) => {
     const { ports, endpoints: listed = [] } = slice as unknown as Record<string, { targetRef?: object }[]>;
     const { labels } = slice.metadata;
-    // Where pods landed is chance: how each node is described is not.
+    // The placement of pods is random, but the description of each node is not.
     const places = new Set(listed.map(({ targetRef: _pod, ...endpoint }) => JSON.stringify(endpoint)));
     return { labels, ports, count: listed.length, described: described(places, cluster) };
   });
@@ -229,7 +231,7 @@ function described(places: ReadonlySet<string>, cluster: FakeCluster): readonly 
   return [...new Set(forms)].sort();
 }
 
-test('whatever was changed, the cluster is as if it had been made so, and a pass over everything has nothing to do', () => {
+test('after any changes, the cluster equals one created with the final state, and a full resync writes nothing', () => {
   fc.assert(
     fc.property(wishes, edits, (first, changes) => {
       const changed = new LivingCluster(first);

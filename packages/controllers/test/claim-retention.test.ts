@@ -49,7 +49,7 @@ test('whenScaled Delete removes the claims of a scale-down, but not those that a
   expect(namesOf(cluster.all(claims))).toEqual(['data-web-1']);
 });
 
-test('claims that only have a fitting name, or another controller, are not deleted with the set', () => {
+test('claims that only have a matching name, or another controller, are not deleted with the set', () => {
   const { claimsAfterDeletion, cluster, nodes } = start({ whenDeleted: 'Delete' });
   const ownerReferences = [{ apiVersion: 'example.com/v1', kind: 'Database', name: 'd', uid: 'd', controller: true }];
   cluster.create(claims, { metadata: { name: 'data-web-7', namespace: 'default' } });

@@ -11,7 +11,7 @@ import { volumeController } from '../src/volume/volume-controller.ts';
 import { FakeCluster } from './fake-cluster.ts';
 import { Loops } from './loops.ts';
 
-/** As the API gives back what a user sends. */
+/** A claim as the API returns it after creation. */
 export function claim(name: string, spec: object = {}, metadata: object = {}): Readonly<Record<string, unknown>> {
   return {
     apiVersion: 'v1',
@@ -54,11 +54,11 @@ export function storageClass(name: string, rest: object = {}): Readonly<Record<s
   };
 }
 
-/** A cluster with the loops that look after claims and volumes. */
+/** A cluster with the claim and volume controllers. */
 export class VolumeCluster extends FakeCluster {
   readonly loops: Loops = new Loops(this, [claimController, volumeController, ephemeralClaimController]);
 
-  /** Makes objects, then lets the loops come to rest; makes sure that nothing is left to do. */
+  /** Creates objects, runs the loops until they converge, and checks that nothing is left to do. */
   have(...objects: readonly Readonly<Record<string, unknown>>[]): void {
     for (const object of objects) this.create(resourceOf(object['kind']), object);
     this.settle();

@@ -41,7 +41,7 @@ function finish(name: string, type: 'Complete' | 'Failed' = 'Complete'): void {
 
 const jobNames = () => cluster.all('jobs.batch').map(({ metadata }) => metadata.name);
 
-test('makes a Job at each time of its schedule, and says when the next one is', () => {
+test('creates a Job at each scheduled time, and requeues for the next', () => {
   create({});
   expect(jobNames()).toEqual([]);
   expect(cronJobController.reconcile(cluster, key, cluster.now).requeueAfterMs).toBe(4.5 * minuteMs);
@@ -52,14 +52,14 @@ test('makes a Job at each time of its schedule, and says when the next one is', 
   expect(jobNames()).toHaveLength(1);
 });
 
-test('after a pause only the last time is made up for', () => {
+test('after a pause, only the last missed time is run', () => {
   create({});
   pass(3 * 60 * minuteMs);
   expect(jobNames()).toHaveLength(1);
   expect(cluster.at(resource, key).status).toMatchObject({ lastScheduleTime: '2026-03-01T13:00:00Z' });
 });
 
-test('a time that is too long ago is passed over, and told', () => {
+test('a time past the starting deadline is skipped with an event', () => {
   create({ schedule: '0 * * * *', startingDeadlineSeconds: 60 });
   pass(90 * minuteMs);
   expect(jobNames()).toEqual([]);
@@ -79,7 +79,7 @@ test.each([
   expect(jobNames().includes(first ?? '')).toBe(concurrencyPolicy !== 'Replace');
 });
 
-test('old Jobs go, the last three that succeeded and the last one that failed stay', () => {
+test('old Jobs are deleted, except the last three successful ones and the last failed one', () => {
   create({});
   const made: string[] = [];
   for (let round = 0; round < 6; round += 1) {
@@ -102,7 +102,7 @@ test.each([
   expect(jobNames()).toEqual([]);
 });
 
-test('follows the clock of its time zone, also on the day when it is changed', () => {
+test('follows its time zone, including a daylight saving change', () => {
   const at = (text: string): number => parseTime(text) ?? 0;
   cluster.now = { ...cluster.now, wallMs: at('2026-03-28T23:00:00Z') };
   create({ schedule: '30 4 * * *', timeZone: 'Europe/Berlin' });
@@ -111,7 +111,7 @@ test('follows the clock of its time zone, also on the day when it is changed', (
   expect(cluster.now.wallMs + requeueAfterMs).toBe(at('2026-03-29T02:30:00Z'));
 });
 
-test('says why a Job could not be made', () => {
+test('reports why a Job could not be created', () => {
   create({});
   cluster.advance(5 * minuteMs);
   const [write] = cronJobController.reconcile(cluster, key, cluster.now).writes;
@@ -158,7 +158,7 @@ test('a change of something else than the schedule does not lose a missed time',
   expect(jobNames()).toHaveLength(1);
 });
 
-test('@every counts from the creation, whenever the controller looks', () => {
+test('@every counts from the creation, whenever the controller runs', () => {
   create({ schedule: '@every 90s' });
   pass(100_000);
   expect(cluster.at(resource, key).status).toMatchObject({ lastScheduleTime: '2026-03-01T10:02:00Z' });

@@ -62,7 +62,7 @@ test('every node has a pod, also one that comes later', () => {
   expect(runTwice(cluster, daemonSetController, key).writes).toEqual([]);
 });
 
-test('only nodes that fit have one, and it leaves a node that no longer does', () => {
+test('only eligible nodes have a pod, and it is deleted from a node that becomes ineligible', () => {
   cluster.edit('nodes', 'n1', ({ metadata }) => ({ metadata: { ...metadata, labels: { disk: 'fast' } } }));
   cluster.edit('nodes', 'n2', ({ metadata }) => ({ metadata: { ...metadata, labels: { disk: 'fast' } } }));
   create({ template: template('web:1', { nodeSelector: { disk: 'fast' } }) });
@@ -124,7 +124,7 @@ test('a cordon does not keep it away, a taint that it does not tolerate does', (
   expect(places()).toEqual(['n1']);
 });
 
-test('an update replaces one pod after the other, and those that do not work at once', () => {
+test('an update replaces pods one at a time, and unavailable ones immediately', () => {
   create();
   readyAll();
   cluster.edit(resource, key, ({ spec }) => ({ spec: { ...spec, template: template('web:2') } }));
@@ -139,7 +139,7 @@ test('an update replaces one pod after the other, and those that do not work at 
   expect(old()).toHaveLength(1);
 });
 
-test('the next pod of a node comes when the last one is gone: both may need the same port', () => {
+test('the next pod of a node is created when the previous one is gone, because both may need the same port', () => {
   create();
   readyAll();
   const [{ metadata }] = living() as [Loose];
@@ -153,7 +153,7 @@ test('the next pod of a node comes when the last one is gone: both may need the 
   expect(places()).toEqual(['n1', 'n2', 'n3']);
 });
 
-test('a pod that its node refuses is made anew, but not as fast as it can be refused', () => {
+test('a pod that its node rejects is created again, with a backoff', () => {
   create();
   const [{ metadata }] = living() as [Loose];
   cluster.editStatus('pods', `default/${metadata.name}`, { phase: 'Failed', reason: 'NodePorts' });
@@ -167,14 +167,14 @@ test('a pod that its node refuses is made anew, but not as fast as it can be ref
   expect(places()).toEqual(['n1', 'n2', 'n3']);
 });
 
-test('a pod that waits for a node that is gone goes, too', () => {
+test('a pod that waits for a deleted node is deleted', () => {
   create();
   cluster.delete('nodes', 'n2');
   loops.settle();
   expect(places()).toEqual(['n1', 'n3']);
 });
 
-test('its name may be as long as any: pods carry the hash of their revision alone', () => {
+test('its name can have any valid length, because pods carry only the revision hash', () => {
   create();
   const revision = cluster.all('controllerrevisions.apps')[0]?.metadata.name;
   expect(living().map(({ metadata }) => `web-${metadata.labels?.['controller-revision-hash']}`)).toEqual(
@@ -182,7 +182,7 @@ test('its name may be as long as any: pods carry the hash of their revision alon
   );
 });
 
-test('with maxSurge the new pod works before the old one goes', () => {
+test('with maxSurge, the new pod is available before the old one is deleted', () => {
   create({ updateStrategy: { type: 'RollingUpdate', rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } } });
   readyAll();
   cluster.edit(resource, key, ({ spec }) => ({ spec: { ...spec, template: template('web:2') } }));

@@ -47,7 +47,7 @@ test('view reads, edit also changes and reads secrets, admin also gives roles', 
   expect(allows('admin', 'get', 'nodes')).toBe(false);
 });
 
-test('a role that is labelled for view is part of view, edit and admin, until it goes', () => {
+test('a role labelled for view is aggregated into view, edit and admin until it is deleted', () => {
   const rules = [{ apiGroups: ['example.org'], resources: ['boats'], verbs: ['get'] }];
   newRole('boats', rules, { 'rbac.authorization.k8s.io/aggregate-to-view': 'true' });
   loops.settle();
@@ -66,7 +66,7 @@ test('a role with two selectors has the rules of what either selects', () => {
   expect(role('travel')?.rules?.flatMap(({ resources }) => resources)).toEqual(['boats', 'trains']);
 });
 
-test('what somebody took from a default role or binding is given back, what he added stays', () => {
+test('rules and subjects removed from a default role or binding are restored, and additions are kept', () => {
   const added = { nonResourceURLs: ['/own'], verbs: ['get'] };
   cluster.edit(roles, 'system:discovery', () => ({ rules: [added] }));
   cluster.edit(bindings, 'system:discovery', () => ({ subjects: [] }));
@@ -81,7 +81,7 @@ test('what somebody took from a default role or binding is given back, what he a
   expect(role('system:basic-user')).toBeDefined();
 });
 
-test('a default role that the cluster is to leave alone stays as somebody made it', () => {
+test('a default role with autoupdate disabled is left unchanged', () => {
   cluster.edit(roles, 'system:discovery', ({ metadata }) => ({
     rules: [],
     metadata: { ...metadata, annotations: { 'rbac.authorization.kubernetes.io/autoupdate': 'false' } },
@@ -90,7 +90,7 @@ test('a default role that the cluster is to leave alone stays as somebody made i
   expect(role('system:discovery')?.rules).toEqual([]);
 });
 
-test('nothing is written when all is as it should be', () => {
+test('nothing is written when all defaults are in place', () => {
   for (const key of [roles, bindings]) expect(runTwice(cluster, defaultRolesController, key).writes).toEqual([]);
   for (const key of ['admin', 'edit', 'view', 'cluster-admin'])
     expect(runTwice(cluster, roleAggregationController, key).writes).toEqual([]);

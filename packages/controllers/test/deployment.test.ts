@@ -10,7 +10,7 @@ import { Rollout, revision } from './rollout.ts';
 const controller = deploymentController(settings);
 const key = 'default/web';
 
-test('makes a ReplicaSet named after the hash of the template, at revision 1', () => {
+test('creates a ReplicaSet named after the hash of the template, at revision 1', () => {
   const rollout = new Rollout(3);
   rollout.cluster.apply(controller.reconcile(rollout.cluster, key, rollout.cluster.now));
   const [set] = rollout.sets;
@@ -115,7 +115,7 @@ test('revisions go on from a number of 64 bits', () => {
   expect(revision(rollout.deployment)).toBe('9007199254740994');
 });
 
-test('a rollout overtaken by the next gives way to it at once', () => {
+test('a rollout is superseded immediately by the next one', () => {
   const rollout = new Rollout(4);
   rollout.complete();
   rollout.setImage('web:2');
@@ -157,7 +157,7 @@ test('scaling in the middle of a rollout keeps the proportions', () => {
   expect(rollout.setOfImage('web:broken').spec.replicas).toBe(13);
 });
 
-test('Recreate deletes everything old before it makes anything new', () => {
+test('Recreate deletes all old pods before it creates new ones', () => {
   const rollout = new Rollout(3, { strategy: { type: 'Recreate' } });
   rollout.complete();
   rollout.setImage('web:2');
@@ -183,7 +183,7 @@ test('a paused Deployment can be scaled, but a new template waits until it is re
   expect(rollout.images).toEqual({ 'web:2': 4 });
 });
 
-test('a rollout that does not move is called stuck after progressDeadlineSeconds', () => {
+test('a rollout without progress is reported as failed after progressDeadlineSeconds', () => {
   const rollout = new Rollout(2, { progressDeadlineSeconds: 60 });
   rollout.settle();
   const waiting = controller.reconcile(rollout.cluster, key, rollout.cluster.now);
@@ -217,7 +217,7 @@ test.each<[string, object, object, number]>([
   ['still has a pod', {}, { replicas: 1 }, 0],
   ['was not looked at since it changed', {}, { observedGeneration: 0 }, 0],
 ])(
-  'a ReplicaSet beyond the limit goes only when no pod goes with it: one that %s',
+  'a ReplicaSet beyond the limit is deleted only if it has no pods: one that %s',
   (_what, spec, status, deletions) => {
     const rollout = new Rollout(1, { revisionHistoryLimit: 1 });
     for (const image of ['web:1', 'web:2']) {
@@ -237,7 +237,7 @@ test.each<[string, object, object, number]>([
   },
 );
 
-test('a name taken by a stranger raises collisionCount and gives another name', () => {
+test('a name collision increments collisionCount and produces another name', () => {
   const rollout = new Rollout(1);
   const taken = `web-${podTemplateHash(rollout.deployment.spec.template)}`;
   rollout.cluster.create('replicasets.apps', replicaSet(taken, 0, { selector: { matchLabels: { app: 'other' } } }));
@@ -267,7 +267,7 @@ test('annotations of the Deployment reach the current ReplicaSet, but not what k
   expect(annotations).not.toHaveProperty('kubectl.kubernetes.io/last-applied-configuration');
 });
 
-test('a ReplicaSet that the registry refuses is shown on the Deployment', () => {
+test('a rejected ReplicaSet is reported on the Deployment', () => {
   const rollout = new Rollout(1);
   const [write] = controller.reconcile(rollout.cluster, key, rollout.cluster.now).writes;
   if (write === undefined || controller.refused === undefined) throw new Error('a creation was expected');
@@ -279,7 +279,7 @@ test('a ReplicaSet that the registry refuses is shown on the Deployment', () => 
   });
 });
 
-test('deleting the Deployment takes its ReplicaSets and pods along', () => {
+test('deleting the Deployment deletes its ReplicaSets and pods', () => {
   const rollout = new Rollout(3);
   rollout.complete();
   rollout.setImage('web:2');

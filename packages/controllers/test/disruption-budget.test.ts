@@ -37,7 +37,7 @@ test.each([
   [{ minAvailable: 0 }, { disruptionsAllowed: 3, desiredHealthy: 0 }],
   [{ maxUnavailable: 0 }, { disruptionsAllowed: 0, desiredHealthy: 4 }],
   [{ minAvailable: '50%' }, { disruptionsAllowed: 1, desiredHealthy: 2, expectedPods: 4 }],
-  // Shares are rounded up, whichever way they are said.
+  // Percentages are rounded up, for both minAvailable and maxUnavailable.
   [{ minAvailable: '51%' }, { disruptionsAllowed: 0, desiredHealthy: 3 }],
   [{ maxUnavailable: '26%' }, { disruptionsAllowed: 1, desiredHealthy: 2 }],
   [{ maxUnavailable: 9 }, { disruptionsAllowed: 3, desiredHealthy: 0 }],
@@ -47,7 +47,7 @@ test.each([
   expect(allowed(spec)).toMatchObject(status);
 });
 
-test('an eviction under way counts until its pod is gone, or until it is given up', () => {
+test('a pending eviction counts until its pod is gone or it times out', () => {
   allowed({ minAvailable: 1 });
   const time = new Date(cluster.now.wallMs).toISOString().replace(/\.[0-9]+Z/, 'Z');
   cluster.editStatus(resource, key, { disruptedPods: { a: time } });
@@ -59,14 +59,14 @@ test('an eviction under way counts until its pod is gone, or until it is given u
   expect(cluster.at(resource, key).status).toMatchObject({ disruptionsAllowed: 2, currentHealthy: 3 });
 });
 
-test('the pods of a Deployment are as many as it wants, whatever a rollout has left of their ReplicaSet', () => {
+test('the expected pods of a Deployment are its replicas, whatever the size of its ReplicaSets during a rollout', () => {
   const { uid } = cluster.create('deployments.apps', deployment(6)).metadata;
   const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'Deployment', name: 'web', uid, controller: true }];
   cluster.edit('replicasets.apps', key, ({ metadata }) => ({ metadata: { ...metadata, ownerReferences } }));
   expect(allowed({ maxUnavailable: 2 })).toMatchObject({ expectedPods: 6, disruptionsAllowed: 0 });
 });
 
-test('the pods of two workloads are as many as both want', () => {
+test('the expected pods of two workloads are the sum of their replicas', () => {
   const { uid } = cluster.create('replicasets.apps', replicaSet('canary', 2)).metadata;
   const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'canary', uid, controller: true }];
   cluster.create('pods', pod('d', { metadata: { labels: { app: 'web' }, ownerReferences } }));

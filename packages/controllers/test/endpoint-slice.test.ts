@@ -42,7 +42,7 @@ function endpoints(): readonly Endpoint[] {
   return slices().flatMap((slice) => slice.endpoints ?? []);
 }
 
-test('an endpoint tells where its pod is and how it is', () => {
+test('an endpoint has the location and conditions of its pod', () => {
   service();
   webPod('web-1');
   makeReady(cluster, 'web-1');
@@ -77,7 +77,7 @@ test('an endpoint tells where its pod is and how it is', () => {
 test.each([
   ['PreferClose', { forZones: [{ name: 'dc1' }] }],
   ['PreferSameNode', { forZones: [{ name: 'dc1' }], forNodes: [{ name: 'n1' }] }],
-])('with %s an endpoint that is ready says whose clients it is for', (trafficDistribution, hints) => {
+])('with %s, a ready endpoint has topology hints', (trafficDistribution, hints) => {
   service({ trafficDistribution });
   webPod('web-1');
   loops.settle();
@@ -225,7 +225,7 @@ test.each<[string, object, readonly number[]]>([
   ['a sidecar', { initContainers: [{ name: 'a', restartPolicy: 'Always', ...dns('UDP') }] }, [5353]],
   ['an init container, which ends', { initContainers: [{ name: 'a', ...dns('UDP') }] }, []],
   ['a container for another protocol', { containers: [{ name: 'a', ...dns('TCP') }] }, []],
-])('a named port is served only by what keeps running, with the same protocol: %s', (_who, spec, wanted) => {
+])('a named port is served only by long-running containers with the same protocol: %s', (_who, spec, wanted) => {
   service({ ports: [{ name: 'dns', port: 53, targetPort: 'dns', protocol: 'UDP' }] });
   webPod('web-1', spec);
   loops.settle();

@@ -41,7 +41,7 @@ function slices(): readonly Stored<EndpointSlice>[] {
   return cluster.list<Stored<EndpointSlice>>(slicesResource);
 }
 
-test('Endpoints list ready and unready pods of the selector apart, in the order of their addresses', () => {
+test('Endpoints list ready and unready pods separately, sorted by address', () => {
   service({ selector: { app: 'web' }, ports: [{ name: 'http', port: 80, targetPort: 8080 }] });
   for (const [name, ip] of [
     ['a', '10.244.0.2'],
@@ -66,13 +66,13 @@ test('Endpoints list ready and unready pods of the selector apart, in the order 
     },
   ]);
   expect(runTwice(cluster, endpointsObjectController, 'default/web').writes).toEqual([]);
-  // What follows from a selector has its slices already: it is not mirrored a second time.
+  // A Service with a selector already has its slices, so its Endpoints are not mirrored.
   expect(slices().map(({ metadata }) => metadata.labels?.['endpointslice.kubernetes.io/managed-by'])).toEqual([
     'endpointslice-controller.k8s.io',
   ]);
 });
 
-test('managed Endpoints go with their service, hand-made ones stay', () => {
+test('managed Endpoints are deleted with their Service, and manually created ones are kept', () => {
   service({ selector: { app: 'web' } });
   handMade([], { 'made-by': 'hand' });
   cluster.delete('endpoints', 'default/web');
@@ -189,7 +189,7 @@ test('servers on different ports have a slice each, and one that leaves is taken
   expect(endpointsOf('default/kubernetes')?.subsets).toHaveLength(1);
 });
 
-test('somebody who edits the endpoints of the servers is corrected', () => {
+test('manual edits of the endpoints of the servers are reverted', () => {
   cluster.create('namespaces', namespace('default'));
   cluster.servers = [{ ip: '192.0.2.10', port: 6443 }];
   loops.settle();
@@ -198,7 +198,7 @@ test('somebody who edits the endpoints of the servers is corrected', () => {
   expect(endpointsOf('default/kubernetes')?.subsets).toMatchObject([{ addresses: [{ ip: '192.0.2.10' }] }]);
 });
 
-test('a service that publishes addresses whether they are ready or not keeps those of pods that are ending', () => {
+test('a Service with publishNotReadyAddresses keeps the addresses of terminating pods', () => {
   service({ selector: { app: 'web' }, publishNotReadyAddresses: true });
   cluster.create('pods', pod('going', { metadata: { labels: { app: 'web' } } }));
   makeReady(cluster, 'going');

@@ -17,7 +17,7 @@ function event(cluster: FakeCluster, name: string, ageMs: number): void {
   });
 }
 
-test('events go an hour after they last happened, and the loop looks again when the next is due', () => {
+test('events are deleted an hour after their last occurrence, and the loop requeues for the next expiry', () => {
   const cluster = new FakeCluster();
   event(cluster, 'old', 3_600_000);
   event(cluster, 'young', 3_590_000);

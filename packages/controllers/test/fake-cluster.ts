@@ -54,7 +54,7 @@ export interface Condition {
   readonly lastTransitionTime?: string;
 }
 
-/** Kinds whose deletion waits for somebody (an agent) to say that nothing is left. */
+/** The resource whose deletion waits for an agent to confirm it. */
 const graceful = 'pods';
 
 /**
@@ -68,14 +68,14 @@ export class FakeCluster implements View {
   readonly #sessions = new Map<string, NodeSession>();
   readonly #listeners = new Set<(resource: Resource, before?: AnyObject, after?: AnyObject) => void>();
   readonly events: EventDraft[] = [];
-  /** As if some other node were there all the time, unless a test says otherwise. */
+  /** By default, behaves as if another node were always connected. */
   heardSinceMs: number | undefined = Number.NEGATIVE_INFINITY;
   servers: readonly ApiServerAddress[] = [];
   /** By the name of the pod. */
   readonly usage: Map<string, PodUsage> = new Map();
-  /** By `POD METRIC`, `KIND/NAME METRIC`, or `METRIC` for what comes from outside. */
+  /** Metric values by `POD METRIC`, `KIND/NAME METRIC`, or `METRIC` for external metrics. */
   readonly told: Map<string, number> = new Map();
-  /** What servers of other APIs have of any namespace. */
+  /** The content that extension API servers have in any namespace. */
   elsewhere: ExtensionContent | undefined = { remaining: [], unavailable: [], failures: [] };
   now: Now = { wallMs: 1_700_000_000_000, monotonicMs: 1_000_000, hearingSinceMonotonicMs: 0 };
   #revision = 100;
@@ -161,7 +161,7 @@ export class FakeCluster implements View {
     return [...this.#objects.keys()];
   }
 
-  /** The object as a test wants to look at it. */
+  /** The object, loosely typed for assertions. */
   at(resource: Resource, key: string): Loose {
     const object = this.get<Loose>(resource, key);
     if (object === undefined) throw new Error(`${resource} ${key} does not exist`);
@@ -247,7 +247,7 @@ export class FakeCluster implements View {
     });
   }
 
-  /** What an agent does when nothing of a pod is left. */
+  /** Removes a pod, as its agent does after it has terminated. */
   finishDeletion(key: string): void {
     this.#remove(graceful, this.at(graceful, key));
   }
@@ -355,7 +355,7 @@ export class FakeCluster implements View {
     for (const listener of this.#listeners) listener(resource, object, undefined);
   }
 
-  /** Made names say nothing about age: what comes later stands first in lists, for those who rely on the order. */
+  /** Generated names sort in reverse order of creation, which exposes code that relies on name order. */
   #suffix(): string {
     return String(99_999 - ++this.#counter).padStart(5, '0');
   }

@@ -49,14 +49,14 @@ function remove(name: string, propagation?: 'Orphan' | 'Background' | 'Foregroun
   loops.settle();
 }
 
-test('what is owned by nobody, or by somebody alive, stays', () => {
+test('an object without an owner, or with an existing owner, is kept', () => {
   configMap('a');
   configMap('b', [{ name: 'a' }]);
   loops.settle();
   expect(left()).toEqual(['a', 'b']);
 });
 
-test('in the background the owner goes at once and its dependents follow, down the whole tree', () => {
+test('background deletion removes the owner immediately, then all its descendants', () => {
   configMap('a');
   configMap('b', [{ name: 'a' }]);
   configMap('c', [{ name: 'b' }]);
@@ -64,7 +64,7 @@ test('in the background the owner goes at once and its dependents follow, down t
   expect(left()).toEqual([]);
 });
 
-test('in the foreground the owner waits for the dependents that block it', () => {
+test('foreground deletion waits for blocking dependents', () => {
   configMap('a');
   configMap('b', [{ name: 'a', block: true }], { finalizers: ['example.com/hold'] });
   remove('a', 'Foreground');
@@ -75,7 +75,7 @@ test('in the foreground the owner waits for the dependents that block it', () =>
   expect(left()).toEqual([]);
 });
 
-test('in the foreground the whole tree goes from its leaves', () => {
+test('foreground deletion removes the tree from its leaves up', () => {
   configMap('a');
   configMap('b', [{ name: 'a', block: true }]);
   configMap('c', [{ name: 'b', block: true }]);
@@ -83,7 +83,7 @@ test('in the foreground the whole tree goes from its leaves', () => {
   expect(left()).toEqual([]);
 });
 
-test('a dependent that does not block lets its owner go first', () => {
+test('a non-blocking dependent does not delay the deletion of its owner', () => {
   configMap('a');
   configMap('b', [{ name: 'a', block: false }], { finalizers: ['example.com/hold'] });
   remove('a', 'Foreground');
@@ -99,7 +99,7 @@ test('orphans lose the reference and stay', () => {
   expect(cluster.at('configmaps', 'default/b').metadata.ownerReferences).toBeUndefined();
 });
 
-test('with two owners the dependent stays as long as one lives, and forgets the other', () => {
+test('a dependent with two owners is kept while one exists, and loses its reference to the other', () => {
   configMap('a');
   configMap('b');
   configMap('c', [{ name: 'a' }, { name: 'b' }]);
@@ -109,7 +109,7 @@ test('with two owners the dependent stays as long as one lives, and forgets the 
   expect(left()).toEqual([]);
 });
 
-test('with two owners, one waiting in the foreground, the dependent is set free from that one', () => {
+test('a dependent with two owners is released from the one that is deleted in the foreground', () => {
   configMap('a');
   configMap('b');
   configMap('c', [{ name: 'a', block: true }, { name: 'b' }]);
@@ -119,7 +119,7 @@ test('with two owners, one waiting in the foreground, the dependent is set free 
 });
 
 test.each(['Background', 'Foreground'] as const)(
-  'a circle of owners does not block its deletion (%s)',
+  'an ownership cycle does not block deletion (%s)',
   (propagation) => {
     configMap('a', [{ name: 'c', block: true }]);
     configMap('b', [{ name: 'a', block: true }]);
@@ -148,7 +148,7 @@ test('a reference added later to an owner that is gone is noticed', () => {
   expect(left()).toEqual([]);
 });
 
-test('an owner of a kind that is not served here keeps its dependents: nothing is deleted on ignorance', () => {
+test('the dependents of an owner of an unknown kind are kept', () => {
   const ownerReferences = [{ apiVersion: 'example.com/v1', kind: 'Widget', name: 'w', uid: 'w' }];
   configMap('b', [], { ownerReferences });
   loops.settle();

@@ -4,7 +4,7 @@ import { change, conditionsOf, end, indexesOf, indexOf, job, keyOf } from './job
 const indexed = (completions: number, spec: object = {}) =>
   job({ completionMode: 'Indexed', completions, parallelism: completions, ...spec });
 
-test('may lose as many indexes as it says, and not one more', () => {
+test('tolerates maxFailedIndexes failed indexes, and not one more', () => {
   const world = indexed(3, { backoffLimitPerIndex: 0, maxFailedIndexes: 1 });
   end(world, world.pods()[0], 'Failed');
   expect([conditionsOf(world), world.status()['failedIndexes']]).toEqual([[], '0']);
@@ -12,7 +12,7 @@ test('may lose as many indexes as it says, and not one more', () => {
   expect(conditionsOf(world)).toContain('Failed MaxFailedIndexesExceeded');
 });
 
-test('loses no index by a pod that it has sent away itself', () => {
+test('does not fail an index for a pod that it deleted itself', () => {
   const world = indexed(1, { backoffLimitPerIndex: 0 });
   const [pod] = world.pods();
   world.cluster.edit('pods', keyOf(pod), ({ spec }) => ({ spec: { ...spec, nodeName: 'n1' } }));
@@ -21,14 +21,14 @@ test('loses no index by a pod that it has sent away itself', () => {
   expect([conditionsOf(world), world.status()['failedIndexes']]).toEqual([['Suspended JobSuspended'], '']);
 });
 
-test('holds a pod that somebody deletes against its index', () => {
+test('counts a pod that a user deletes as a failure of its index', () => {
   const world = indexed(2, { backoffLimitPerIndex: 0 });
   world.cluster.delete('pods', keyOf(world.pods()[0]));
   world.loops.settle();
   expect([indexesOf(world), world.status()['failedIndexes']]).toEqual([['1'], '0']);
 });
 
-test('one that replaces only what has failed never has two pods of one index', () => {
+test('with podReplacementPolicy Failed never has two pods for one index', () => {
   const world = indexed(3, { parallelism: 2, podReplacementPolicy: 'Failed' });
   const [first, second] = world.pods();
   world.cluster.delete('pods', keyOf(first));
@@ -36,7 +36,7 @@ test('one that replaces only what has failed never has two pods of one index', (
   expect(indexesOf(world)).toEqual(['2']);
 });
 
-test('one that is made smaller forgets the indexes beyond its end, done or not', () => {
+test('drops the indexes that are out of range after a scale-down, completed or not', () => {
   const world = indexed(12);
   for (const pod of world.pods().filter((each) => ['4', '5', '6'].includes(indexOf(each) ?? '')))
     end(world, pod, 'Succeeded');
@@ -45,7 +45,7 @@ test('one that is made smaller forgets the indexes beyond its end, done or not',
   expect(world.status()['completedIndexes']).toBeUndefined();
 });
 
-test('remembers the failures of an index whose pod is deleted before the next one is made', () => {
+test('remembers the failures of an index whose pod is deleted before the next one is created', () => {
   const world = indexed(1, { backoffLimitPerIndex: 1 });
   const [first] = world.pods();
   end(world, first, 'Failed');
@@ -60,7 +60,7 @@ test('remembers the failures of an index whose pod is deleted before the next on
   expect([conditionsOf(world).at(-1), world.status()['failed']]).toEqual(['Failed FailedIndexes', 2]);
 });
 
-test('counts the failure of an index that waits for its next pod when the Job ends meanwhile', () => {
+test('counts the failure of an index that is waiting for its next pod when the Job finishes', () => {
   const world = indexed(2, { backoffLimitPerIndex: 1, successPolicy: { rules: [{ succeededCount: 1 }] } });
   end(world, world.pods()[0], 'Failed');
   end(world, world.pods()[0], 'Succeeded');

@@ -17,7 +17,7 @@ import {
 } from './job-world.ts';
 import { runTwice } from './loops.ts';
 
-test('works with as many pods as it may until enough have succeeded', () => {
+test('runs as many pods as its parallelism allows until enough have succeeded', () => {
   const world = job({ completions: 3, parallelism: 2 });
   expect(world.pods()).toHaveLength(2);
   end(world, world.pods()[0], 'Succeeded');
@@ -31,7 +31,7 @@ test('works with as many pods as it may until enough have succeeded', () => {
   expect(runTwice(world.cluster, jobController, key).writes).toEqual([]);
 });
 
-test('counts each pod once, also one that is deleted as soon as it may go', () => {
+test('counts each pod once, even one that is deleted as soon as its finalizer is removed', () => {
   const world = job({ completions: 2 });
   const [first] = world.pods();
   end(world, first, 'Succeeded');
@@ -41,7 +41,7 @@ test('counts each pod once, also one that is deleted as soon as it may go', () =
   expect(world.status()).toMatchObject({ succeeded: 1, active: 1 });
 });
 
-test('waits longer after each failure, and gives up after the last that it may have', () => {
+test('backs off longer after each failure, and fails at the backoff limit', () => {
   const world = job({ backoffLimit: 1 });
   end(world, world.pods()[0], 'Failed');
   expect(world.pods()).toHaveLength(0);
@@ -54,7 +54,7 @@ test('waits longer after each failure, and gives up after the last that it may h
   expect(world.status()['failed']).toBe(2);
 });
 
-test('a success ends the row of failures, and with it the longer pauses', () => {
+test('a success resets the backoff', () => {
   const world = job({ completions: 9, parallelism: 2, backoffLimit: 9 });
   const pauseMs = () => jobController.reconcile(world.cluster, key, world.cluster.now).requeueAfterMs ?? 0;
   const next = (phase: 'Succeeded' | 'Failed') => {
@@ -70,13 +70,13 @@ test('a success ends the row of failures, and with it the longer pauses', () => 
   expect(pauseMs()).toBeLessThanOrEqual(10_000);
 });
 
-test('where each index counts its own failures, only the one that failed waits', () => {
+test('with backoffLimitPerIndex, only the failed index backs off', () => {
   const world = job({ completions: 3, parallelism: 1, completionMode: 'Indexed', backoffLimitPerIndex: 2 });
   end(world, world.pods()[0], 'Failed');
   expect(indexesOf(world)).toEqual(['1']);
 });
 
-test('gives up when the containers of a pod were started again as often as it may fail', () => {
+test('fails when container restarts reach the backoff limit', () => {
   const spec = { containers: [{ name: 'c' }], restartPolicy: 'OnFailure' };
   const world = job({ backoffLimit: 3, template: { metadata: { labels: { app: 'sums' } }, spec } });
   const restart = (restartCount: number) => {
@@ -93,7 +93,7 @@ test('gives up when the containers of a pod were started again as often as it ma
   expect(conditionsOf(world)).toContain('Failed BackoffLimitExceeded');
 });
 
-test('the pause after failures begins with the last one, of whichever pod', () => {
+test('the backoff starts at the most recent failure of any pod', () => {
   for (const order of [0, -1]) {
     const world = job({ completions: 2, parallelism: 2 });
     end(world, world.pods().at(order), 'Failed');
@@ -103,7 +103,7 @@ test('the pause after failures begins with the last one, of whichever pod', () =
   }
 });
 
-test('ends its pods when its time is over', () => {
+test('terminates its pods when its deadline passes', () => {
   const world = job({ activeDeadlineSeconds: 60 });
   world.cluster.advance(61_000);
   world.loops.wakeAll(jobController, key);
@@ -112,7 +112,7 @@ test('ends its pods when its time is over', () => {
   expect(world.pods()).toHaveLength(0);
 });
 
-/** On a node a pod takes its time to end. */
+/** Schedules the pods, so that they terminate gracefully. */
 function place({ cluster, pods }: World): readonly Loose[] {
   for (const { metadata } of pods())
     cluster.edit('pods', `default/${metadata.name}`, ({ spec }) => ({ spec: { ...spec, nodeName: 'n1' } }));
@@ -120,7 +120,7 @@ function place({ cluster, pods }: World): readonly Loose[] {
 }
 
 test.each(['TerminatingOrFailed', 'Failed'])(
-  'has failed only when its pods have ended, which count: %s',
+  'becomes Failed only when its pods have terminated, and counts them: %s',
   (podReplacementPolicy) => {
     const world = job({ activeDeadlineSeconds: 60, podReplacementPolicy });
     const [pod] = place(world);
@@ -137,7 +137,7 @@ test.each(['TerminatingOrFailed', 'Failed'])(
   },
 );
 
-test('is complete by its policy only when the other pods have ended, which have not failed', () => {
+test('completes by its success policy only when the other pods have terminated, and does not count them as failed', () => {
   const successPolicy = { rules: [{ succeededCount: 1 }] };
   const world = job({ completions: 2, parallelism: 2, completionMode: 'Indexed', successPolicy });
   const [first, second] = place(world);
@@ -158,7 +158,7 @@ test('is complete without waiting for a pod that was deleted on a lost node', ()
   expect(conditionsOf(world)).toContain('Complete CompletionsReached');
 });
 
-test('says why a pod could not be made', () => {
+test('reports why a pod could not be created', () => {
   const { cluster, pods } = job({});
   const [object] = pods();
   if (object === undefined) throw new Error('a pod was expected');
@@ -169,7 +169,7 @@ test('says why a pod could not be made', () => {
   ]);
 });
 
-test('numbers its pods, and makes those again that failed', () => {
+test('gives its pods indexes, and recreates those that fail', () => {
   const world = job({ completions: 3, parallelism: 3, completionMode: 'Indexed' });
   expect(world.pods().map(indexOf)).toEqual(['0', '1', '2']);
   end(world, world.pods()[1], 'Succeeded');
@@ -181,7 +181,7 @@ test('numbers its pods, and makes those again that failed', () => {
   expect(world.pods().map(indexOf).sort()).toEqual(['0', '2']);
 });
 
-test('a failure that its policy calls fatal ends it at once', () => {
+test('a FailJob rule fails it immediately', () => {
   const rules = [{ action: 'FailJob', onExitCodes: { operator: 'In', values: [42] } }];
   const world = job({ podFailurePolicy: { rules } });
   end(world, world.pods()[0], 'Failed', 42);
@@ -206,7 +206,7 @@ test.each([
   ['NotIn', { init: 0, c: 1 }, true],
   ['NotIn', { init: 0, c: 42, helper: 1 }, true],
 ])(
-  'a rule about codes %s [42] looks at every container that failed, and at no other: %j',
+  'a rule about codes %s [42] checks every failed container, and no other: %j',
   (operator, codes, isFatal) => {
     const world = job({
       podFailurePolicy: { rules: [{ action: 'FailJob', onExitCodes: { operator, values: [42] } }] },
@@ -225,14 +225,14 @@ test.each([
 test.each([
   [['Count', 'FailJob'], 1],
   [['Ignore', 'FailJob'], undefined],
-])('of the rules %j, which both fit, the first decides', (actions, failed) => {
+])('of the rules %j, which both match, the first decides', (actions, failed) => {
   const rules = actions.map((action) => ({ action, onExitCodes: { operator: 'In', values: [42] } }));
   const world = job({ podFailurePolicy: { rules } });
   end(world, world.pods()[0], 'Failed', 42);
   expect([conditionsOf(world), world.status()['failed']]).toEqual([[], failed]);
 });
 
-test('a failure that its policy ignores is not counted, also when the leader ends in the middle', () => {
+test('an ignored failure is not counted, even if the leader changes in the middle of a plan', () => {
   const rules = [{ action: 'Ignore', onPodConditions: [{ type: 'DisruptionTarget', status: 'True' }] }];
   const world = job({ backoffLimit: 0, podFailurePolicy: { rules } });
   const drained = keyOf(world.pods()[0]);
@@ -244,7 +244,7 @@ test('a failure that its policy ignores is not counted, also when the leader end
   expect([conditionsOf(world), world.status()['failed'], world.pods().length]).toEqual([[], undefined, 1]);
 });
 
-test('with a parallelism of 0 it rests, and has not failed by that', () => {
+test('with a parallelism of 0 it runs no pods and does not fail', () => {
   const world = job({ backoffLimit: 0 });
   change(world, { parallelism: 0 });
   expect([world.pods(), conditionsOf(world)]).toEqual([[], []]);
@@ -257,7 +257,7 @@ test.each([
   expect(job({ managedBy }).pods()).toHaveLength(count);
 });
 
-test('ends its pods while it is suspended, and goes on afterwards', () => {
+test('terminates its pods while it is suspended, and continues when it is resumed', () => {
   const world = job({ suspend: true });
   expect(world.pods()).toHaveLength(0);
   expect(conditionsOf(world)).toEqual(['Suspended JobSuspended']);
@@ -267,7 +267,7 @@ test('ends its pods while it is suspended, and goes on afterwards', () => {
   expect(conditionsOf(world)).toEqual([]);
 });
 
-test('goes by itself when its time to live is over', () => {
+test('is deleted when its TTL expires', () => {
   const world = job({ ttlSecondsAfterFinished: 30 });
   end(world, world.pods()[0], 'Succeeded');
   expect(jobController.reconcile(world.cluster, key, world.cluster.now)).toEqual({
@@ -280,7 +280,7 @@ test('goes by itself when its time to live is over', () => {
   expect(world.cluster.at(resource, key).metadata.deletionTimestamp).toBeDefined();
 });
 
-test('goes at once when its time to live is 0', () => {
+test('is deleted immediately when its TTL is 0', () => {
   const world = job({ ttlSecondsAfterFinished: 0 });
   end(world, world.pods()[0], 'Succeeded');
   expect(world.cluster.at(resource, key).metadata.deletionTimestamp).toBeDefined();
@@ -291,12 +291,12 @@ test.each([
   [[3, 4], '3,4'],
   [[2, 9, 10, 11], '2,9-11'],
   [[], undefined],
-])('the numbers %j are written %s', (indexes, text) => {
+])('the indexes %j are formatted as %s', (indexes, text) => {
   expect(formatIndexes(indexes)).toBe(text);
   expect([...parseIndexes(text)]).toEqual(indexes);
 });
 
-test('pods whose Job is gone, and pods that it let go, lose its finalizer', () => {
+test('pods of a deleted Job, and released pods, lose the tracking finalizer', () => {
   const world = job({ parallelism: 2, completions: 2 });
   const [first, second] = world.pods();
   const held = (pod: Loose | undefined): unknown =>
@@ -313,7 +313,7 @@ test('pods whose Job is gone, and pods that it let go, lose its finalizer', () =
   expect(held(second) ?? []).toEqual([]);
 });
 
-test('the pods of a Job lose its finalizer also when another Job has its name at once', () => {
+test('the pods of a deleted Job lose the finalizer even if a new Job immediately takes its name', () => {
   const world = job({});
   const old = keyOf(world.pods()[0]);
   world.cluster.delete(resource, key);

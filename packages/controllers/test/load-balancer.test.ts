@@ -49,7 +49,7 @@ function endpointsOn(nodeName: string, ready: boolean): object {
   return { addresses: ['10.244.0.2'], nodeName, conditions: { ready } };
 }
 
-test('a service gets the addresses of all nodes that are ready, and says so once', () => {
+test('a Service gets the addresses of all ready nodes, with one event', () => {
   balance('web');
   expect(statusOf('web')?.loadBalancer?.ingress).toEqual(
     ['192.0.2.1', '192.0.2.2'].map((ip) => ({ ip, ipMode: 'VIP', ports: [{ port: 80, protocol: 'TCP' }] })),
@@ -60,7 +60,7 @@ test('a service gets the addresses of all nodes that are ready, and says so once
   ]);
 });
 
-test('a node that is lost, goes or is kept out by its label does not count', () => {
+test('a node that is lost, deleted or excluded by its label is not used', () => {
   balance('web');
   setReady('n1', 'Unknown');
   loops.settle();
@@ -84,7 +84,7 @@ test('with externalTrafficPolicy Local only nodes with a ready endpoint count', 
   expect(addressesOf('web')).toEqual(['192.0.2.2']);
 });
 
-test('a wished address is kept to where a node has it', () => {
+test('loadBalancerIP is used if a node has that address', () => {
   balance('web', { loadBalancerIP: '192.0.2.2' });
   balance('dns', { loadBalancerIP: '203.0.113.1', ports: [{ port: 53 }] });
   expect(addressesOf('web')).toEqual(['192.0.2.2']);
@@ -92,7 +92,7 @@ test('a wished address is kept to where a node has it', () => {
 });
 
 describe('two services that want one port', () => {
-  test('the first keeps it; the other is told, and gets it when it is free', () => {
+  test('the first keeps it, and the other gets a warning and then the port when it is free', () => {
     balance('first');
     balance('second');
     expect(addressesOf('second')).toEqual([]);
@@ -115,7 +115,7 @@ describe('two services that want one port', () => {
     expect([addressesOf('tcp'), addressesOf('udp')].map(({ length }) => length)).toEqual([2, 2]);
   });
 
-  test('an older one that comes to want it later does not take it away, and keeps its other port', () => {
+  test('an older Service that requests it later does not take it over, and keeps its other port', () => {
     balance('old');
     cluster.advance(1000);
     balance('young', { ports: [{ port: 443, protocol: 'TCP' }] });
@@ -137,7 +137,7 @@ test('a service of another type gives its addresses back', () => {
   expect(statusOf('web')?.loadBalancer).toEqual({});
 });
 
-test('what another load balancer serves is left to it', () => {
+test('a Service of another load balancer is left alone', () => {
   balance('theirs', { loadBalancerClass: 'example.com/lb' });
   expect(statusOf('theirs')).toBeUndefined();
   balance('web');

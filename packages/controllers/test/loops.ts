@@ -9,7 +9,7 @@ interface Turn {
 
 const turnsMax = 10_000;
 
-/** Every key that a controller would be woken for if all objects came anew. */
+/** Every key that a full resync would enqueue for a controller. */
 function keysOf({ standingKeys = [], watches }: Controller, cluster: FakeCluster): ReadonlySet<string> {
   const woken = watches.flatMap((watch) =>
     (watch.resource === everyKind ? cluster.resources : [watch.resource]).flatMap((resource) =>
@@ -24,7 +24,7 @@ export class Loops {
   readonly #cluster: FakeCluster;
   readonly #controllers: readonly Controller[];
   #waiting: Turn[] = [];
-  /** Turns that a controller has asked for, with their time on the wall clock. */
+  /** Requeues that controllers have requested, with their due time on the wall clock. */
   readonly #later = new Map<Controller, Map<string, number>>();
 
   constructor(cluster: FakeCluster, controllers: readonly Controller[]) {
@@ -54,14 +54,14 @@ export class Loops {
     return this.#later.values().some(({ size }) => size > 0);
   }
 
-  /** Forgets queue and timers, and looks at all that is stored. */
+  /** Drops the queue and timers, and enqueues all stored objects. */
   restart(): void {
     this.#waiting = [];
     this.#later.clear();
     for (const controller of this.#controllers) this.wakeAll(controller, ...keysOf(controller, this.#cluster));
   }
 
-  /** Takes the turn at `index` of the queue; its plan breaks off after `writesMax` writes. */
+  /** Reconciles the key at `index` of the queue. Its plan is interrupted after `writesMax` writes. */
   step(index = 0, writesMax?: number): void {
     const [turn] = this.#waiting.splice(index % this.#waiting.length, 1);
     if (turn === undefined) return;
@@ -75,14 +75,14 @@ export class Loops {
     }
   }
 
-  /** Whoever asked to be woken by now. */
+  /** Enqueues the keys whose requeue time has come. */
   wakeDue(): void {
     const { wallMs } = this.#cluster.now;
     for (const [controller, keys] of this.#later)
       for (const [key, atMs] of keys) if (atMs <= wallMs) this.#wake({ controller, key });
   }
 
-  /** Until nobody has anything to do. */
+  /** Reconciles until the queue is empty. */
   settle(): void {
     for (let turns = 0; this.#waiting.length > 0; turns += 1) {
       if (turns > turnsMax)
@@ -91,7 +91,7 @@ export class Loops {
     }
   }
 
-  /** What a pass over everything would still write; a settled cluster leaves nothing to do that nobody was woken for. */
+  /** The writes that a full resync would still make. After `settle`, any write means that a watch missed a change. */
   leftUndone(): readonly string[] {
     return this.#controllers.flatMap((controller) =>
       [...keysOf(controller, this.#cluster)].flatMap((key) =>

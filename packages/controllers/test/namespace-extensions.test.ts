@@ -23,20 +23,20 @@ function told(type: string) {
   return condition(cluster.at('namespaces', 'team'), type);
 }
 
-test('a namespace stays until servers of other APIs are known to have nothing of it', () => {
+test('a namespace is kept until extension API servers are known to have none of its objects', () => {
   expect(look(undefined).requeueAfterMs).toBeDefined();
   expect(cluster.at('namespaces', 'team').status?.phase).toBe('Terminating');
   look(nothing);
   expect(cluster.get('namespaces', 'team')).toBeUndefined();
 });
 
-test('it says what they still have, and which finalizers hold that', () => {
+test('its conditions report their remaining objects and finalizers', () => {
   look({ ...nothing, remaining: [{ resource: 'flunders.example.com', count: 2, finalizers: ['a/hold', 'a/hold'] }] });
   expect(told('NamespaceContentRemaining')?.message).toContain('flunders.example.com has 2 resource instances');
   expect(told('NamespaceFinalizersRemaining')?.message).toContain('a/hold in 2 resource instances');
 });
 
-test('it names an API that does not answer, until it does', () => {
+test('its conditions name an unavailable API until it recovers', () => {
   look({ ...nothing, unavailable: ['example.com/v1: MissingEndpoints'] });
   expect(told('NamespaceDeletionDiscoveryFailure')).toMatchObject({
     status: 'True',

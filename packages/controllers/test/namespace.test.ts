@@ -34,7 +34,7 @@ function runningPod(name: string): void {
   cluster.create('pods', pod(name, { metadata: { namespace: 'team' }, spec: { nodeName: 'n1' } }));
 }
 
-test('servers of other APIs find in kube-system by what they know this one, and a role that lets them read it', () => {
+test('kube-system has the authentication ConfigMap for extension API servers, and a Role to read it', () => {
   const name = 'kube-system/extension-apiserver-authentication';
   const { data } = cluster.get<Stored<ConfigMap>>('configmaps', name) ?? {};
   expect(data).toMatchObject({
@@ -68,7 +68,7 @@ test('each namespace has a service account and the root certificate', () => {
   });
 });
 
-test('both are made again when deleted, and the certificate is repaired when changed', () => {
+test('both are recreated when deleted, and the certificate is restored when changed', () => {
   cluster.delete('serviceaccounts', 'team/default');
   cluster.delete('configmaps', 'team/kube-root-ca.crt');
   loops.settle();
@@ -92,7 +92,7 @@ test('deleting a namespace leaves nothing of it', () => {
   }
 });
 
-test('pods go first: nothing else is deleted while one is left', () => {
+test('pods are deleted first, and nothing else is deleted while one remains', () => {
   configMap('needed-by-the-pod');
   runningPod('web');
   cluster.delete('namespaces', 'team');
@@ -115,7 +115,7 @@ test('pods go first: nothing else is deleted while one is left', () => {
   expect(cluster.get('namespaces', 'team')).toBeUndefined();
 });
 
-test('an object with a finalizer holds its namespace, which says so', () => {
+test('an object with a finalizer blocks its namespace, and the conditions report it', () => {
   configMap('held', { finalizers: ['example.com/hold'] });
   cluster.delete('namespaces', 'team');
   loops.settle();
@@ -130,7 +130,7 @@ test('an object with a finalizer holds its namespace, which says so', () => {
   expect(cluster.get('namespaces', 'team')).toBeUndefined();
 });
 
-test('in a namespace that is being deleted nothing is made again', () => {
+test('nothing is recreated in a terminating namespace', () => {
   runningPod('web');
   cluster.delete('namespaces', 'team');
   loops.settle();
@@ -139,7 +139,7 @@ test('in a namespace that is being deleted nothing is made again', () => {
   expect(cluster.get('serviceaccounts', 'team/default')).toBeUndefined();
 });
 
-test('finalizers of others in the namespace itself are left to them', () => {
+test('other finalizers of the namespace itself are kept', () => {
   cluster.edit('namespaces', 'team', () => ({ spec: { finalizers: ['kubernetes', 'example.com/last'] } }));
   cluster.delete('namespaces', 'team');
   loops.settle();

@@ -28,7 +28,7 @@ test('a connected node and its pods are left alone', () => {
   expect(runTwice(cluster, controller, 'n1')).toEqual({ writes: [] });
 });
 
-test('news of a pod make nobody look at its node and all others there, unless one of them is in trouble', () => {
+test('a pod change triggers reconciliation of its node only if the pod or the node is unhealthy', () => {
   const cluster = clusterWithPod();
   const looked = () =>
     controller.watches
@@ -39,7 +39,7 @@ test('news of a pod make nobody look at its node and all others there, unless on
   expect(looked()).toEqual(['n1']);
 });
 
-test('a silent node is judged after 2 s, not before', () => {
+test('a disconnected node is marked as lost after 2 s, not before', () => {
   const cluster = clusterWithPod();
   cluster.disconnect('n1');
   cluster.advance(500);
@@ -50,7 +50,7 @@ test('a silent node is judged after 2 s, not before', () => {
   expect(controller.reconcile(cluster, 'n1', cluster.now).writes).not.toEqual([]);
 });
 
-test('a lost node is Unknown since when it fell silent, and keeps pods away', () => {
+test('a lost node is Unknown, reports when it disconnected, and is tainted', () => {
   const cluster = clusterWithPod();
   const silentSince = formatTime(cluster.now.wallMs);
   lose(cluster);
@@ -101,7 +101,7 @@ test('when the node comes back, a pod keeps its mark until the agent has reporte
   expect(returned.status).not.toHaveProperty('reason');
 });
 
-test('a pod is not left Ready when its agent reports on it and is lost again before the mark is taken back', () => {
+test('a pod does not stay Ready if its agent reports it and is lost again before the mark is removed', () => {
   const cluster = clusterWithPod();
   lose(cluster);
   const { status } = cluster.at('pods', 'default/web-1');
@@ -114,7 +114,7 @@ test('a pod is not left Ready when its agent reports on it and is lost again bef
   });
 });
 
-test('a node that is connected but still written down as lost is put right a second later', () => {
+test('a connected node that is still recorded as lost is corrected a second later', () => {
   const cluster = clusterWithPod();
   lose(cluster);
   cluster.connect('n1');
@@ -138,7 +138,7 @@ test('a new leader gives every node 4 s to report', () => {
   expect(condition(cluster.at('nodes', 'n1'), 'Ready')?.status).toBe('Unknown');
 });
 
-test('a node made by hand whose agent never came says so', () => {
+test('a manually created node reports that its agent never connected', () => {
   const cluster = new FakeCluster();
   cluster.create('nodes', { apiVersion: 'v1', kind: 'Node', metadata: { name: 'n1' }, spec: {} });
   cluster.advance(60_000);
@@ -164,7 +164,7 @@ test.each([
     ],
     taints: ['node.kubernetes.io/disk-pressure:NoSchedule'],
   },
-])('$change taints the node, and its end takes the taint away', ({ spec, conditions, taints }) => {
+])('$change taints the node, and reverting it removes the taint', ({ spec, conditions, taints }) => {
   const cluster = clusterWithPod();
   const before = cluster.at('nodes', 'n1');
   const own = { key: 'team', value: 'a', effect: 'NoSchedule' };
@@ -206,7 +206,7 @@ test('a NoExecute taint of a user evicts what does not tolerate it, and the rest
   expect(going()).toEqual(['a-while', 'web-1']);
 });
 
-test('a pod that starts on a node tainted long ago has its whole time there', () => {
+test('a pod that starts on a node that was tainted long ago gets its full toleration time', () => {
   const cluster = clusterWithPod();
   const taint = { key: 'maintenance', effect: 'NoExecute', timeAdded: formatTime(cluster.now.wallMs) };
   cluster.edit('nodes', 'n1', () => ({ spec: { taints: [taint] } }));
@@ -243,7 +243,7 @@ test('a pod that limits how long it tolerates an unreachable node is deleted the
   lose(cluster);
   expect(cluster.at('pods', 'default/web-1').metadata.deletionTimestamp).toBeUndefined();
   cluster.advance(300_000);
-  // The servers that hear of nobody judge nobody.
+  // Nothing is evicted while no agent is connected.
   cluster.heardSinceMs = undefined;
   runTwice(cluster, controller, 'n1');
   expect(cluster.at('pods', 'default/web-1').metadata.deletionTimestamp).toBeUndefined();

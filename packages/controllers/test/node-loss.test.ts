@@ -13,7 +13,7 @@ let loops: Loops;
 let bornAt: string;
 let originals: readonly string[];
 
-/** Six pods, three on each of two nodes, then n1 falls silent for as long as it takes to mark its pods. */
+/** Six pods, three on each of two nodes. Then n1 disconnects until its pods are marked. */
 beforeEach(() => {
   cluster = new FakeCluster();
   cluster.now = { ...cluster.now, hearingSinceMonotonicMs: -60_000 };
@@ -80,7 +80,7 @@ test('lost pods are kept, and nothing more happens while the node stays away', (
   expect(present()).toHaveLength(9);
 });
 
-test('when the node comes back its pods are kept and the replacements go', () => {
+test('when the node returns, its pods are kept and the replacements are deleted', () => {
   pass(1_000);
   startReplacements();
   pass(30_000);
@@ -90,7 +90,7 @@ test('when the node comes back its pods are kept and the replacements go', () =>
   expect(present()).toHaveLength(6);
 });
 
-test('replacements go even where they are spread and the originals share a node', () => {
+test('replacements are deleted even if they are spread out and the originals share a node', () => {
   pass(1_000);
   for (const [at, { metadata }] of replacements().entries()) makeReady(cluster, metadata.name, `n${at + 3}`);
   loops.settle();
@@ -100,7 +100,7 @@ test('replacements go even where they are spread and the originals share a node'
   expect(namesOf(present())).toEqual(expect.arrayContaining([...originals]));
 });
 
-test('an original that came back broken does not cost its running replacement', () => {
+test('an original that returns broken does not cause its running replacement to be deleted', () => {
   pass(1_000);
   startReplacements();
   cluster.connect('n1');
@@ -119,7 +119,7 @@ test('an original that came back broken does not cost its running replacement', 
   for (const name of originals) expect(namesOf(present())).not.toContain(name);
 });
 
-test('a node that comes and goes brings neither more replacements nor the loss of its pods', () => {
+test('a flapping node causes neither more replacements nor the deletion of its pods', () => {
   pass(1_000);
   startReplacements();
   for (let times = 0; times < 5; times += 1) {
@@ -143,7 +143,7 @@ test('a new leader does not count lost pods again', () => {
   expect(cluster.all('pods').every(({ metadata }) => metadata.deletionTimestamp === undefined)).toBe(true);
 });
 
-test('while no node is heard of at all nothing is replaced, and a return of one gives the others time', () => {
+test('nothing is replaced while no node is connected, and the first to return gives the others a grace period', () => {
   cluster.disconnect('n2');
   cluster.heardSinceMs = undefined;
   pass(3_600_000);

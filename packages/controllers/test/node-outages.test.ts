@@ -146,7 +146,7 @@ describe('evictions', () => {
 });
 
 test.each([0, 10])(
-  'a rebooted node keeps its pods, and the replacements go (minReadySeconds %i)',
+  'a rebooted node keeps its pods, and the replacements are deleted (minReadySeconds %i)',
   (minReadySeconds) => {
     const nodes = withReplicas(threeZones, 3, { minReadySeconds });
     const originals = namesOf(nodes.pods);

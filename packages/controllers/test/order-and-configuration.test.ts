@@ -25,7 +25,7 @@ describe('a pod that depends on others', () => {
     (cluster.at('pods', 'default/web').spec as { schedulingGates?: readonly object[] }).schedulingGates;
   const waits = () => cluster.at('pods', 'default/web').status?.conditions?.map(({ message }) => message);
 
-  test('gets a node when they work, and says meanwhile what it waits for', () => {
+  test('is scheduled when they are available, and reports what it waits for until then', () => {
     gated('deployment/db, job/migrate');
     expect(waits()).toEqual(['waits for what it depends on: deployment/db does not exist; job/migrate does not exist']);
     cluster.create('deployments.apps', { ...deployment(2), metadata: { name: 'db', namespace: 'default' } });
@@ -43,7 +43,7 @@ describe('a pod that depends on others', () => {
     expect(loops.leftUndone()).toEqual([]);
   });
 
-  /** A Job with one pod; answers a function that changes the status of that pod. */
+  /** A Job with one pod. Returns a function that changes the status of that pod. */
   function addJob(): (status: object) => void {
     cluster.create('jobs.batch', { metadata: { name: 'db', namespace: 'default' }, spec: {} });
     const { uid } = cluster.at('jobs.batch', 'default/db').metadata;
@@ -82,7 +82,7 @@ describe('a pod that depends on others', () => {
   });
 });
 
-test('workloads that wait for each other are told so', () => {
+test('a dependency cycle is reported', () => {
   const annotated = (name: string) => ({ metadata: { annotations: { 'berth.dev/depends-on': `deployment/${name}` } } });
   for (const [name, other] of [
     ['a', 'b'],
@@ -154,7 +154,7 @@ describe('a workload that follows its configuration', () => {
     loops.settle();
   }
 
-  test('is not rolled out a second time when its template names other ones', () => {
+  test('is not rolled out a second time when its template refers to different objects', () => {
     refer({}, [{ configMapRef: { name: 'other' } }]);
     expect(hash()).toBeUndefined();
     cluster.edit('configmaps', 'default/other', () => ({ data: { a: '2' } }));
@@ -166,7 +166,7 @@ describe('a workload that follows its configuration', () => {
     [{}, [{ secretRef: { name: 'none', optional: true } }]],
     [{ volumes: [{ name: 'v', secret: { secretName: 'none', optional: true } }] }, []],
     [{ imagePullSecrets: [{ name: 'none' }] }, []],
-  ])('does not wait for what its pods do without: %j %j', (spec, envFrom) => {
+  ])('does not wait for optional references: %j %j', (spec, envFrom) => {
     refer(spec, [{ configMapRef: { name: 'settings' } }, ...envFrom]);
     cluster.edit('configmaps', 'default/settings', () => ({ data: { a: '2' } }));
     loops.settle();
@@ -177,7 +177,7 @@ describe('a workload that follows its configuration', () => {
     expect(hash()).not.toBe(first);
   });
 
-  test('waits for what is missing', () => {
+  test('waits for a missing required object', () => {
     cluster.delete('secrets', 'default/password');
     loops.settle();
     expect(hash()).toBeUndefined();

@@ -9,7 +9,7 @@ test.each([
   ['the owner', { orphan: undefined, own: 'web', stray: 'web' }],
   ['each pod', { orphan: undefined, own: 'web', stray: 'web' }],
 ])(
-  'an owner adopts what matches and lets go of what does not, unless either is being deleted: %s is',
+  'an owner adopts matching objects and releases others, unless either is being deleted: %s is',
   (deleted, wanted) => {
     const cluster = new FakeCluster();
     const finalizers = ['example.com/hold'];

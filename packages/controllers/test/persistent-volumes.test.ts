@@ -30,7 +30,7 @@ const folder = (name: string, spec: object = {}) =>
     { finalizers: [volumeFinalizer, folderFinalizer] },
   );
 
-test('a claim gets the smallest volume that suits, and both say so', () => {
+test('a claim is bound to the smallest matching volume, and both report it', () => {
   cluster.have(volume('ample', { capacity: { storage: '5Gi' } }), volume('fits', { capacity: { storage: '2Gi' } }));
   expect(cluster.volume('fits')).toBe('Available');
   cluster.have(volume('small', { capacity: { storage: '1Mi' } }), claim('data'));
@@ -59,7 +59,7 @@ test.each([
   expect(cluster.claim('data')).toBe('Bound w');
 });
 
-test('a volume that is kept for a claim waits for it, and is preferred to a smaller one', () => {
+test('a reserved volume waits for its claim, and is preferred to a smaller one', () => {
   const claimRef = { namespace: 'default', name: 'data' };
   cluster.have(volume('kept', { capacity: { storage: '9Gi' }, claimRef }), volume('smaller'));
   expect(cluster.volume('kept')).toBe('Available data');
@@ -67,7 +67,7 @@ test('a volume that is kept for a claim waits for it, and is preferred to a smal
   expect(cluster.claim('data')).toBe('Bound kept');
 });
 
-test('a volume that is kept for a claim is its volume whatever class the claim was given, if it is large enough', () => {
+test('a reserved volume is bound to its claim regardless of the class, if it is large enough', () => {
   const keptFor = (name: string) => ({ claimRef: { namespace: 'default', name } });
   const ofDefault = { storageClassName: 'standard' };
   cluster.have(storageClass('standard', { provisioner: folderDriver, volumeBindingMode: 'WaitForFirstConsumer' }));
@@ -88,7 +88,7 @@ test('a claim that names its volume gets this one or none', () => {
   expect(cluster.why('late')).toBe('FailedBinding: volume "b" already bound to a different claim.');
 });
 
-test('a claim whose class waits for the first pod is left to that, unless a volume is kept for it', () => {
+test('a WaitForFirstConsumer claim is not bound yet, unless a volume is reserved for it', () => {
   const waits = { volumeBindingMode: 'WaitForFirstConsumer' };
   const claimRef = { namespace: 'default', name: 'kept' };
   const spec = { storageClassName: 'local' };
@@ -98,7 +98,7 @@ test('a claim whose class waits for the first pod is left to that, unless a volu
   expect(cluster.claim('kept')).toBe('Bound b');
 });
 
-test('a provisioner of somebody else is told of its claims', () => {
+test('claims are annotated for their external provisioner', () => {
   cluster.have(storageClass('disk', { provisioner: 'disk.example.com' }), claim('data', { storageClassName: 'disk' }));
   expect(cluster.at('persistentvolumeclaims', 'default/data').metadata.annotations).toMatchObject({
     'volume.kubernetes.io/storage-provisioner': 'disk.example.com',
@@ -106,7 +106,7 @@ test('a provisioner of somebody else is told of its claims', () => {
   expect(cluster.why('data')).toMatch(/^ExternalProvisioning: Waiting for a volume/);
 });
 
-test('folders cannot be made before it is known on which node', () => {
+test('a local volume cannot be provisioned before its node is known', () => {
   cluster.have(storageClass('early', { provisioner: folderDriver }), claim('data', { storageClassName: 'early' }));
   expect(cluster.why('data')).toMatch(/volumeBindingMode of the class must be WaitForFirstConsumer, found Immediate$/);
 });
@@ -128,7 +128,7 @@ test('of several default classes the newest counts, and of those of one second t
   expect(cluster.why('data')).toMatch(/class b makes none$/);
 });
 
-test('a deleted claim stays while a pod has it; then its volume is released, and kept', () => {
+test('a deleted claim is kept while a pod uses it, then its volume is released and retained', () => {
   cluster.have(volume('v'), claim('data'), using('data', 'n1'));
   cluster.delete('persistentvolumeclaims', 'default/data');
   cluster.settle();
@@ -144,14 +144,14 @@ test('a deleted claim stays while a pod has it; then its volume is released, and
   expect(cluster.claim('data')).toBe('Pending');
 });
 
-test('a pod without a node keeps nobody from deleting a claim', () => {
+test('an unscheduled pod does not block the deletion of a claim', () => {
   cluster.have(claim('data'), using('data'));
   cluster.delete('persistentvolumeclaims', 'default/data');
   cluster.settle();
   expect(cluster.claim('data')).toBe('gone');
 });
 
-test('a volume that is deleted stays while a claim has it', () => {
+test('a deleted volume is kept while it is bound', () => {
   cluster.have(volume('v'), claim('data'));
   cluster.delete('persistentvolumes', 'v');
   cluster.settle();
@@ -161,7 +161,7 @@ test('a volume that is deleted stays while a claim has it', () => {
   expect(cluster.volume('v')).toBe('gone');
 });
 
-test('a folder goes with its claim: the object waits for the agent that removes the data', () => {
+test('a local volume is deleted with its claim, after the agent has removed the data', () => {
   cluster.have(node('n1'), folder('f'), claim('data'));
   expect(cluster.claim('data')).toBe('Bound f');
   cluster.delete('persistentvolumeclaims', 'default/data');
@@ -175,14 +175,14 @@ test('a volume that is created again from a backup keeps its data although its c
   expect(cluster.volume('f')).toBe('Failed data');
 });
 
-test('the data of a folder stays where the policy is Retain, also when its object goes', () => {
+test('the data of a local volume is kept with the policy Retain, even if its object is deleted', () => {
   cluster.have(node('n1'), folder('f', { persistentVolumeReclaimPolicy: 'Retain' }));
   cluster.delete('persistentvolumes', 'f');
   cluster.settle();
   expect(cluster.volume('f')).toBe('gone');
 });
 
-test('nobody waits for ever for a node that was removed with its folders', () => {
+test('the local volumes of a removed node are not waited for indefinitely', () => {
   cluster.have(folder('f'));
   cluster.delete('persistentvolumes', 'f');
   cluster.settle();
@@ -193,7 +193,7 @@ test('nobody waits for ever for a node that was removed with its folders', () =>
   expect(cluster.volume('f')).toBe('gone');
 });
 
-test('a deleted volume whose node does not remove the folder goes when that node is removed', () => {
+test('a deleted volume whose node does not remove the directory is finalized when that node is removed', () => {
   cluster.have(node('n1'), folder('f'));
   cluster.delete('persistentvolumes', 'f');
   cluster.settle();
@@ -206,7 +206,7 @@ test('a deleted volume whose node does not remove the folder goes when that node
   expect(cluster.volume('f')).toBe('gone');
 });
 
-test('a claim that asks for more of its folder has it', () => {
+test('a local volume is expanded when its claim requests more', () => {
   cluster.have(node('n1'), folder('f'), claim('data'));
   cluster.edit('persistentvolumeclaims', 'default/data', ({ spec }) => ({
     spec: { ...spec, resources: { requests: { storage: '3Gi' } } },
@@ -217,7 +217,7 @@ test('a claim that asks for more of its folder has it', () => {
   expect(cluster.events.at(-1)?.message).toBe('the volume has 3Gi now, it had 1Gi');
 });
 
-describe('a claim with a volume says what it waits for, since when, until when, and what happens then', () => {
+describe('a bound claim reports what it waits for, since when, until when, and what happens next', () => {
   const waits = (): string | undefined =>
     cluster.at('persistentvolumeclaims', 'default/data').status?.conditions?.find(({ type }) => type === 'Waiting')
       ?.message;
@@ -227,7 +227,7 @@ describe('a claim with a volume says what it waits for, since when, until when, 
   };
   const now = () => formatTime(cluster.now.wallMs);
 
-  test('while the node is silent that has its data, and when that was removed', () => {
+  test('while the node with its data is unreachable, and after that node is removed', () => {
     cluster.have(node('n1'), folder('f'), claim('data'));
     expect(waits()).toBeUndefined();
     silence('Unknown');
@@ -244,7 +244,7 @@ describe('a claim with a volume says what it waits for, since when, until when, 
     expect(waits()).toContain('the node was removed: if its data is lost, delete the claim');
   });
 
-  test('while a silent node may be writing where others could go on', () => {
+  test('while an unreachable node may still be writing to a volume that other nodes could use', () => {
     cluster.have(node('n1'), volume('v'), claim('data'), using('data', 'n1'));
     silence('Unknown');
     expect(waits()).toBe(
@@ -254,7 +254,7 @@ describe('a claim with a volume says what it waits for, since when, until when, 
     expect(waits()).toBeUndefined();
   });
 
-  test('while it is deleted and a pod has it', () => {
+  test('while it is deleted and a pod uses it', () => {
     cluster.have(node('n1'), folder('f'), claim('data'), using('data', 'n1'));
     cluster.delete('persistentvolumeclaims', 'default/data');
     cluster.settle();
@@ -274,14 +274,14 @@ test('a claim that loses its volume says so, and gets no other', () => {
 test.each([
   ['Recycle', 'Recycle is not served: empty the volume, then remove its spec.claimRef'],
   ['Delete', 'nobody knows how to delete a volume of this kind: remove its data, then the volume'],
-])('a released folder that people made is not touched with the policy %s', (policy, message) => {
+])('a released, manually created volume is not touched with the policy %s', (policy, message) => {
   cluster.have(volume('v', { persistentVolumeReclaimPolicy: policy }), claim('data'));
   cluster.delete('persistentvolumeclaims', 'default/data');
   cluster.settle();
   expect(cluster.at('persistentvolumes', 'v').status).toMatchObject({ phase: 'Failed', message });
 });
 
-test('a pod brings a claim along, which is its own', () => {
+test('a pod with an ephemeral volume gets a claim that it owns', () => {
   const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
   const template = { metadata: { labels: { of: 'p' } }, spec };
   cluster.have(pod('p', { spec: { volumes: [{ name: 'scratch', ephemeral: { volumeClaimTemplate: template } }] } }));
@@ -290,7 +290,7 @@ test('a pod brings a claim along, which is its own', () => {
   expect(made.metadata.ownerReferences).toMatchObject([{ kind: 'Pod', name: 'p', controller: true }]);
 });
 
-test('a pod that brings two claims along has each as its own template says', () => {
+test('a pod with two ephemeral volumes gets a claim from each template', () => {
   const sized = (storage: string) => ({ resources: { requests: { storage } } });
   const volumes = Object.entries({ a: '1Gi', b: '2Gi' }).map(([name, storage]) => ({
     name,
@@ -303,7 +303,7 @@ test('a pod that brings two claims along has each as its own template says', () 
   ]);
 });
 
-test('there is a default class from the start, until somebody deletes it', () => {
+test('a default class exists from the start, until a user deletes it', () => {
   cluster.create('namespaces', namespace('kube-system'));
   runTwice(cluster, defaultClassController, 'kube-system');
   expect(cluster.at('storageclasses.storage.k8s.io', 'standard')).toMatchObject({
@@ -315,7 +315,7 @@ test('there is a default class from the start, until somebody deletes it', () =>
   expect(runTwice(cluster, defaultClassController, 'kube-system').writes).toEqual([]);
 });
 
-test('a default class that people have made stays the default', () => {
+test('a default class that a user has created stays the default', () => {
   const annotations = { 'storageclass.kubernetes.io/is-default-class': 'true' };
   cluster.have({ ...storageClass('mine'), metadata: { name: 'mine', annotations } });
   cluster.create('namespaces', namespace('kube-system'));
@@ -333,7 +333,7 @@ test.each<[string, object, object]>([
   ['has other labels', {}, { labels: { tier: 'silver' } }],
   ['is kept for a namesake in another namespace', { claimRef: { namespace: 'shop', name: 'data' } }, {}],
   ['is being deleted', {}, { finalizers: [volumeFinalizer, 'example.com/hold'] }],
-])('a claim passes over a volume that %s, and takes a larger one', (what, spec, metadata) => {
+])('a claim skips a volume that %s, and takes a larger one', (what, spec, metadata) => {
   const accessModes = ['ReadWriteOnce', 'ReadOnlyMany'];
   const labels = { tier: 'gold' };
   cluster.have(

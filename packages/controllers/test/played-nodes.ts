@@ -53,7 +53,7 @@ export class PlayedNodes {
     if (this.#connected.size === 0) this.cluster.heardSinceMs = undefined;
   }
 
-  /** Those that nobody has deleted. */
+  /** The pods that are not terminating. */
   get pods(): readonly Loose[] {
     return this.cluster.all('pods').filter(({ metadata }) => metadata.deletionTimestamp === undefined);
   }

@@ -7,7 +7,7 @@ import { runTwice } from './loops.ts';
 test.each([
   [14, []],
   [16, ['delete']],
-])('a request for the certificate of a pod, %d minutes after it was made: %j', (minutes, writes) => {
+])('a request for the certificate of a pod, %d minutes after it was created: %j', (minutes, writes) => {
   const cluster = new FakeCluster();
   cluster.create('podcertificaterequests.certificates.k8s.io', {
     apiVersion: 'certificates.k8s.io/v1',

@@ -56,7 +56,7 @@ test('a pod whose node stays away is removed after ten minutes', () => {
   expect(cluster.all('pods')).toEqual([]);
 });
 
-test('a lost pod is kept while no node is heard of, and for ten minutes after that', () => {
+test('a lost pod is kept while no node is connected, and for ten minutes after that', () => {
   const conditions = [
     {
       type: 'berth.dev/Disconnected',
@@ -76,7 +76,7 @@ test('a lost pod is kept while no node is heard of, and for ten minutes after th
   expect(cluster.all('pods')).toEqual([]);
 });
 
-test('a lost pod that may be writing a volume of its own is kept until its node is back or removed', () => {
+test('a lost pod that may be writing to an exclusive volume is kept until its node returns or is removed', () => {
   const conditions = [{ type: 'berth.dev/Disconnected', status: 'True', reason: 'NodeLost' }];
   const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
   cluster.create('persistentvolumeclaims', claim('data'));
@@ -88,7 +88,7 @@ test('a lost pod that may be writing a volume of its own is kept until its node 
   expect(cluster.all('pods')).toEqual([]);
 });
 
-test('a finalizer holds a removed pod without the loop asking again', () => {
+test('a removed pod that a finalizer holds is not deleted repeatedly', () => {
   cluster.create('pods', pod('held', { spec: { nodeName: 'n9' }, metadata: { finalizers: ['example.com/hold'] } }));
   runTwice(cluster, controller, 'default/held');
   expect(cluster.at('pods', 'default/held').metadata).toMatchObject({ deletionGracePeriodSeconds: 0 });

@@ -4,10 +4,10 @@ import { slownessOf } from '../src/release/probe-latency.ts';
 import { FakeCluster } from './fake-cluster.ts';
 import { pod, readyStatus } from './fixtures.ts';
 
-/** Milliseconds that the probes of a copy take, by container. */
+/** The probe latency of a replica in milliseconds, by container. */
 type Copy = Readonly<Record<string, number>>;
 
-/** Every copy has a node of its own, and has been ready for an hour. */
+/** Every replica has its own node, and has been ready for an hour. */
 function isSlow(fresh: Copy, old: readonly Copy[]): boolean {
   const cluster = new FakeCluster();
   const status = readyStatus(formatTime(cluster.now.wallMs - 3_600_000));
@@ -24,7 +24,7 @@ function isSlow(fresh: Copy, old: readonly Copy[]): boolean {
   return slownessOf({ fresh: pods.slice(0, 1), old: pods.slice(1) }, 10_000, cluster, cluster.now)?.isSure === true;
 }
 
-test('a new copy is compared with the middle one of the old, not with one that stands out', () => {
+test('a new replica is compared with the median of the old ones, not with an outlier', () => {
   expect(isSlow({ web: 400 }, [{ web: 5 }, { web: 900 }, { web: 6 }])).toBe(true);
   expect(isSlow({ web: 400 }, [{ web: 380 }, { web: 5 }, { web: 390 }])).toBe(false);
 });

@@ -31,7 +31,7 @@ describe.each([
     ['crashing', 'Crash', 'container c has ended 2 times'],
     ['unready', 'NeverReady', '1 of 1 new copies are in trouble'],
     ['slow', 'ProbeLatency', 'container c took 400 ms or more for each of its last 5 probes, old copies up to 8 ms'],
-  ])('undoes a release that is %s for %s, and takes the next one', (image, reason, detail) => {
+  ])('rolls back a revision that is %s for %s, and accepts the next one', (image, reason, detail) => {
     const running = monitored(kind, spec);
     running.release('web', image);
     running.pass(20, keepsServing(running));
@@ -50,7 +50,7 @@ describe.each([
     expect(running.serving('web')).toEqual(all('v2'));
   });
 
-  test('keeps its old copies, and writes nothing, while new ones have answered slowly too few times', () => {
+  test('keeps its old replicas, and writes nothing, while new ones have too few slow probes', () => {
     const running = monitored(kind, spec);
     running.probes = (pod) => (imageOf(pod) === 'v2' ? { ...slow, answers: 2 } : fast);
     running.release('web', 'v2');
@@ -64,14 +64,14 @@ describe.each([
     expect(running.serving('web')).toEqual(all('v2'));
   });
 
-  test('tells in an event that a release proves itself, and what happens if it does not', () => {
+  test('emits an event about the monitoring period and the possible rollback', () => {
     const running = monitored(kind, spec);
     running.release('web', 'v2');
     running.pass(5);
     expect(running.told('RolloutWaiting').at(-1)).toMatch(/1 new copy to stay ready .* since .* until .* is undone/);
   });
 
-  test('keeps a release that has to prove itself for longer than the deadline', () => {
+  test('keeps a revision whose monitoring period is longer than the deadline', () => {
     const running = new RunningWorkloads(kind);
     running.create('web', { annotations: { 'berth.dev/auto-rollback': '15m' }, spec });
     running.wait(900);
@@ -84,7 +84,7 @@ describe.each([
     expect(running.serving('web')).toEqual(all('v2'));
   });
 
-  test('does not hold against a release the time in which the cluster was off', () => {
+  test('does not count the time in which the cluster was down', () => {
     const running = monitored(kind, spec);
     running.release('web', 'unready');
     running.pass(3);
@@ -96,7 +96,7 @@ describe.each([
   });
 });
 
-describe('what containers have been through', () => {
+describe('container restarts', () => {
   const since = ({ cluster }: RunningWorkloads) => ({ running: { startedAt: formatTime(cluster.now.wallMs) } });
   const tell = (running: RunningWorkloads, image: string, status: object): void => {
     for (const { metadata } of running.pods('web').filter((pod) => imageOf(pod) === image))
@@ -109,7 +109,7 @@ describe('what containers have been through', () => {
   test.each([
     ['before the release do not excuse it', false, 'Crash'],
     ['beside the release excuse it', true, undefined],
-  ])('ends of old copies %s', (_when, endAgain, signal) => {
+  ])('restarts of old replicas %s', (_when, endAgain, signal) => {
     const running = monitored('Deployment');
     const restart = () =>
       tell(running, 'v1', { containerStatuses: [{ name: 'c', restartCount: 2, state: since(running) }] });
@@ -123,7 +123,7 @@ describe('what containers have been through', () => {
     expect(undone(running)?.reason).toBe(signal);
   });
 
-  test('a copy that stops being ready within its window has one more window, not the whole deadline', () => {
+  test('a replica that loses readiness in its monitoring period gets one more period, not the whole deadline', () => {
     const running = monitored('Deployment');
     running.release('web', 'v2');
     running.pass(7);
@@ -134,7 +134,7 @@ describe('what containers have been through', () => {
     expect(undone(running)?.reason).toBe('LostReadiness');
   });
 
-  test('a copy that starts anew, as after a restart of its machine, may take as long as at first', () => {
+  test('a replica that restarts, for example after a reboot, gets the whole deadline again', () => {
     const running = monitored('Deployment');
     running.release('web', 'unready');
     running.pass(40);
@@ -154,7 +154,7 @@ test.each([
   [2, 'containerStatuses', 'Crash'],
   [2, 'initContainerStatuses', 'Crash'],
   [3, 'containerStatuses', undefined],
-])('half of the new copies decide: when one of %i keeps ending in its %s, that is %s', (maxSurge, part, signal) => {
+])('half of the new replicas decide: when one of %i keeps crashing in its %s, the signal is %s', (maxSurge, part, signal) => {
   const strategy = { type: 'RollingUpdate', rollingUpdate: { maxSurge, maxUnavailable: 0 } };
   const running = monitored('Deployment', { strategy });
   running.release('web', 'unready');
@@ -165,7 +165,7 @@ test.each([
   expect(undone(running)?.reason).toBe(signal);
 });
 
-describe('the times of probes', () => {
+describe('probe latencies', () => {
   const busy = { ...slow, nodeWasBusy: true };
   test.each([
     ['one answer of the new copies was fast', { ...slow, fastestMs: 5 }, fast, 'n1', 'v2'],
@@ -185,7 +185,7 @@ describe('the times of probes', () => {
     expect(running.serving('web')).toEqual(all(stays));
   });
 
-  test('may be long while a copy warms up, and for one copy of two', () => {
+  test('may be high while a replica warms up, and for one replica of two', () => {
     const running = monitored('StatefulSet');
     running.release('web', 'slow');
     running.pass(8);
@@ -194,7 +194,7 @@ describe('the times of probes', () => {
     expect(running.serving('web')).toEqual(all('slow'));
   });
 
-  test('are waited for while one late answer of the old copies hides that a release is slow', () => {
+  test('are waited for while one slow probe of the old replicas hides a slow revision', () => {
     const running = monitored('Deployment');
     const { probes } = running;
     running.probes = (pod) => (imageOf(pod) === 'slow' ? slow : { ...fast, slowestMs: 300 });
@@ -205,7 +205,7 @@ describe('the times of probes', () => {
     expect(running.serving('web')).toEqual(all('v1'));
   });
 
-  test('say nothing when the release changes the probe', () => {
+  test('are ignored when the revision changes the probe', () => {
     const running = monitored('Deployment');
     running.release('web', 'slow', { readinessProbe: { httpGet: { path: '/thorough', port: 80 } } });
     running.pass(60);
@@ -213,7 +213,7 @@ describe('the times of probes', () => {
   });
 });
 
-test('a single stateful copy comes back when annotation and bad release came together, without any history', () => {
+test('a single StatefulSet replica is rolled back when the annotation and the bad revision arrive together, without any history', () => {
   const running = new RunningWorkloads('StatefulSet');
   const annotate = (value: object) =>
     running.cluster.edit(running.resource, 'default/web', ({ metadata }) => ({

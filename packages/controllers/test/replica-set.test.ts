@@ -18,7 +18,7 @@ function active(cluster: FakeCluster): readonly Loose[] {
   return cluster.all('pods').filter(({ metadata }) => metadata.deletionTimestamp === undefined);
 }
 
-test('creates the missing pods from the template, owned and announced', () => {
+test('creates the missing pods from the template, with an owner reference and an event', () => {
   const { cluster } = clusterWith(3);
   const plan = controller.reconcile(cluster, key, cluster.now);
   expect(plan.writes.map(({ kind }) => kind)).toEqual(['create', 'create', 'create', 'updateStatus']);
@@ -39,7 +39,7 @@ test('creates the missing pods from the template, owned and announced', () => {
   );
 });
 
-test('status counts pods as they are, and a second look changes nothing', () => {
+test('the status counts the pods, and a second reconciliation changes nothing', () => {
   const { cluster, loops } = clusterWith(3);
   loops.settle();
   makeReady(cluster, active(cluster)[0]?.metadata.name ?? '');
@@ -54,7 +54,7 @@ test('status counts pods as they are, and a second look changes nothing', () => 
   expect(runTwice(cluster, controller, key).writes).toEqual([]);
 });
 
-test('where nodes refuse every pod, each next one is waited for twice as long', () => {
+test('when nodes reject every pod, the backoff doubles for each new one', () => {
   const { cluster, loops } = clusterWith(1);
   loops.settle();
   const made: number[] = [];
@@ -98,7 +98,7 @@ test('adopts orphans that match and releases pods that no longer do', () => {
   expect(cluster.at('replicasets.apps', key).status?.replicas).toBe(2);
 });
 
-test('an orphan that another controller owns, or that is going, is not adopted', () => {
+test('a pod that another controller owns, or that is terminating, is not adopted', () => {
   const { cluster, loops } = clusterWith(0);
   const owner = { apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'other', uid: 'other', controller: true };
   cluster.create('pods', pod('owned', { metadata: { labels: { app: 'web' }, ownerReferences: [owner] } }));
@@ -141,7 +141,7 @@ test.each<{ readonly why: string; readonly stays: object; readonly goes: object 
     stays: { spec: { nodeName: 'n1' }, status: running, metadata: { creationTimestamp: old } },
     goes: { spec: { nodeName: 'n2' }, status: running, metadata: { creationTimestamp: young } },
   },
-])('of two pods the one that is $why goes first', ({ stays, goes }) => {
+])('of two pods the one that is $why is deleted first', ({ stays, goes }) => {
   for (const names of [
     { goes: 'a', stays: 'b' },
     { goes: 'b', stays: 'a' },
@@ -164,7 +164,7 @@ test.each<{ readonly why: string; readonly stays: object; readonly goes: object 
   }
 });
 
-test('of ready pods those that share a node go first', () => {
+test('of ready pods those that share a node are deleted first', () => {
   const { cluster, loops } = clusterWith(4);
   loops.settle();
   const [a, b, c, d] = namesOf(active(cluster)) as [string, string, string, string];
@@ -181,7 +181,7 @@ test('of ready pods those that share a node go first', () => {
   expect(cluster.events.at(-1)).toMatchObject({ reason: 'SuccessfulDelete' });
 });
 
-test('with minReadySeconds a ready pod becomes available later, and the loop looks again just then', () => {
+test('with minReadySeconds, a ready pod becomes available later, and the loop requeues for that time', () => {
   const { cluster, loops } = clusterWith(1, { minReadySeconds: 10 });
   loops.settle();
   makeReady(cluster, active(cluster)[0]?.metadata.name ?? '');
@@ -194,7 +194,7 @@ test('with minReadySeconds a ready pod becomes available later, and the loop loo
   expect(cluster.at('replicasets.apps', key).status?.availableReplicas).toBe(1);
 });
 
-test('a refused creation is shown as ReplicaFailure until the count is right again', () => {
+test('a rejected creation is reported as ReplicaFailure until the count is right again', () => {
   const { cluster, loops } = clusterWith(1);
   const [write] = controller.reconcile(cluster, key, cluster.now).writes;
   if (write === undefined || controller.refused === undefined) throw new Error('a creation was expected');
@@ -213,7 +213,7 @@ test('a refused creation is shown as ReplicaFailure until the count is right aga
   expect(condition(cluster.at('replicasets.apps', key), 'ReplicaFailure')).toBeUndefined();
 });
 
-test('a ReplicaSet that is being deleted makes and deletes no pods', () => {
+test('a ReplicaSet that is being deleted creates and deletes no pods', () => {
   const { cluster, loops } = clusterWith(2);
   cluster.delete('replicasets.apps', key, { propagation: 'Foreground' });
   loops.settle();

@@ -19,7 +19,7 @@ test('the status of a quota follows what the namespace holds', () => {
   loops.settle();
   const status = () => cluster.at('resourcequotas', 'default/team').status;
   expect(status()).toEqual({ hard, used: { pods: '2', 'count/configmaps': '0', secrets: '0' } });
-  // Whichever way a pod has ended, it makes room.
+  // A finished pod frees its quota, whether it succeeded or failed.
   for (const [phase, left] of [
     ['Succeeded', '1'],
     ['Failed', '0'],

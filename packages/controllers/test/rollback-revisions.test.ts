@@ -6,7 +6,7 @@ import { RunningWorkloads, rolledKinds } from './running-workloads.ts';
 const annotations = { 'berth.dev/auto-rollback': '5s' };
 
 test.each(rolledKinds)(
-  'after two failed releases of a %s, `kubectl rollout undo` finds the revision that serves',
+  'after two failed rollouts of a %s, `kubectl rollout undo` finds the revision that serves',
   (kind) => {
     const workloads = new RunningWorkloads(kind);
     workloads.create('web', { annotations });

@@ -19,7 +19,7 @@ test.each([
   expect(rolloutBounds({ spec: { replicas, selector, template: {}, strategy } })).toEqual(bounds);
 });
 
-test('an old ReplicaSet that still has pods to delete leaves no room for new ones', () => {
+test('an old ReplicaSet that still has pods to delete uses up the surge', () => {
   const { cluster } = new Rollout(4, {
     strategy: { type: 'RollingUpdate', rollingUpdate: { maxSurge: 0, maxUnavailable: 2 } },
   });
@@ -39,7 +39,7 @@ interface Plan {
   readonly maxSurge: number;
   readonly maxUnavailable: number;
   readonly minReadySeconds: number;
-  /** What happens next: a loop gets its turn, a pod becomes ready, a deleted pod ends, or time passes. */
+  /** The next step: a loop reconciles, a pod becomes ready, a deleted pod terminates, or time passes. */
   readonly choices: readonly number[];
   /** At which choice the next image is set, so that rollouts overtake each other. */
   readonly imagesAt: readonly number[];
@@ -76,7 +76,7 @@ function move(rollout: Rollout, choice: number): void {
   }
 }
 
-test('whatever the order of turns and of readiness, a rollout never goes beyond maxSurge and maxUnavailable', () => {
+test('in any order of reconciliations and readiness, a rollout stays within maxSurge and maxUnavailable', () => {
   fc.assert(
     fc.property(plans, (plan) => {
       const rollout = prepare(plan);

@@ -22,11 +22,11 @@ test('a rollout says what it waits for, since when, until when, and what happens
   expect(condition(rollout.deployment, 'Waiting')).toBeUndefined();
 });
 
-describe('what holds up a rollout is told as soon as it is known, in the events that `kubectl describe` shows too', () => {
+describe('what blocks a rollout is reported as soon as it is known, also in the events that `kubectl describe` shows', () => {
   const told = (rollout: Rollout) =>
     rollout.cluster.events.filter(({ reason }) => reason === 'RolloutWaiting').map(({ message }) => message);
 
-  test('there is no node for a copy', () => {
+  test('a replica is unschedulable', () => {
     const rollout = new Rollout(1);
     rollout.settle();
     expect(told(rollout)).toEqual([]);
@@ -39,7 +39,7 @@ describe('what holds up a rollout is told as soon as it is known, in the events 
     expect(told(rollout)).toEqual([`The rollout waits ${waitOf(rollout)}`]);
   });
 
-  test('a copy depends on what does not work', () => {
+  test('a replica has an unavailable dependency', () => {
     const rollout = new Rollout(1);
     rollout.settle();
     const key = `default/${rollout.pods[0]?.metadata.name}`;
@@ -54,7 +54,7 @@ describe('what holds up a rollout is told as soon as it is known, in the events 
   });
 });
 
-test('the copy that is worst off is named, with what its node says', () => {
+test('the replica with the most severe problem is named, with the details from its node', () => {
   const rollout = new Rollout(2);
   rollout.complete();
   rollout.setImage('web:typo');
@@ -72,7 +72,7 @@ test('the copy that is worst off is named, with what its node says', () => {
   expect(waitOf(rollout)).toContain(`(${name}: ImagePullBackOff: Back-off pulling image "web:typo")`);
 });
 
-test('a paused rollout waits for its owner', () => {
+test('a paused rollout waits to be resumed', () => {
   const rollout = new Rollout(1);
   rollout.complete();
   rollout.edit({ paused: true });
@@ -81,7 +81,7 @@ test('a paused rollout waits for its owner', () => {
   expect(waitOf(rollout)).toContain('for `kubectl rollout resume`');
 });
 
-test('copies that fail long after the end of a rollout are not given its deadline', () => {
+test('replicas that fail long after a rollout completed are not given its deadline', () => {
   const rollout = new Rollout(1);
   rollout.complete();
   rollout.cluster.advance(3_600_000);

@@ -29,7 +29,7 @@ export class Rollout {
     return this.cluster.all('replicasets.apps');
   }
 
-  /** Neither finished nor on their way out. */
+  /** The pods that are not terminating. */
   get pods(): readonly Loose[] {
     return this.cluster.all('pods').filter(({ metadata }) => metadata.deletionTimestamp === undefined);
   }
@@ -58,7 +58,7 @@ export class Rollout {
     this.loops.settle();
   }
 
-  /** As agents do: deleted pods end, all others become ready, until nothing moves any more. */
+  /** Simulates agents until nothing changes: deleted pods terminate, and all others become ready. */
   complete(): void {
     this.settle();
     for (let rounds = 0; rounds < 200; rounds += 1) {
@@ -66,7 +66,7 @@ export class Rollout {
       this.settle();
       if (moved === 0) return;
     }
-    throw new Error('the rollout does not come to rest');
+    throw new Error('the rollout does not converge');
   }
 
   endDeleted(): number {

@@ -15,7 +15,10 @@ export type RolledKind = (typeof rolledKinds)[number];
 
 export const imageOf = ({ spec }: Loose): string => spec.containers?.[0]?.image ?? '';
 
-/** Workloads of one kind with three copies each. Pods get ready, but for those of the images `crashing` and `unready`. */
+/**
+ * Workloads of one kind with three replicas each. Pods become ready, except those with the images `crashing` and
+ * `unready`.
+ */
 export class RunningWorkloads {
   readonly cluster: FakeCluster = new FakeCluster();
   readonly loops: Loops = new Loops(this.cluster, [
@@ -26,9 +29,9 @@ export class RunningWorkloads {
     garbageCollector,
   ]);
   readonly resource: string;
-  /** What the agent of a pod tells. */
+  /** The probe latencies that a pod's agent reports. */
   probes: (pod: Loose) => ProbeTimes | undefined = () => undefined;
-  /** Where a pod goes that may go anywhere. */
+  /** The node for a pod that is not pinned. */
   nodeOf: (pod: Loose) => string = () => 'n1';
   readonly #kind: RolledKind;
 
@@ -72,14 +75,14 @@ export class RunningWorkloads {
     return this.cluster.at(this.resource, `default/${name}`);
   }
 
-  /** Those that nobody has deleted. */
+  /** The pods that are not terminating. */
   pods(name: string): readonly Loose[] {
     return this.cluster
       .all('pods')
       .filter(({ metadata }) => metadata.labels?.['app'] === name && metadata.deletionTimestamp === undefined);
   }
 
-  /** The images of the copies that are ready. */
+  /** The images of the ready replicas. */
   serving(name: string): readonly string[] {
     return this.pods(name)
       .filter((pod) => condition(pod, 'Ready')?.status === 'True')
@@ -100,7 +103,7 @@ export class RunningWorkloads {
     }
   }
 
-  /** Time in which agents do nothing. */
+  /** Advances time without any agent activity. */
   wait(seconds: number): void {
     this.loops.settle();
     this.cluster.advance(seconds * 1_000);

@@ -6,7 +6,10 @@ const nowSeconds = 1_000;
 const pods = (value: number) => ({ type: 'Pods', value, periodSeconds: 60 });
 const percent = (value: number) => ({ type: 'Percent', value, periodSeconds: 60 });
 
-/** How far ten pods get towards what is wanted; `changes` are differences, each so many seconds ago. */
+/**
+ * The count that ten pods can reach on the way to `wanted`. `changes` are earlier changes, each with its age in
+ * seconds.
+ */
 function reached(rules: HPAScalingRules, wanted: number, changes: readonly (readonly [number, number])[] = []): number {
   const scaleTargetRef = { kind: 'Deployment', name: 'web' };
   const spec = { scaleTargetRef, maxReplicas: 100, behavior: { scaleUp: rules, scaleDown: rules } };
@@ -21,7 +24,7 @@ function reached(rules: HPAScalingRules, wanted: number, changes: readonly (read
 test.each<[HPAScalingRules, number, number]>([
   [{ policies: [pods(3)] }, 7, 13],
   [{ policies: [percent(50)] }, 5, 15],
-  // However small the share, it allows one pod.
+  // However small the percentage, it allows one pod.
   [{ policies: [percent(1)] }, 9, 11],
   [{ policies: [pods(3), percent(50)] }, 5, 15],
   [{ policies: [pods(3), percent(50)], selectPolicy: 'Min' }, 7, 13],
@@ -38,7 +41,7 @@ test.each([
   [-2, 60, 1, 7],
   [-5, 59, 1, 10],
 ])(
-  'of three pods a minute, a change by %i, %i s ago, leaves on the way to %i: %i',
+  'with a limit of three pods a minute, after a change by %i made %i s ago, scaling to %i reaches %i',
   (difference, ago, wanted, replicas) => {
     expect(reached({ policies: [pods(3)] }, wanted, [[difference, ago]])).toBe(replicas);
   },

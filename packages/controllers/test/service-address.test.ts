@@ -29,7 +29,7 @@ test('the range of the cluster is the ServiceCIDR "kubernetes", and ready', () =
   runTwice(cluster, controller, 'range');
 });
 
-test('the address of a service is an object that names the service, comes back when it is deleted, and goes with the service', () => {
+test('the address of a Service is an IPAddress that names it, is recreated when deleted, and is deleted with the Service', () => {
   const own = (): Stored<IPAddress> | undefined => cluster.get<Stored<IPAddress>>(addresses, '10.96.0.7');
   expect(own()?.spec.parentRef).toEqual({ resource: 'services', namespace: 'default', name: 'web' });
   cluster.delete(addresses, '10.96.0.7');

@@ -10,7 +10,7 @@ describe.each([
   ['StatefulSet', statefulSetController],
   ['DaemonSet', daemonSetController],
 ] as const)('a %s', (kind, controller) => {
-  test('says at each step what it waits for, and in an event what holds it up', () => {
+  test('reports at each step what it waits for, and emits an event for what blocks it', () => {
     const running = new RunningWorkloads(kind);
     running.create('web');
     expect(waitOf(running)).toBeUndefined();
@@ -27,7 +27,7 @@ describe.each([
     expect(waitOf(running)).toBeUndefined();
   });
 
-  test('with OnDelete waits for its owner', () => {
+  test('with OnDelete waits for the user', () => {
     const running = new RunningWorkloads(kind);
     running.create('web', { spec: { updateStrategy: { type: 'OnDelete' } } });
     running.release('web', 'v2');
@@ -35,7 +35,7 @@ describe.each([
     expect(waitOf(running)).toContain('for somebody to delete 3 old copies');
   });
 
-  test('says once that its pods are refused', () => {
+  test('reports once that its pods are rejected', () => {
     const running = new RunningWorkloads(kind);
     const { cluster } = running;
     running.create('web');
@@ -51,7 +51,7 @@ describe.each([
     expect(running.told('FailedCreate')).toHaveLength(2);
   });
 
-  test('that is deleted without its pods and made again goes on with them and its history', () => {
+  test('that is deleted without its pods and created again adopts them and its history', () => {
     const running = new RunningWorkloads(kind);
     const uids = () => running.pods('web').map(({ metadata }) => metadata.uid);
     const annotations = { 'kubernetes.io/change-cause': 'first' };

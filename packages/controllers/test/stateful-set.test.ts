@@ -39,7 +39,7 @@ const living = () => cluster.all('pods').filter(({ metadata }) => metadata.delet
 const names = () => living().map(({ metadata }) => metadata.name);
 const imageOf = (name: string) => cluster.at('pods', `default/${name}`).spec.containers?.[0]?.image;
 
-/** Agents: what is deleted ends, what is there becomes ready; one thing at a time. */
+/** Simulates one agent action: a deleted pod terminates, or a pod becomes ready. */
 function step(): string {
   const ending = cluster.all('pods').find(({ metadata }) => metadata.deletionTimestamp !== undefined);
   const waiting = living().find(({ status }) => status?.phase !== 'Running');
@@ -56,7 +56,7 @@ function run(): readonly string[] {
   return steps;
 }
 
-test('pods come one after the other, each when the one before is ready', () => {
+test('pods are created in order, each when the previous one is ready', () => {
   create();
   expect(names()).toEqual(['db-0']);
   expect(run()).toEqual(['ready db-0', 'ready db-1', 'ready db-2']);
@@ -68,19 +68,19 @@ test('pods come one after the other, each when the one before is ready', () => {
   expect(runTwice(cluster, statefulSetController, key).writes).toEqual([]);
 });
 
-test('a pod of another name is none of its pods, whatever its labels', () => {
+test('a pod with a different name is not adopted, whatever its labels', () => {
   cluster.create('pods', pod('shell', { metadata: { labels: { app: 'db' } } }));
   create();
   run();
   expect(cluster.at('pods', 'default/shell').metadata.ownerReferences ?? []).toEqual([]);
 });
 
-test('all at once where the order does not matter', () => {
+test('with Parallel, all pods are created at once', () => {
   create({ podManagementPolicy: 'Parallel' });
   expect(names()).toEqual(['db-0', 'db-1', 'db-2']);
 });
 
-test('a pod that its node refuses, as for a host port that is taken, is made anew, but not as fast as it can be refused', () => {
+test('a pod that its node rejects, for example for a host port conflict, is recreated with a backoff', () => {
   create();
   run();
   const { uid } = cluster.at('pods', 'default/db-1').metadata;
@@ -95,7 +95,7 @@ test('a pod that its node refuses, as for a host port that is taken, is made ane
   expect(names()).toEqual(['db-0', 'db-1', 'db-2']);
 });
 
-test('pods that have failed keep nobody from scaling down', () => {
+test('failed pods do not block scaling down', () => {
   create();
   run();
   for (const name of ['db-1', 'db-2'])
@@ -106,7 +106,7 @@ test('pods that have failed keep nobody from scaling down', () => {
   expect(names()).toEqual([]);
 });
 
-test('a pod that goes comes back under its name', () => {
+test('a deleted pod is recreated with the same name', () => {
   create();
   run();
   cluster.delete('pods', 'default/db-1');
@@ -114,7 +114,7 @@ test('a pod that goes comes back under its name', () => {
   expect(run()).toEqual(['ended db-1', 'ready db-1']);
 });
 
-test('fewer replicas end the last pods first, one at a time', () => {
+test('scaling down deletes the last pods first, one at a time', () => {
   create();
   run();
   cluster.edit(resource, key, ({ spec }) => ({ spec: { ...spec, replicas: 1 } }));
@@ -157,7 +157,7 @@ test('an update goes from the last pod to the first, and stops at the partition'
   expect(imageOf('db-0')).toBe('db:1');
 });
 
-test('a copy that never became ready is replaced as soon as the template is corrected', () => {
+test('a replica that never became ready is replaced as soon as the template is corrected', () => {
   create();
   run();
   cluster.edit(resource, key, ({ spec }) => ({ spec: { ...spec, template: template('db:broken') } }));
@@ -171,7 +171,7 @@ test('a copy that never became ready is replaced as soon as the template is corr
 });
 
 test.each(['OrderedReady', 'Parallel'])(
-  '%s: a copy that fails its probe for a while is not given the revision that another one is stuck in',
+  '%s: a replica that temporarily fails its probe is not updated to the revision that another one is stuck in',
   (podManagementPolicy) => {
     const release = (image: string): void => {
       cluster.edit(resource, key, ({ spec }) => ({ spec: { ...spec, template: template(image) } }));
@@ -190,7 +190,7 @@ test.each(['OrderedReady', 'Parallel'])(
   },
 );
 
-test('each pod has claims of its own, which stay when it goes', () => {
+test('each pod has its own claims, which are kept when it is deleted', () => {
   const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
   create({ replicas: 1, volumeClaimTemplates: [{ metadata: { name: 'data' }, spec }] });
   expect(cluster.at('persistentvolumeclaims', 'default/data-db-0').spec).toEqual(spec);
@@ -216,7 +216,7 @@ test('a pod that waits for a claim that was deleted gets a new one', () => {
   expect(cluster.all('persistentvolumeclaims')).toHaveLength(1);
 });
 
-test('claims go with the StatefulSet, or with the pods that are too many, where it says so', () => {
+test('claims are deleted with the StatefulSet, or with scaled-down pods, if the retention policy says so', () => {
   create({
     replicas: 2,
     volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claimSpec }],
@@ -242,7 +242,7 @@ test('claims go with the StatefulSet, or with the pods that are too many, where 
   ]);
 });
 
-test('the policy holds for every claim of a pod, and leaves other owners their place', () => {
+test('the policy applies to every claim of a pod, and keeps other owners', () => {
   const backup = { apiVersion: 'v1', kind: 'ConfigMap', name: 'backup', uid: 'other' };
   const metadata = { name: 'log-db-0', namespace: 'default', ownerReferences: [backup] };
   cluster.create('persistentvolumeclaims', { metadata, spec: claimSpec });

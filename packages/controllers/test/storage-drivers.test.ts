@@ -34,7 +34,7 @@ function end(name: string): void {
   cluster.finishDeletion(`default/${name}`);
 }
 
-test('a volume is attached to the node of the first pod, and away when the last one there is gone', () => {
+test('a volume is attached to the node of the first pod, and detached when the last pod there is gone', () => {
   cluster.have(volume('v', disk), claim('data', asked), using('waiting'));
   expect(attachments()).toEqual([]);
   cluster.have(using('a', 'n1'), using('b', 'n1'));
@@ -50,7 +50,7 @@ test('a volume is attached to the node of the first pod, and away when the last 
   expect(attachments()).toEqual([]);
 });
 
-test('drivers that need no attaching, and folders, are left alone', () => {
+test('drivers that need no attachment, and local volumes, are left alone', () => {
   cluster.create('csidrivers.storage.k8s.io', {
     apiVersion: 'storage.k8s.io/v1',
     kind: 'CSIDriver',
@@ -61,7 +61,7 @@ test('drivers that need no attaching, and folders, are left alone', () => {
   expect(attachments()).toEqual([]);
 });
 
-test('a provisioner of somebody else makes the volume for the node of the first pod', () => {
+test('an external provisioner is given the node of the first pod', () => {
   const late = { provisioner: driver, volumeBindingMode: 'WaitForFirstConsumer' };
   cluster.have(storageClass('disk', late), claim('data', asked), using('a'));
   expect(cluster.at('persistentvolumeclaims', 'default/data').metadata.annotations).toBeUndefined();
@@ -76,7 +76,7 @@ test('a provisioner of somebody else makes the volume for the node of the first 
   expect(attachments()).toEqual(['made.n2']);
 });
 
-test('the volume of a pod that has ended goes to the next node when its own has unmounted it', () => {
+test('the volume of a finished pod moves to the next node once its own node has unmounted it', () => {
   cluster.have(volume('v', disk), claim('data', asked), using('a', 'n1'));
   cluster.edit('pods', 'default/a', () => ({ status: { phase: 'Succeeded' } }));
   expect(attachments()).toEqual(['v.n1']);

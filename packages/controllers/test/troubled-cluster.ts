@@ -11,7 +11,7 @@ import { Loops } from './loops.ts';
 
 export const nodeNames: readonly string[] = ['n1', 'n2', 'n3'];
 
-/** Numbers by chance, the same for the same seed. */
+/** A seeded random number generator. */
 export class Dice {
   #state: number;
 
@@ -19,7 +19,7 @@ export class Dice {
     this.#state = Math.imul(seed + 1, 2_654_435_761) >>> 0;
   }
 
-  /** From 0, below `sides`. */
+  /** A number from 0 to `sides` - 1. */
   roll(sides: number): number {
     this.#state = (Math.imul(this.#state, 1_664_525) + 1_013_904_223) >>> 0;
     return Math.floor((this.#state / 2 ** 32) * sides);
@@ -30,13 +30,13 @@ export class Dice {
   }
 }
 
-/** Told of each pod that a loop deletes, with the pods that are there besides it. */
+/** Called for each pod that a loop deletes, with the other active pods. */
 export type OnDeletion = (pod: Loose, others: readonly Loose[]) => void;
 
-/** In a storm pods fail, and nodes are lost or tainted. */
+/** In `stormy` mode, pods fail and nodes are lost or tainted. */
 export type Weather = 'calm' | 'stormy';
 
-/** Workloads and their loops among edits, failures and losses; scheduler and agents are played. */
+/** Workloads and their loops under random edits, failures and node losses. The scheduler and agents are simulated. */
 export class TroubledCluster {
   readonly cluster: FakeCluster = new FakeCluster();
   readonly weather: Weather;
@@ -69,14 +69,14 @@ export class TroubledCluster {
     });
   }
 
-  /** Neither finished nor on their way out. */
+  /** The pods that are neither finished nor terminating. */
   get pods(): readonly Loose[] {
     return this.cluster
       .all('pods')
       .filter(({ metadata, status }) => metadata.deletionTimestamp === undefined && !isOver(status?.phase));
   }
 
-  /** Something that happens to every cluster. */
+  /** Performs one random step. */
   befall(): void {
     const { cluster } = this;
     const happens = this.#dice.roll(this.weather === 'calm' ? 10 : 14);
@@ -94,13 +94,13 @@ export class TroubledCluster {
     }
   }
 
-  /** The leader ends after the first write of a plan; the loops of the next know nothing but what is stored. */
+  /** The leader stops after the first write of a plan. The next leader's loops know only what is stored. */
   restartLoops(): void {
     this.#loops.step(this.#dice.roll(this.#loops.waiting), 1);
     this.#loops.restart();
   }
 
-  /** All nodes are back, and everybody does his part until nothing moves. */
+  /** Reconnects all nodes and runs everything until nothing changes. */
   rest(): void {
     this.#return();
     for (let rounds = 0; rounds < 200; rounds++) {
@@ -111,7 +111,7 @@ export class TroubledCluster {
       this.#work(Number.POSITIVE_INFINITY);
       if (this.#revision() === before && !this.#loops.hasTimers) return;
     }
-    throw new Error('the cluster does not come to rest');
+    throw new Error('the cluster does not converge');
   }
 
   leftUndone(): readonly string[] {
@@ -128,7 +128,7 @@ export class TroubledCluster {
   #work(steps: number): void {
     this.#isLoopAtWork = true;
     for (let step = 0; step < steps && this.#loops.waiting > 0; step++) {
-      if (step > 5_000) throw new Error('the loops do not come to rest');
+      if (step > 5_000) throw new Error('the loops do not converge');
       this.#loops.step(this.#dice.roll(this.#loops.waiting));
     }
     this.#isLoopAtWork = false;
@@ -143,7 +143,10 @@ export class TroubledCluster {
     }
   }
 
-  /** Scheduler and agents: what is deleted ends, what has no node gets one, what has one becomes ready. */
+  /**
+   * Simulates the scheduler and agents: deleted pods terminate, unscheduled pods get a node, and scheduled pods become
+   * ready.
+   */
   #playAgents(moves: number): void {
     const { cluster } = this;
     const free = nodeNames.filter((name) => !this.#lost.has(name));
@@ -161,7 +164,7 @@ export class TroubledCluster {
     }
   }
 
-  /** As a drain does: as many as the budget says. */
+  /** Evicts as many pods as the budget allows, as a drain does. */
   #evict(): void {
     const { cluster } = this;
     cluster.apply(disruptionBudgetController.reconcile(cluster, 'default/web', cluster.now));
@@ -172,7 +175,7 @@ export class TroubledCluster {
     this.#isLoopAtWork = false;
   }
 
-  /** For as long as pods tolerate it: then none is left on the node. */
+  /** Taints a node for as long as pods tolerate it. No pod may be left on the node afterwards. */
   #taint(name: string): void {
     const { cluster } = this;
     const taint = { key: 'repair', effect: 'NoExecute', timeAdded: formatTime(cluster.now.wallMs) };
@@ -207,7 +210,7 @@ export class TroubledCluster {
     });
   }
 
-  /** Nodes come back, and their agents tell how their pods are. */
+  /** Reconnects the lost nodes, whose agents then report the status of their pods. */
   #return(): void {
     const { cluster } = this;
     for (const name of this.#lost) {

@@ -48,7 +48,7 @@ test.each([
       .filter((pod) => pod.spec.containers?.[0]?.image === image)
       .map((pod) => zoneOf[placeOf(pod) ?? ''])
       .sort();
-  /** What is deleted ends, and new pods take its place; those of `broken` never get ready. */
+  /** Deleted pods terminate and are replaced. Pods with the image `broken` never become ready. */
   const work = (broken?: string): void => {
     for (let round = 0; round < 10; round += 1) {
       for (const { metadata } of cluster.all('pods'))
@@ -87,7 +87,7 @@ test.each([
   expect(zonesOf('web:2')).toEqual(['east', 'east', 'west', 'west']);
 });
 
-test('domains hold up no update that goes well, whatever its bounds', () => {
+test('upgrade domains do not block a healthy update, whatever its bounds', () => {
   for (const rollingUpdate of [
     { maxSurge: '25%', maxUnavailable: '25%' },
     { maxSurge: 1, maxUnavailable: 0 },

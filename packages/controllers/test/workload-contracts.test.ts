@@ -17,12 +17,12 @@ test.each(contracts)(
   },
 );
 
-/** In a storm what a loop has decided just before a failure may be too much, and the end alone counts. */
+/** In `stormy` mode, a decision made just before a failure may exceed a budget, so only the final state is checked. */
 function live(contract: Contract, dice: Dice, weather: Weather): void {
   const { apiVersion, controllers, kind, resource } = contract;
   const fixed = dice.roll(30);
   let wish = contract.wish(dice, fixed);
-  // Pods may be on their way out for an earlier wish: the least that was wanted since counts.
+  // Pods may still be terminating for an earlier spec, so the lowest replica count since then applies.
   let { leastReady } = wish;
   const troubled = new TroubledCluster(dice, weather, controllers, (pod, others) => {
     if (weather === 'stormy' || !isReady(pod.status)) return;

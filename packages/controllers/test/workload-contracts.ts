@@ -13,25 +13,25 @@ import type { FakeCluster, Loose } from './fake-cluster.ts';
 import { condition, namesOf, settings } from './fixtures.ts';
 import { type Dice, nodeNames, type TroubledCluster } from './troubled-cluster.ts';
 
-/** What a kind of workload promises, whatever happens. */
+/** The guarantees of a workload kind, whatever happens. */
 export interface Contract {
   readonly resource: string;
   readonly kind: string;
   readonly apiVersion: string;
   readonly controllers: readonly Controller[];
-  /** What its owner wants, by chance. `fixed` chooses what cannot be changed later. */
+  /** A random desired state. `fixed` determines the immutable fields. */
   wish(dice: Dice, fixed: number): Wish;
-  /** What else is there, and what is watched at every step. */
+  /** Creates other objects, and installs checks that run at every step. */
   prepare?(troubled: TroubledCluster, fixed: number): void;
-  /** Part of a specification, without which it would never come to rest. */
+  /** Spec fields without which the workload would never converge. */
   readonly resting?: object;
 }
 
 interface Wish {
   readonly spec: object;
-  /** The fewest pods that must be left ready when a loop or an eviction deletes one that is. */
+  /** The fewest pods that must stay ready when a loop or an eviction deletes a ready pod. */
   readonly leastReady: number;
-  /** Such a pod may go however few are ready. */
+  /** Whether a pod may be deleted regardless of how few are ready. */
   isSpare?(pod: Loose, ready: readonly Loose[]): boolean;
   atEnd(troubled: TroubledCluster, workload: Loose): void;
 }
@@ -49,7 +49,7 @@ function expectCopies(pods: readonly Loose[], count: number, image: string): voi
   expect(pods.map(({ spec }) => spec.containers?.[0]?.image)).toEqual(Array.from({ length: count }, () => image));
 }
 
-/** The present template is the newest revision, and no more are kept than allowed. */
+/** The current template is the newest revision, and the history is within its limit. */
 function expectHistory(cluster: FakeCluster, image: string, most: number): void {
   const revisions = cluster
     .list<Loose & { revision: number }>('controllerrevisions.apps')
@@ -156,7 +156,7 @@ const job: Contract = {
         const { failed, succeeded } = workload.status as JobStatus;
         expect([pods, succeeded, condition(workload, 'Complete')?.status]).toEqual([[], completions, 'True']);
         expect(cluster.all('pods').flatMap(({ metadata }) => metadata.finalizers ?? [])).toEqual([]);
-        if (weather === 'calm') expect(failed, 'pods that the Job itself ends have not failed').toBeUndefined();
+        if (weather === 'calm') expect(failed, 'pods that the Job itself deletes do not count as failed').toBeUndefined();
       },
     };
   },
@@ -176,7 +176,7 @@ const cronJob: Contract = {
     troubled.longestWaitMs = 70_000;
     cluster.onChange((resource, before, after) => {
       if (resource !== 'jobs.batch' || before !== undefined || after === undefined) return;
-      expect(made, 'each time is served once').not.toContain(after.metadata.name);
+      expect(made, 'each scheduled time creates one Job').not.toContain(after.metadata.name);
       made.add(after.metadata.name);
       const working = cluster.all(resource).filter((each) => condition(each, 'Complete') === undefined);
       if (policies[fixed % 3] !== 'Allow') expect(working).toHaveLength(1);

@@ -40,7 +40,7 @@ describe.each(rolledKinds)('of the kind %s, web depends on api, and api on db', 
     expect([...running.cluster.all('pods'), ...running.cluster.all(running.resource)]).toEqual([]);
   });
 
-  test('so they do with their namespace', () => {
+  test('the same order applies when their namespace is deleted', () => {
     const { cluster } = running;
     const loops = new Loops(cluster, [namespaceController]);
     cluster.create('namespaces', namespace('default'));
@@ -57,13 +57,13 @@ describe.each(rolledKinds)('of the kind %s, web depends on api, and api on db', 
     expect(cluster.all('namespaces')).toEqual([]);
   });
 
-  test('db does not wait for dependents that stay', () => {
+  test('db does not wait for dependents that are not being deleted', () => {
     remove(['db']);
     running.wait(5);
     expect(left()).toEqual(['api', 'web']);
   });
 
-  test('nor for those on a lost node', () => {
+  test('db does not wait for dependents on a lost node', () => {
     const conditions = [{ type: 'berth.dev/Disconnected', status: 'True' }];
     const lost = running.pods('api');
     remove(['db', 'api']);
@@ -72,19 +72,19 @@ describe.each(rolledKinds)('of the kind %s, web depends on api, and api on db', 
     expect(left()).toEqual(['web']);
   });
 
-  test('nor for more than ten minutes', () => {
+  test('db does not wait for more than ten minutes', () => {
     remove(['db', 'api', 'web']);
     running.wait(600);
     expect(left()).toEqual([]);
   });
 
-  test('those of a circle end together', () => {
+  test('workloads in a cycle terminate together', () => {
     const circle = makeCircle();
     remove(circle);
     expect(left(circle)).toEqual([]);
   });
 
-  /** New pods are gated as admission does it; answers what lets time pass from then on. */
+  /** Gates new pods as admission does. Returns a function that advances time. */
   function withGates(): () => void {
     const { cluster } = running;
     const gates = new Loops(cluster, [podDependencyController]);
@@ -96,7 +96,7 @@ describe.each(rolledKinds)('of the kind %s, web depends on api, and api on db', 
     return () => running.pass(30, () => gates.settle());
   }
 
-  test('api is upgraded after db, but its lost copies are replaced meanwhile', () => {
+  test('api is upgraded after db, but its lost replicas are replaced meanwhile', () => {
     const pass = withGates();
     running.release('db', 'unready');
     running.cluster.delete('pods', `default/${running.pods('api')[0]?.metadata.name}`);
@@ -112,7 +112,7 @@ describe.each(rolledKinds)('of the kind %s, web depends on api, and api on db', 
   });
 
   if (kind === 'StatefulSet')
-    test('api does not wait for copies of db that a partition holds back', () => {
+    test('api does not wait for replicas of db that a partition holds back', () => {
       const pass = withGates();
       const updateStrategy = { rollingUpdate: { partition: 2 } };
       running.cluster.edit(running.resource, 'default/db', ({ spec }) => ({ spec: { ...spec, updateStrategy } }));
@@ -124,7 +124,7 @@ describe.each(rolledKinds)('of the kind %s, web depends on api, and api on db', 
       ]);
     });
 
-  test('those of a circle are upgraded together', () => {
+  test('workloads in a cycle are upgraded together', () => {
     const circle = makeCircle();
     const pass = withGates();
     for (const name of circle) running.release(name, 'v2');

@@ -21,7 +21,7 @@ import { stranding } from './rule/score/stranding.ts';
 import { toleratedTaints } from './rule/score/tolerated-taints.ts';
 import { topologyBalance } from './rule/score/topology-balance.ts';
 
-/** How a scheduler, by its name, places the pods that name it. */
+/** The rules for the pods with one `schedulerName`. */
 export interface Profile {
   readonly schedulerName: string;
   readonly rules: RuleBook;
@@ -29,10 +29,10 @@ export interface Profile {
   readonly defaultSpread: readonly DefaultSpread[];
 }
 
-/** What decides between nodes on which a pod fits equally well by all its own wishes. */
+/** How to choose among nodes that satisfy a pod's own preferences equally well. */
 export type Strategy = 'pack' | 'spread' | 'balanced' | 'stranding';
 
-/** In Kubernetes' order: the first filter that refuses a node gives the reason. */
+/** In the order of Kubernetes. The first filter that rejects a node determines the reason. */
 export const standardFilters: readonly Filter[] = [
   nodeUnschedulable,
   taintToleration,
@@ -65,7 +65,7 @@ const strategies: Readonly<Record<Strategy, readonly { readonly rule: Score; rea
   ],
 };
 
-/** An owner's pods keep apart: evenly over zones, and where zones allow not all on one host. */
+/** Spreads the pods of an owner evenly over zones and, as far as the zones allow, over hosts. */
 const standardSpread: readonly DefaultSpread[] = [
   { topologyKey: zoneLabel, maxSkew: 1 },
   { topologyKey: hostnameLabel, maxSkew: 3 },

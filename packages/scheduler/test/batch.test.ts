@@ -32,7 +32,7 @@ test('priorities are not mixed: a small important pod comes before a large one',
   expect([...placeAll(session).keys()]).toEqual(['important']);
 });
 
-test('parts of devices are combined so that devices are used up', () => {
+test('fractional requests are combined to fill devices', () => {
   const session = createSession({ profiles: [profile('default-scheduler', 'stranding')] });
   session.upsertNode(node('n1', { cpu: '64', memory: '64Gi', extra: { 'berth.dev/gpu': '2' } }));
   const part = (uid: string, milli: number) => pod(uid, { requests: { 'berth.dev/gpu-milli': String(milli) } });
@@ -45,7 +45,7 @@ test('parts of devices are combined so that devices are used up', () => {
   ]);
 });
 
-test('pods that fit nowhere are refused as ever, gangs stay whole', () => {
+test('unschedulable pods are rejected as usual, and gangs stay whole', () => {
   const session = createSession();
   session.upsertNode(node('n1', { cpu: '4' }));
   const gang = (uid: string) => {

@@ -1,12 +1,12 @@
 import type { DecisionSink, Refusal, Session } from '../src/index.ts';
 
-/** What a session decided, as a test likes to read it. */
+/** The decisions of a session, in a form that is convenient for assertions. */
 export interface Decisions {
   /** Node by uid of the pod. */
   readonly placed: Map<string, string>;
-  /** Refusal by uid of the pod. */
+  /** The rejection by pod uid. */
   readonly refused: Map<string, Refusal>;
-  /** Promised node and the pods that have to go, by uid of the pod. */
+  /** The nominated node and the victims, by pod uid. */
   readonly promised: Map<string, { readonly node: string; readonly victims: readonly string[] }>;
   /** In the order in which they were decided. */
   readonly order: string[];

@@ -17,7 +17,7 @@ function load(nodes: readonly Node[], pods: readonly Pod[]): Session {
 const texts = (session: Session, uid: string): readonly string[] =>
   session.explain(uid)?.suggestions.map(({ text }) => text) ?? [];
 
-test('a placed pod: every node with its score and what each rule gave, the pod itself thought away', () => {
+test('a placed pod: every node with its score by rule, evaluated without the pod itself', () => {
   const session = load([node('n1', { zone: 'a' }), node('n2', { zone: 'b' })], [pod('p', { owner: 'web', cpu: '1' })]);
   session.upsertPod(pod('q', { owner: 'web', cpu: '1' }));
   decide(session);
@@ -35,7 +35,7 @@ test('a placed pod: every node with its score and what each rule gave, the pod i
   ]);
 });
 
-test('a pod that fits nowhere: per node every rule that refuses it', () => {
+test('an unschedulable pod: every rule that rejects each node', () => {
   const session = load(
     [node('n1', { cpu: '1', unschedulable: true }), node('n2', { cpu: '1' })],
     [pod('p', { cpu: '2' })],
@@ -81,7 +81,7 @@ test('a missing label is suggested for the node', () => {
   expect(texts(session, 'p')).toEqual(['would fit on n1 if the node had the label disk=ssd']);
 });
 
-test('asking changes nothing', () => {
+test('an explanation changes nothing', () => {
   const session = load([node('n1', { cpu: '1' })], [pod('there', { cpu: '1', node: 'n1' }), pod('p', { cpu: '1' })]);
   const before = JSON.stringify([session.stats(), session.hasWork]);
   session.explain('p');
@@ -90,7 +90,7 @@ test('asking changes nothing', () => {
   expect(decide(session).order).toEqual([]);
 });
 
-/** Does what a suggestion says to the objects. */
+/** Applies a suggestion to the objects. */
 function apply(suggestion: Suggestion, nodes: Map<string, Node>, pods: Map<string, Pod>, uid: string): void {
   for (const change of suggestion.changes) {
     if (change.kind === 'evict') for (const each of change.uids) pods.delete(each);

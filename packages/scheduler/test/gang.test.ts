@@ -35,7 +35,7 @@ test('the pods of a gang wait until all are there, then all are placed', () => {
   expect([...decide(session).placed.keys()]).toEqual(['p1', 'p2', 'p3']);
 });
 
-test('without room for all none is placed, and others may use the room', () => {
+test('no pod of a gang is placed without capacity for all, and other pods may use that capacity', () => {
   const session = cluster({ a: 2 });
   for (const uid of ['p1', 'p2', 'p3']) session.upsertPod(member(uid, 'job', 3, { cpu: '1' }));
   session.upsertPod(pod('single', { cpu: '1' }));
@@ -49,19 +49,19 @@ test('without room for all none is placed, and others may use the room', () => {
   expect(decide(session).placed.size).toBe(3);
 });
 
-test('a gang that wants one zone gets the zone with the least room that does', () => {
+test('a gang that requires one zone gets the zone with the least sufficient capacity', () => {
   const session = cluster({ a: 5, b: 3, c: 2 });
   for (let at = 0; at < 3; at += 1) session.upsertPod(member(`p${at}`, 'job', 3, { cpu: '1', topology: zoneKey }));
   expect(zonesOf(decide(session))).toEqual(['b']);
 });
 
-test('no zone is large enough: the gang waits although the cluster is', () => {
+test('a gang waits if no zone is large enough, although the cluster is', () => {
   const session = cluster({ a: 2, b: 2 });
   for (let at = 0; at < 3; at += 1) session.upsertPod(member(`p${at}`, 'job', 3, { cpu: '1', topology: zoneKey }));
   expect(decide(session).refused.get('p0')?.message).toContain(`placed at once in one ${zoneKey}`);
 });
 
-test('a pod that is made again joins the others in their zone', () => {
+test('a recreated pod joins the others in their zone', () => {
   const session = cluster({ a: 5, b: 3 });
   const sketch = { cpu: '1', topology: zoneKey };
   for (let at = 0; at < 3; at += 1) session.upsertPod(member(`p${at}`, 'job', 3, sketch));
@@ -81,7 +81,7 @@ test('two gangs that do not fit together do not block each other for ever', () =
   expect([...decide(session).placed.keys()]).toEqual(['two0', 'two1', 'two2']);
 });
 
-test('a gang of equal pods is placed exactly when some zone has room for all of them', () => {
+test('a gang of equal pods is placed exactly when some zone has capacity for all of them', () => {
   const zoneSizes = fc.dictionary(fc.constantFrom('a', 'b', 'c'), fc.integer({ min: 1, max: 4 }), { minKeys: 1 });
   fc.assert(
     fc.property(zoneSizes, fc.integer({ min: 1, max: 9 }), fc.constantFrom('300m', '500m', '1'), (sizes, size, cpu) => {

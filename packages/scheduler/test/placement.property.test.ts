@@ -22,7 +22,7 @@ test.each([
   );
 });
 
-test('the order in which nodes were announced does not matter', () => {
+test('the order in which nodes were added does not matter', () => {
   const decisionsOf = (names: readonly string[]): readonly [string, string][] => {
     const session = createSession();
     for (const name of names) session.upsertNode(node(name, { pods: '3' }));

@@ -9,13 +9,13 @@ function cluster(names: readonly string[], cpu = '4'): Session {
   return session;
 }
 
-/** What may not change by asking; how much is prepared may. */
+/** The state that a question must not change. The amount of cached data may change. */
 function snapshot(session: Session): string {
   const { nodes, pods, pending, parked } = session.stats();
   return JSON.stringify([nodes, pods, pending, parked, session.hasWork]);
 }
 
-test('headroom counts copies by all rules, and leaves no trace', () => {
+test('headroom counts replicas by all rules, and leaves no trace', () => {
   const session = cluster(['a1', 'a2', 'b1'], '2');
   session.upsertPod(pod('there', { cpu: '1', node: 'a1' }));
   const before = snapshot(session);
@@ -41,7 +41,7 @@ test('headroom counts copies by all rules, and leaves no trace', () => {
   expect(snapshot(session)).toBe(before);
 });
 
-test('N-1: which pods would find no place if a node or a zone were lost', () => {
+test('N-1: reports which pods would be stranded if a node or a zone were lost', () => {
   const session = cluster(['a1', 'a2', 'b1'], '2');
   for (const [uid, home] of Object.entries({ p1: 'a1', p2: 'a1', p3: 'a2', p4: 'b1' }))
     session.upsertPod(pod(uid, { cpu: '1', node: home }));
@@ -52,13 +52,13 @@ test('N-1: which pods would find no place if a node or a zone were lost', () => 
   expect(snapshot(session)).toBe(before);
 });
 
-test('pods that stay with their node, or are going, are not missed', () => {
+test('pods that stay on their node, or are terminating, are not stranded', () => {
   const session = cluster(['a1']);
   const tolerations = [{ operator: 'Exists' }];
   session.upsertPod(pod('daemon', { node: 'a1', spec: { tolerations } }));
   session.upsertPod(pod('going', { node: 'a1', terminating: true }));
   expect(session.nodeLoss(['a1'])).toEqual({ moved: 0, stranded: [] });
-  // As every pod has it by default: it stays for five minutes, then it has to go somewhere.
+  // The default toleration: the pod stays for five minutes, then it has to be rescheduled.
   const forAWhile = [
     { key: 'node.kubernetes.io/unreachable', effect: 'NoExecute', tolerationSeconds: 300, operator: 'Exists' },
   ];
@@ -84,7 +84,7 @@ test('once a plan is carried out there is nothing left to plan', () => {
   expect(session.planMoves(limits).moves).toEqual([]);
 });
 
-test('no more moves than asked for, no budget exceeded, no pod that nobody would make again', () => {
+test('a plan respects the move limit and disruption budgets, and moves no pod without an owner', () => {
   const crowded = (): Session => {
     const session = cluster(['a1', 'b1']);
     for (const uid of ['p1', 'p2', 'p3', 'p4', 'p5', 'p6'])

@@ -13,7 +13,7 @@ function cluster(nodes: number): Session {
 const ranked = (uid: string, priority: number, sketch: PodSketch = {}) =>
   pod(uid, { cpu: '1', ...sketch, spec: { priority, ...sketch.spec } });
 
-test('a pod of higher priority is promised the room of one of lower priority, and placed when that is gone', () => {
+test('a higher-priority pod is nominated for the node of a lower-priority one, and placed when that is gone', () => {
   const session = cluster(1);
   session.upsertPod(ranked('low', 0, { node: 'n1' }));
   session.upsertPod(ranked('high', 10));
@@ -25,7 +25,7 @@ test('a pod of higher priority is promised the room of one of lower priority, an
   expect(decide(session).placed.get('high')).toBe('n1');
 });
 
-test('equal priority pushes nobody out, nor does a pod that says Never', () => {
+test('a pod does not preempt pods of equal priority, or with preemptionPolicy Never', () => {
   const session = cluster(1);
   session.upsertPod(ranked('there', 10, { node: 'n1' }));
   session.upsertPod(ranked('equal', 10));
@@ -40,7 +40,7 @@ test('equal priority pushes nobody out, nor does a pod that says Never', () => {
   );
 });
 
-test('nodes where preemption cannot help are counted apart', () => {
+test('nodes where preemption cannot help are counted separately', () => {
   const session = cluster(2);
   session.upsertNode(node('n2', { cpu: '1', unschedulable: true }));
   session.upsertNode(node('n3', { cpu: '2', memory: '1Gi' }));
@@ -109,7 +109,7 @@ test.each([
   expect([...(decide(session).promised.get('high')?.victims ?? [])].sort()).toEqual(victims);
 });
 
-test('on a node the less important and the younger pods go, and no more than needed', () => {
+test('the victims on a node are the less important and newer pods, and no more than needed', () => {
   const session = cluster(1);
   const half = { cpu: '250m', node: 'n1' };
   session.upsertPod(ranked('important', 5, half));
@@ -120,7 +120,7 @@ test('on a node the less important and the younger pods go, and no more than nee
   expect([...(decide(session).promised.get('high')?.victims ?? [])].sort()).toEqual(['least', 'young']);
 });
 
-test('promised room is kept from others of the same priority, but not from a more important pod', () => {
+test('a nomination reserves capacity against pods of the same priority, but not against higher ones', () => {
   const session = cluster(1);
   session.upsertPod(ranked('low', 0, { node: 'n1' }));
   session.upsertPod(ranked('high', 10));
@@ -148,7 +148,7 @@ test('several preemptors choose different nodes', () => {
   expect([...promised.values()].map(({ node: name }) => name)).toEqual(['n1', 'n2', 'n3']);
 });
 
-test('a waiting pod takes room that comes up elsewhere', () => {
+test('a nominated pod takes capacity that becomes free elsewhere', () => {
   const session = cluster(1);
   session.upsertPod(ranked('low', 0, { node: 'n1' }));
   session.upsertPod(ranked('high', 10));
@@ -199,7 +199,7 @@ test('a victim that is gone counts against its budget until the store has counte
   expect(decide(session).promised.get('third')?.victims).toEqual(['db2']);
 });
 
-test('a pod that says Never teaches nothing about those that are otherwise like it', () => {
+test('a pod with preemptionPolicy Never does not affect the result for otherwise identical pods', () => {
   const session = cluster(1);
   session.upsertPod(ranked('there', 0, { node: 'n1' }));
   session.upsertPod(ranked('polite', 10, { spec: { preemptionPolicy: 'Never' } }));
@@ -208,7 +208,7 @@ test('a pod that says Never teaches nothing about those that are otherwise like 
   expect([[...refused.keys()], [...promised.keys()]]).toEqual([['polite'], ['urgent']]);
 });
 
-test('anti-affinity and spread are lifted by ending the pods they mean', () => {
+test('anti-affinity and spread are resolved by preempting the pods that they match', () => {
   const session = createSession({ nodeOrder: (name) => Number(name.slice(1)) });
   session.upsertNode(node('n1', { zone: 'a' }));
   session.upsertNode(node('n2', { zone: 'a', cpu: '1' }));
@@ -224,7 +224,7 @@ test('anti-affinity and spread are lifted by ending the pods they mean', () => {
   expect(decide(session).promised.get('quiet')).toEqual({ node: 'n1', victims: ['noisy'] });
 });
 
-test('a promise written in the status of a pod is remembered by a scheduler that knows nothing else', () => {
+test('a new scheduler honours the nominated node in the status of a pod', () => {
   const session = cluster(2);
   session.upsertPod({ ...ranked('high', 10), status: { nominatedNodeName: 'n2' } });
   expect(decide(session).placed.get('high')).toBe('n2');

@@ -250,10 +250,10 @@ function historyOf(
 
 const fewNodes = fc.array(someNode, { minLength: 2, maxLength: 6 });
 
-/** All kinds of rules on nodes that have room. */
+/** All kinds of rules, on nodes with spare capacity. */
 export const history: fc.Arbitrary<readonly Happening[]> = historyOf(fewNodes, happening(someNode, somePod, 6));
 
-/** The same with many pods of few kinds, as controllers make them. */
+/** The same with many pods of few kinds, as controllers create them. */
 export const replicatedHistory: fc.Arbitrary<readonly Happening[]> = fc
   .array(somePod, { minLength: 1, maxLength: 3 })
   .chain((templates) => {
@@ -288,7 +288,7 @@ const importantPod: fc.Arbitrary<Pod> = fc
     return { ...made, spec: { ...spec, priority, containers, ...(roll === 0 ? rules : {}) } };
   });
 
-/** Too little room for pods of several priorities. */
+/** Too little capacity for pods of several priorities. */
 export const crowdedHistory: fc.Arbitrary<readonly Happening[]> = historyOf(
   fc.array(smallNode, { minLength: 1, maxLength: 3 }),
   happening(smallNode, importantPod, 1),

@@ -5,7 +5,7 @@ import { createSession } from '../src/index.ts';
 import { decide } from './decisions.ts';
 import { someNode, somePod } from './random-cluster.ts';
 
-test('any decision can be made again from the objects of its revision and the decisions before it', () => {
+test('any decision can be reproduced from the objects of its revision and the decisions before it', () => {
   const scene = fc.tuple(
     fc.array(someNode, { minLength: 1, maxLength: 5 }),
     fc.array(somePod, { minLength: 1, maxLength: 12 }),
@@ -35,7 +35,7 @@ test('any decision can be made again from the objects of its revision and the de
   );
 });
 
-/** Without preemption and promises, which are decisions of their own. */
+/** Disables preemption and nominations, which are separate decisions. */
 function unhurried(pod: Pod): Pod {
   const { status: _, ...rest } = pod;
   return { ...rest, spec: { ...pod.spec, priority: 0 } };

@@ -21,7 +21,7 @@ interface Answer {
 const cases = recorded<Question, Answer | { readonly error: true }>('placing');
 const answered = cases.flatMap(({ in: asked, name, out }) => ('error' in out ? [] : [{ name, ...asked, ...out }]));
 
-/** The smallest amounts that are told apart: a thousandth of a core, a byte. */
+/** The smallest distinguishable amounts: a millicore and a byte. */
 const least: Readonly<Record<string, bigint>> = { cpu: 1_000_000n, memory: 1_000_000_000n };
 
 function aLittleLess(resource: string, amount: string): string {
@@ -29,7 +29,7 @@ function aLittleLess(resource: string, amount: string): string {
   return formatQuantity({ nanos: nanos - (least[resource] ?? expect.fail(resource)), style });
 }
 
-describe('a pod takes as much of a node as in Kubernetes', () => {
+describe('a pod has the same effective requests as in Kubernetes', () => {
   test.each(answered.filter(({ requests }) => Object.keys(requests).length > 0))(
     '$name',
     ({ pod: asked, requests }) => {
@@ -42,7 +42,7 @@ describe('a pod takes as much of a node as in Kubernetes', () => {
   );
 });
 
-describe('a pod is as important as in Kubernetes', () => {
+describe('a pod has the same priority as in Kubernetes', () => {
   test.each(answered.filter((each) => each.node === undefined))('$name', ({ pod: asked, priority }) => {
     const pushedOut = (other: number): boolean => {
       const session = createSession({ nodeOrder: () => 0 });
@@ -55,7 +55,7 @@ describe('a pod is as important as in Kubernetes', () => {
   });
 });
 
-describe('a node takes the pods that it takes in Kubernetes', () => {
+describe('a node accepts the same pods as in Kubernetes', () => {
   test.each(answered.filter((each) => each.node !== undefined))('$name', ({ pod: asked, selected, taint, ...each }) => {
     const refusal = selected
       ? taint && `node(s) had untolerated taint {${taint.key}: ${taint.value}}`
@@ -65,8 +65,8 @@ describe('a node takes the pods that it takes in Kubernetes', () => {
   });
 });
 
-// Where Kubernetes' scheduler fails, Berth's is never asked: nobody can make such a pod.
-test.each(cases.filter(({ out }) => 'error' in out))('refused at its creation: $name', ({ in: asked }) => {
+// Berth's scheduler never sees the pods that Kubernetes' scheduler fails on: validation rejects them.
+test.each(cases.filter(({ out }) => 'error' in out))('rejected at creation: $name', ({ in: asked }) => {
   const faults = validateCreate(resources.pods, asked.pod).map(({ path }) => path);
   expect(faults).toContainEqual(expect.stringMatching(/^spec\.affinity\.nodeAffinity\..*\.values$/));
 });

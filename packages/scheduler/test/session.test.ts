@@ -14,13 +14,13 @@ test('higher priority is served first, then the older pod, then the one known fi
   expect(decide(session).order).toEqual(['urgent', 'early', 'early-too', 'late']);
 });
 
-test('no node at all: Kubernetes says it in so many words', () => {
+test('without any node, the message is that of Kubernetes', () => {
   const session = createSession();
   session.upsertPod(pod('p'));
   expect(decide(session).refused.get('p')?.message).toBe('no nodes available to schedule pods');
 });
 
-test('the sentence counts nodes per reason, reasons in the order of their text', () => {
+test('the message counts nodes for each reason, sorted by text', () => {
   const session = createSession();
   for (const name of ['n1', 'n2', 'n3']) session.upsertNode(node(name));
   session.upsertNode(node('n4', { taints: [{ key: 'node.kubernetes.io/unreachable', effect: 'NoSchedule' }] }));
@@ -31,7 +31,7 @@ test('the sentence counts nodes per reason, reasons in the order of their text',
   );
 });
 
-test('the nearest miss is the node that fails the fewest rules, with all that stands in the way there', () => {
+test('the nearest miss is the node that fails the fewest rules, with all its reasons', () => {
   const session = createSession();
   session.upsertNode(node('far', { unschedulable: true, cpu: '1' }));
   session.upsertNode(node('near', { cpu: '2', memory: '1Gi' }));
@@ -51,7 +51,7 @@ test('a pod with scheduling gates waits until the last one is gone', () => {
   expect(decide(session).placed.get('p')).toBe('n1');
 });
 
-test('a placement is reckoned with before the store confirms it, and undone when it fails', () => {
+test('a placement is counted before the store confirms it, and reverted if it fails', () => {
   const session = createSession();
   session.upsertNode(node('n1', { cpu: '1' }));
   session.upsertPod(pod('a', { cpu: '1' }));
@@ -64,7 +64,7 @@ test('a placement is reckoned with before the store confirms it, and undone when
   expect([...decide(session).placed.keys()]).toEqual(['b']);
 });
 
-test('a released pod is decided anew', () => {
+test('a released pod is scheduled again', () => {
   const session = createSession();
   session.upsertNode(node('n1'));
   session.upsertPod(pod('a'));
@@ -73,7 +73,7 @@ test('a released pod is decided anew', () => {
   expect(decide(session).placed.get('a')).toBe('n1');
 });
 
-test('when the store says another node than was decided, the store is right', () => {
+test('the stored node of a pod overrides the node that the session chose', () => {
   const session = createSession({ nodeOrder: (name) => Number(name[1]) });
   for (const name of ['n1', 'n2']) session.upsertNode(node(name, { cpu: '1' }));
   session.upsertPod(pod('a', { cpu: '1' }));
@@ -95,7 +95,7 @@ test.each([
     happen: (session: ReturnType<typeof createSession>) =>
       session.upsertPod({ ...pod('big', { cpu: '4', node: 'n1' }), status: { phase: 'Failed' } }),
   },
-])('a pod that fitted nowhere is placed when $what', ({ happen }) => {
+])('an unschedulable pod is placed when $what', ({ happen }) => {
   const session = createSession();
   session.upsertNode(node('n1'));
   session.upsertPod(pod('big', { cpu: '4', node: 'n1' }));
@@ -107,7 +107,7 @@ test.each([
   expect(decide(session).placed.has('p')).toBe(true);
 });
 
-test('pods that wait are told again only when they were tried again', () => {
+test('waiting pods are reported again only when they were retried', () => {
   const session = createSession();
   session.upsertNode(node('n1', { cpu: '1' }));
   for (let at = 0; at < 100; at += 1) session.upsertPod(pod(`p${at}`, { cpu: '1' }));
@@ -118,7 +118,7 @@ test('pods that wait are told again only when they were tried again', () => {
   expect([second.placed.size, second.refused.size]).toEqual([1, 0]);
 });
 
-test('a review tells new reasons once, and only where they changed', () => {
+test('a review reports new reasons once, and only where they changed', () => {
   const session = createSession();
   session.upsertNode(node('n1'));
   for (const uid of ['a', 'b', 'c']) session.upsertPod(pod(uid, { cpu: '5' }));
@@ -151,7 +151,7 @@ test('pods of a removed node count nowhere, and are back when the node is', () =
   );
 });
 
-test('a placement on a node that goes before it is confirmed is decided anew', () => {
+test('a pod whose node is removed before the placement is confirmed is scheduled again', () => {
   const session = createSession({ nodeOrder: (name) => Number(name[1]) });
   session.upsertNode(node('n1'));
   session.upsertNode(node('n2'));

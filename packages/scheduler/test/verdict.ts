@@ -2,12 +2,12 @@ import type { Node, Pod } from '@berth/api';
 import { createSession } from '../src/index.ts';
 import { decide } from './decisions.ts';
 
-/** The sentence without what it says of preemption. */
+/** The message without its part about preemption. */
 export function mainClause(message: string): string {
   return message.replace(/ preemption: .*/, '');
 }
 
-/** Where a pod goes when these nodes and pods are all there is; or the sentence why it goes nowhere. */
+/** The node that a pod is placed on in a cluster of these nodes and pods, or the message why it is unschedulable. */
 export function verdict(nodes: readonly Node[], placed: readonly Pod[], pending: Pod): string {
   const session = createSession({ nodeOrder: (name) => nodes.findIndex(({ metadata }) => metadata.name === name) });
   for (const each of nodes) session.upsertNode(each);

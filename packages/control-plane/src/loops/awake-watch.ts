@@ -1,12 +1,14 @@
 import type { World } from '@berth/world';
 
 const tickMs = 200;
-/** A turn that comes later than this means that the process stood still: its machine was suspended, or gave it no processor. */
+/**
+ * A tick that is later than this means that the process was stalled: its machine was suspended, or it got no CPU time.
+ */
 const standstillMs = 1_000;
 
 /**
- * Knows since when this process has run without a standstill. Who stood still has heard nothing meanwhile, and must not take that for the silence of
- * others.
+ * Tracks since when this process has run without a stall. A stalled process receives no messages, and must not mistake
+ * that for a failure of other machines.
  */
 export class AwakeWatch implements Disposable {
   readonly #clock: World['clock'];
@@ -14,7 +16,7 @@ export class AwakeWatch implements Disposable {
   #sinceMonotonicMs: number;
   #seenMs: number;
 
-  /** `notBeforeMs`: what happens before counts as a standstill; on the monotonic clock. */
+  /** Time before `notBeforeMs`, on the monotonic clock, counts as a stall. */
   constructor({ clock, timers }: World, notBeforeMs: number = Number.NEGATIVE_INFINITY) {
     this.#clock = clock;
     this.#seenMs = clock.monotonicMs();
@@ -22,7 +24,7 @@ export class AwakeWatch implements Disposable {
     this.#ticking = timers.every(tickMs, () => this.#look());
   }
 
-  /** Also right when asked before the first tick after a standstill. */
+  /** Also correct when read before the first tick after a stall. */
   get sinceMonotonicMs(): number {
     this.#look();
     return this.#sinceMonotonicMs;

@@ -1,4 +1,4 @@
-/** A map that forgets what was used least recently when it holds more than `sizeMax` entries. */
+/** An LRU map with at most `sizeMax` entries. */
 export class BoundedMap<K, V> {
   readonly #entries = new Map<K, V>();
   readonly #sizeMax: number;

@@ -1,7 +1,7 @@
 import { revision } from '@berth/store';
 import type { LoopCache } from './loop-ports.ts';
 
-/** An object that somebody else deleted first, so that no answer named the revision. */
+/** An object that another client deleted first, so that the revision of the deletion is unknown. */
 export interface Departed {
   readonly resource: string;
   readonly key: string;
@@ -10,14 +10,14 @@ export interface Departed {
 
 /** What one plan did to the store. */
 export interface PlanWrites {
-  /** The highest revision among the answers; 0 when there was none. */
+  /** The highest revision among the responses, or 0 if there was none. */
   readonly revision: number;
   readonly departed: readonly Departed[];
 }
 
 /**
- * Resolves when the cache shows everything that was written: a loop that decided earlier would decide on what it has changed
- * itself, and make a pod twice. Rejects with the signal's reason.
+ * Resolves when the cache contains all these writes. A controller that ran earlier would act on stale state, and could
+ * create a pod twice. Rejects with the signal's reason.
  */
 export async function untilSeen(
   cache: Pick<LoopCache, 'of' | 'onChange' | 'waitFor'>,

@@ -11,7 +11,7 @@ export interface ClusterViewOptions {
   readonly extensionContent?: View['extensionContent'];
 }
 
-/** What the control loops see. A reconciliation never waits, so all it sees is of one revision. */
+/** The view for the control loops. Reconciliation is synchronous, so everything that it reads is from one revision. */
 export function clusterView(options: ClusterViewOptions): View {
   const { apiServers, cache, extensionContent, podUsage, readings, registry, sessions } = options;
   return {

@@ -22,57 +22,66 @@ import { RetryBackoff } from './retry-backoff.ts';
 import { WakeReasons, type WokenBy, wokenByChange } from './wake-reasons.ts';
 import { WorkQueue } from './work-queue.ts';
 
-/** What all loops of one reign share. */
+/** The state that all loops share during one leadership term. */
 export interface Reign {
   readonly registry: LoopRegistry;
   readonly cache: LoopCache;
   readonly view: View;
-  /** Only for the loops that see them; then `view` has their objects too. */
+  /** Set only for controllers with `seesExtensions`. Their `view` also contains these objects. */
   readonly extensions?: LoopExtensions | undefined;
   readonly world: World;
   readonly fence: Fence;
   readonly log: Logger;
   readonly metrics: LoopMetrics;
-  /** Begun with the reign. */
+  /** Started with the leadership term. */
   readonly awake: Pick<AwakeWatch, 'sinceMonotonicMs'>;
-  /** Aborted when the reign ends. */
+  /** Aborted when the leadership term ends. */
   readonly signal: AbortSignal;
-  /** Tells the owner of an object; best effort, never waits. */
+  /** Records an event. Best effort, and never blocks. */
   announce(loop: string, event: EventDraft): void;
-  /** Resolves when the cache shows everything that was acknowledged to anybody before the call. */
+  /** Resolves when the cache contains every write that was acknowledged to any client before the call. */
   catchUp(): Promise<void>;
-  /** The store says that another leader reigns. */
+  /** Called when the store reports that another server is the leader. */
   end(): void;
 }
 
 type KeysOf = Controller['watches'][number]['keys'];
 type OfferedChange = Pick<ObjectChange, 'resource' | 'before' | 'after'> & Partial<Pick<ObjectChange, 'revision'>>;
 
-/** Keys worked on at once: those that wait for the store leave the processor to others. */
+/** The number of keys processed concurrently. A key that waits for the store leaves the CPU to others. */
 const concurrency = 8;
 
 /**
- * Writes that take longer wait for somebody else, such as an admission webhook that hangs: their keys no longer count, so that others get on. Of them so many
- * are in work at most.
+ * A slower write is probably blocked, for example by a hanging admission webhook. Its key no longer counts toward the
+ * concurrency limit, so that others can proceed. At most `slowKeysMax` keys are exempted in this way.
  */
 const slowWriteMs = 1_000;
 const slowKeysMax = 256;
 
 /**
- * A key that takes long to decide on, such as a service with thousands of pods, then rests ten times as long: meanwhile
- * changes gather, and one look serves them all. It costs at most a tenth of the processor however many changes come.
+ * After an expensive reconciliation, such as a Service with thousands of pods, the key pauses for ten times as long.
+ * Changes accumulate and are handled together, so the key uses at most a tenth of the CPU however many changes arrive.
  */
 const usualRestPerPlan = 10;
 const shortestRestMs = 10;
 const longestRestMs = 2_000;
 
-/** Conflicts and an unavailable store pass: a key waits no longer than this, so that all goes on soon afterwards. */
+/**
+ * The maximum backoff after transient errors (conflicts, an unavailable store), so that work resumes soon after they
+ * clear.
+ */
 const passingDelayMs = 1_000;
 
-/** A plan that is doubted waits for another server, which may be down for long, and each look may cost requests. */
+/**
+ * The maximum backoff for a plan with unconfirmed assumptions. It waits for another API server, which may be down for a
+ * long time, and each attempt may cost requests.
+ */
 const doubtDelayMs = 8_000;
 
-/** Runs one controller: takes keys, asks for a plan, carries it out, and looks again until there is nothing to do. */
+/**
+ * Runs one controller: takes keys from its queue, asks for a plan, executes it, and repeats until there is nothing to
+ * do.
+ */
 export class ControlLoop implements AsyncDisposable {
   readonly name: string;
   readonly #controller: Controller;
@@ -84,7 +93,7 @@ export class ControlLoop implements AsyncDisposable {
   readonly #inWork = new Set<Promise<void>>();
   readonly #onArrival: () => void;
   #shownDepth = 0;
-  /** Keys in work whose writes are slow. */
+  /** The number of keys in progress whose writes are slow. */
   #slowKeys = 0;
 
   /** `onArrival` is called when there is something to `step`. */
@@ -99,7 +108,10 @@ export class ControlLoop implements AsyncDisposable {
     this.#wake(controller.standingKeys ?? [], { weight: 0 });
   }
 
-  /** Wakes the keys that a change concerns. Without a revision it is an object that was there when the loops began. */
+  /**
+   * Enqueues the keys that a change affects. A change without a revision is an object that existed when the loops
+   * started.
+   */
   offer(change: OfferedChange): void {
     const { after, before, resource } = change;
     const { view } = this.#reign;
@@ -116,7 +128,7 @@ export class ControlLoop implements AsyncDisposable {
     this.#wake(this.#controller.nodeSessionKeys?.(nodeName) ?? [], { weight: 2, trigger: { kind: 'node' } });
   }
 
-  /** Looks at one key; false when there is none, or enough are in work. */
+  /** Reconciles one key. Returns false if the queue is empty or the concurrency limit is reached. */
   step(): boolean {
     if (this.#reign.signal.aborted || this.#queue.working - Math.min(this.#slowKeys, slowKeysMax) >= concurrency)
       return false;
@@ -127,7 +139,7 @@ export class ControlLoop implements AsyncDisposable {
     return true;
   }
 
-  /** Takes no more keys, and resolves when the writes under way have ended. */
+  /** Stops taking keys, and resolves when the writes in progress have finished. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#queue[Symbol.dispose]();
     await Promise.all(this.#inWork);
@@ -157,7 +169,7 @@ export class ControlLoop implements AsyncDisposable {
     const work = this.#carryOut(key, plan, reason.trigger)
       .catch((error: unknown): ReconcileResult => {
         if (!this.#reign.signal.aborted)
-          this.#reign.log.error({ loop: this.name, key, err: error }, 'a plan broke off');
+          this.#reign.log.error({ loop: this.name, key, err: error }, 'a reconciliation was aborted by an unexpected error');
         return 'unknown';
       })
       .then((result) => {
@@ -168,7 +180,7 @@ export class ControlLoop implements AsyncDisposable {
     this.#inWork.add(work);
   }
 
-  /** To be disposed of when the writes have ended. */
+  /** Dispose of the result when the writes have finished. */
   #noticeSlowWrites(): Disposable {
     let isSlow = false;
     const timer = this.#reign.world.timers.after(slowWriteMs, () => {
@@ -184,7 +196,7 @@ export class ControlLoop implements AsyncDisposable {
     };
   }
 
-  /** Undefined when the controller itself fails, which is a fault of ours and must not stop the other loops. */
+  /** Returns undefined if the controller throws. That is a bug, and must not stop the other loops. */
   #plan(key: string): Plan | undefined {
     try {
       return this.#controller.reconcile(this.#reign.view, key, this.#now());
@@ -212,10 +224,10 @@ export class ControlLoop implements AsyncDisposable {
         await this.#noteRefusal(key, outcome.refusal, trigger);
         return 'refused';
       case 'conflict':
-        log.debug({ loop: this.name, key, err: outcome.error }, 'the cluster changed meanwhile');
+        log.debug({ loop: this.name, key, err: outcome.error }, 'a write conflicted with a concurrent change');
         return 'conflict';
       case 'unavailable':
-        log.warn({ loop: this.name, key, err: outcome.error }, 'a write was not possible');
+        log.warn({ loop: this.name, key, err: outcome.error }, 'a write failed because the API is temporarily unavailable');
         return 'unavailable';
       case 'unknown':
         log.warn({ loop: this.name, key, err: outcome.error }, 'the outcome of a write is unknown');
@@ -229,7 +241,7 @@ export class ControlLoop implements AsyncDisposable {
     }
   }
 
-  /** Carries a plan out and waits until the cache shows what it did. */
+  /** Executes a plan and waits until the cache contains its writes. */
   async #execute(plan: Plan, trigger: Trigger | undefined): Promise<PlanOutcome> {
     const { cache, extensions, fence, metrics, registry, signal } = this.#reign;
     const execution = new PlanExecution({
@@ -260,7 +272,7 @@ export class ControlLoop implements AsyncDisposable {
     const restMs = Math.min(planMs * (this.#controller.restPerPlan ?? usualRestPerPlan), longestRestMs);
     this.#queue.done(key, restMs < shortestRestMs || aborted ? 0 : restMs);
     if (aborted) return;
-    // Others may have waited only because too many keys were in work.
+    // Other keys may have been waiting only because of the concurrency limit.
     if (this.#queue.depth > 0) this.#onArrival();
     if (result === 'idle' || result === 'done' || result === 'moot') {
       this.#backoff.forget(key);
@@ -300,7 +312,7 @@ export class ControlLoop implements AsyncDisposable {
   }
 }
 
-/** How a look at a key ended. */
+/** The outcome of one reconciliation. */
 interface Look {
   readonly result: ReconcileResult;
   readonly planMs: number;

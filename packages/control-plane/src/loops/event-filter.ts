@@ -8,7 +8,7 @@ const similarWindowMs = 600_000;
 const burst = 25;
 const refillMs = 300_000;
 const remembered = 4_096;
-/** Counted by themselves: the events about the many pods of a rollout must not silence what becomes of it. */
+/** These reasons have their own rate limit, so that the many pod events of a rollout do not suppress its outcome. */
 const countedApart: ReadonlySet<string> = new Set(['RolledBack', 'RolloutWaiting']);
 
 interface Similar {
@@ -22,8 +22,9 @@ interface Bucket {
 }
 
 /**
- * Keeps events useful, as Kubernetes' correlator does: more than ten messages of one reason about one object in ten minutes become
- * one event that counts, and whoever reports more than 25 times about one object is heard every five minutes.
+ * Aggregates and rate-limits events, like Kubernetes' event correlator. More than ten messages with one reason about
+ * one object in ten minutes are combined into one event with a count. After 25 events about one object, a source is
+ * limited to one every five minutes.
  */
 export class EventFilter {
   readonly #clock: Clock;
@@ -34,7 +35,7 @@ export class EventFilter {
     this.#clock = clock;
   }
 
-  /** The event to write, perhaps with a message that stands for many; undefined when it is one too many. */
+  /** Returns the event to write, possibly with a combined message, or undefined if it exceeds the rate limit. */
   admit(report: EventReport): EventReport | undefined {
     const combined = this.#combine(report);
     const source = sourceOf(report);

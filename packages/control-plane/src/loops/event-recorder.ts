@@ -38,10 +38,10 @@ const writtenMax = 4_096;
 const writersMax = 4;
 const attemptsMax = 3;
 const retryMs = 250;
-/** Names of events end in their time; the object's part is cut so that the whole stays a legal name. */
+/** Event names end with a timestamp. The object's name is truncated so that the result stays valid. */
 const aboutNameMax = 200;
 
-/** Writes core/v1 Events; what repeats raises the count of the event that is there. */
+/** Writes core/v1 Events. A repeated event increments the count of the existing one. */
 export function createEventRecorder(options: EventRecorderOptions): EventRecorder {
   return new RegistryEventRecorder(options);
 }
@@ -97,7 +97,7 @@ class RegistryEventRecorder implements EventRecorder {
   #pump(): void {
     for (const [key, pending] of this.#pending) {
       if (this.#writing.size >= writersMax) return;
-      // Two writers of one event would make it twice.
+      // Two concurrent writers would create the same event twice.
       if (this.#writing.has(key)) continue;
       this.#pending.delete(key);
       const work = this.#write(key, pending).finally(() => {
@@ -118,7 +118,7 @@ class RegistryEventRecorder implements EventRecorder {
       } catch (error) {
         const mayPass = failureOf(error) === 'unavailable' || failureOf(error) === 'conflict';
         if (!mayPass || attempt === attemptsMax || this.#closing.signal.aborted) {
-          log.debug({ err: error, reason: pending.report.reason }, 'an event was not written');
+          log.debug({ err: error, reason: pending.report.reason }, 'failed to write an event');
           this.#drop('failed', pending.count);
           return;
         }
@@ -138,7 +138,7 @@ class RegistryEventRecorder implements EventRecorder {
     this.#written.set(key, { namespace, name });
   }
 
-  /** False when the event is no longer there. */
+  /** Returns false if the event no longer exists. */
   async #raise(known: ObjectName, { report, count, lastMs }: Pending, context: WriteContext): Promise<boolean> {
     try {
       await this.#options.registry.modify(
@@ -180,7 +180,10 @@ class RegistryEventRecorder implements EventRecorder {
     };
   }
 
-  /** As client-go names events: the object and the nanoseconds, in hexadecimal; the nanoseconds are drawn. */
+  /**
+   * Names an event as client-go does: the object's name and a nanosecond timestamp in hexadecimal. The sub-millisecond
+   * part is random.
+   */
   #nameFor(aboutName: string, wallMs: number): string {
     const nanos = BigInt(Math.floor(wallMs)) * 1_000_000n + BigInt(this.#options.world.random.integer(1_000_000));
     return `${aboutName.slice(0, aboutNameMax)}.${nanos.toString(16)}`;
@@ -191,7 +194,9 @@ class RegistryEventRecorder implements EventRecorder {
   }
 }
 
-/** What makes two reports the same event. Of combined ones the message does not count: it is always the latest. */
+/**
+ * The identity for deduplication. It excludes the message of a combined event, which is always replaced by the latest.
+ */
 function identityOf(report: EventReport): string {
   const message = report.isCombined === true ? '' : report.message;
   return `${sourceOf(report)} ${report.type} ${report.reason} ${message}`;

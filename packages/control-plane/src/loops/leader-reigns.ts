@@ -1,8 +1,8 @@
 import type { Fence, Store } from '@berth/store';
 
 /**
- * Runs something while this server leads: starts it with the fence of each reign, stops it when the reign ends. One reign's
- * work has ended completely before the next begins. Disposing ends the present one.
+ * Runs work while this server is the leader: starts it with the fence of each leadership term, and stops it when the
+ * term ends. The work of one term stops completely before the next starts. Disposing stops the current work.
  */
 export function duringReigns(
   store: Pick<Store, 'onLeadership'>,
@@ -19,7 +19,7 @@ export function duringReigns(
       present = undefined;
       await work[Symbol.asyncDispose]();
     }
-    // What was wanted may have changed while the old work ended; then the next change follows this one.
+    // Leadership may have changed again while the old work was stopping. The next queued change handles that.
     if (present === undefined && wanted !== undefined && !isClosed) present = { fence: wanted, work: start(wanted) };
   };
   const following = store.onLeadership((leadership) => {

@@ -1,6 +1,6 @@
 import { Counter, Gauge, Histogram, type Registry } from 'prom-client';
 
-/** How one look at a key ended. */
+/** The result of one reconciliation. */
 export type ReconcileResult =
   | 'idle'
   | 'done'
@@ -13,7 +13,7 @@ export type ReconcileResult =
   | 'faulty'
   | 'fenced';
 
-/** Names are part of the product: docs list them. Made once per process, for all reigns of its server. */
+/** The metric names are public and documented. Created once per process, and shared by all leadership terms. */
 export interface LoopMetrics {
   readonly queueDepth: Gauge<'loop'>;
   readonly reconciliations: Counter<'loop' | 'result'>;
@@ -30,37 +30,37 @@ export function loopMetrics(registry: Registry): LoopMetrics {
   return {
     queueDepth: new Gauge({
       name: 'berth_loop_queue_depth',
-      help: 'Keys that wait for their control loop.',
+      help: 'Keys waiting in the work queue of a control loop.',
       labelNames: ['loop'],
       registers,
     }),
     reconciliations: new Counter({
       name: 'berth_loop_reconciliations_total',
-      help: 'Looks at a key: idle, done, conflict, doubted, refused, unavailable, unknown, moot, faulty, fenced.',
+      help: 'Reconciliations by result: idle, done, conflict, doubted, refused, unavailable, unknown, moot, faulty, fenced.',
       labelNames: ['loop', 'result'],
       registers,
     }),
     planSeconds: new Histogram({
       name: 'berth_loop_plan_seconds',
-      help: 'Time to decide on one key, without the writes that follow.',
+      help: 'Time to compute the plan for one key, excluding its writes.',
       labelNames: ['loop'],
       buckets: planBuckets,
       registers,
     }),
     writes: new Counter({
       name: 'berth_loop_writes_total',
-      help: 'Writes that control loops carried out.',
+      help: 'Writes executed by control loops.',
       labelNames: ['loop', 'kind'],
       registers,
     }),
     eventsRecorded: new Counter({
       name: 'berth_events_recorded_total',
-      help: 'Events written, repetitions that raised a count included.',
+      help: 'Events written, including repetitions that incremented a count.',
       registers,
     }),
     eventsDropped: new Counter({
       name: 'berth_events_dropped_total',
-      help: 'Events not written: too many about one object (spam), too many waiting (full), or failed.',
+      help: 'Events not written: rate limit for one object (spam), full queue (full), or write error (failed).',
       labelNames: ['cause'],
       registers,
     }),

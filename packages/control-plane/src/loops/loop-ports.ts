@@ -10,46 +10,46 @@ export type LoopRegistry = Pick<
   'kinds' | 'list' | 'create' | 'modify' | 'replace' | 'delete' | 'finalizeNamespace'
 >;
 
-/** Which agents are connected to any server, as the leader has heard since its reign began. */
+/** Which agents are connected to any server, as reported to the leader during its current term. */
 export interface NodeSessions {
   get(nodeName: string): NodeSession | undefined;
-  /** Since when at least one agent has been connected at any time; undefined while none is. */
+  /** Since when at least one agent has been connected without interruption. Undefined while none is connected. */
   readonly heardSinceMs: number | undefined;
-  /** Somebody has set a node that was `Unknown` to `Ready`. */
+  /** Called when a node's `Ready` condition changes from `Unknown` to `True`. */
   noteReady?(nodeName: string): void;
   /** Called with the name of a node whose `connected` has changed. */
   onChange(listener: (nodeName: string) => void): Disposable;
 }
 
-/** A change of an object that another server keeps. */
+/** A change of an object that an extension API server stores. */
 export type ExtensionChange = Pick<ObjectChange, 'resource' | 'before' | 'after'>;
 
-/** Why a plan is not carried out yet. */
+/** Why a plan cannot be executed yet. */
 export interface Doubt {
   readonly why: string;
-  /** Where somebody waits who can do something about it. */
+  /** An event for a user who is waiting and can resolve the problem. */
   readonly event?: EventDraft;
 }
 
-/** The objects of servers of other APIs, for a controller that `seesExtensions`. Writes reject with an `ApiError`. */
+/** The objects of extension API servers, for a controller with `seesExtensions`. Writes reject with an `ApiError`. */
 export interface LoopExtensions {
-  /** The same view with their metadata. */
+  /** Extends a view with the metadata of these objects. */
   widen(view: View): View;
-  /** The resources that they keep. */
+  /** The resources that extension API servers store. */
   readonly resources: readonly Resource[];
   has(resource: Resource): boolean;
   onChange(listener: (change: ExtensionChange) => void): Disposable;
-  /** Called when owners of one more kind can be looked for. */
+  /** Called when another kind has been listed, so that owners of that kind can be looked up. */
   onListed(listener: () => void): Disposable;
-  /** Undefined when the plan may be carried out. `catchUp` brings the cache up to date. */
+  /** Verifies a plan's assumptions. Undefined if the plan may be executed. `catchUp` brings the cache up to date. */
   doubt(plan: Plan, catchUp: () => Promise<void>): Promise<Doubt | undefined>;
   /** Writes owners and finalizers; resolves to the new resourceVersion. */
   update(resource: Resource, object: AnyObject): Promise<string>;
   delete(resource: Resource, place: ObjectName, request: DeleteRequest): Promise<void>;
 }
 
-/** What pods use, in memory. */
+/** The in-memory resource usage of pods. */
 export type PodUsages = View['podUsage'];
 
-/** Where the servers answer HTTPS, as pods reach them; asked again every few seconds. */
+/** The HTTPS addresses at which pods reach the servers. Polled every few seconds. */
 export type ApiServers = () => readonly ApiServerAddress[];

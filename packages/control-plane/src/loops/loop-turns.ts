@@ -1,10 +1,10 @@
 import type { World } from '@berth/world';
 import type { ControlLoop } from './control-loop.ts';
 
-/** The edge shares this thread: after so long others get their turn. */
+/** The API server shares this thread, so the loops yield after this time. */
 const sliceMs = 5;
 
-/** Gives all loops their turns, one key each in rotation, in slices that leave the thread to others. */
+/** Runs all loops round-robin, one key each, in time slices that leave the thread free for other work. */
 export class LoopTurns implements Disposable {
   readonly #world: World;
   readonly #loops: readonly Pick<ControlLoop, 'step'>[];
@@ -16,7 +16,10 @@ export class LoopTurns implements Disposable {
     this.#loops = loops;
   }
 
-  /** There is something to do. Returns at once: nothing is looked at while a change is still being taken in. */
+  /**
+   * Signals that there is work. Returns immediately, so that no reconciliation runs while a change is still being
+   * applied.
+   */
   wake(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;

@@ -5,7 +5,7 @@ import type { Departed, PlanWrites } from './cache-barrier.ts';
 import type { LoopExtensions, LoopRegistry } from './loop-ports.ts';
 import { failureOf, type WriteFailure } from './write-outcome.ts';
 
-/** How a plan ended. All but `done` end at the first write that failed. */
+/** The outcome of a plan. Every outcome except `done` stops at the first failed write. */
 export type PlanOutcome =
   | { readonly kind: 'done' }
   | { readonly kind: 'refused'; readonly refusal: Refusal }
@@ -23,10 +23,10 @@ type DeleteWrite = Write & { readonly kind: 'delete' };
 
 const sideBySideMax = 64;
 
-/** Carries out one plan, once. */
+/** Executes one plan, once. */
 export class PlanExecution {
   readonly #options: PlanExecutionOptions;
-  /** By uid: where a later write of this plan to the same object goes on from. */
+  /** By uid: the resourceVersion that a later write of this plan to the same object builds on. */
   readonly #versions = new Map<string, string>();
   readonly #departed: Departed[] = [];
   #revision = 0;
@@ -35,14 +35,14 @@ export class PlanExecution {
     this.#options = options;
   }
 
-  /** What the cache must have taken in before the key is looked at again. */
+  /** The writes that the cache must contain before the key is reconciled again. */
   get written(): PlanWrites {
     return { revision: this.#revision, departed: this.#departed };
   }
 
   async run({ writes }: Plan): Promise<PlanOutcome> {
     for (const neighbours of runsOf(writes)) {
-      // 1, 2, 4 …: if the first is refused, most likely all are, and hundreds of vain writes are saved.
+      // Slow start with batches of 1, 2, 4 …: if the first write is rejected, the others probably would be too.
       for (let at = 0, size = 1; at < neighbours.length; at += size, size = Math.min(sideBySideMax, size * 2)) {
         const failure = await this.#sideBySide(neighbours.slice(at, at + size));
         if (failure !== undefined) return failure;
@@ -69,7 +69,7 @@ export class PlanExecution {
     }
   }
 
-  /** Answers the object's name. */
+  /** Returns the object's name. */
   async #carryOut(write: Write): Promise<string> {
     const { registry, context } = this.#options;
     switch (write.kind) {
@@ -109,7 +109,7 @@ export class PlanExecution {
       return object.metadata.name;
     }
     const kind = registry.kinds.of(resource);
-    // Loops know of custom resources what every object has; the rest may lie in the store in an older version.
+    // Controllers change only the metadata of custom resources. The rest may be stored in an older version.
     const { written } =
       kind.isCustom === true
         ? await registry.modify(kind, nameOf(object), part, (now) => ({ ...now, metadata: latest.metadata }), context)
@@ -135,7 +135,7 @@ export class PlanExecution {
     const outcome = await registry
       .delete(registry.kinds.of(resource), place, this.#deleteRequest(write), context)
       .catch((error: unknown) => {
-        // Somebody was faster: what was wanted is done.
+        // Another client has already deleted the object.
         if (error instanceof ApiError && error.reason === 'NotFound') return undefined;
         throw error;
       });
@@ -154,7 +154,7 @@ export class PlanExecution {
     };
   }
 
-  /** Who knows the object says so, and saves parsing it. */
+  /** Callers that know the name and uid pass them, which avoids parsing the object. */
   #note(
     written: Written,
     { name, uid }: Pick<AnyObject['metadata'], 'name' | 'uid'> = written.object().metadata,
@@ -164,7 +164,7 @@ export class PlanExecution {
     return name;
   }
 
-  /** The object as decided on, at the version that an earlier write of this plan gave it. */
+  /** The object with the resourceVersion that an earlier write of this plan gave it. */
   #latest<T extends AnyObject>(object: T): T {
     const resourceVersion = this.#versions.get(object.metadata.uid);
     return resourceVersion === undefined ? object : { ...object, metadata: { ...object.metadata, resourceVersion } };

@@ -1,7 +1,7 @@
 const firstDelayMs = 5;
 const longestDelayMs = 60_000;
 
-/** Per key: 5 ms after the first failure, twice as long after each further one, up to a minute or what the caller says. */
+/** Exponential backoff for each key: 5 ms after the first failure, doubling up to one minute or the caller's limit. */
 export class RetryBackoff {
   readonly #failures = new Map<string, number>();
 
@@ -11,7 +11,7 @@ export class RetryBackoff {
     return Math.min(longestMs, firstDelayMs * 2 ** Math.min(failures, 20));
   }
 
-  /** It worked: the next failure is the first again. */
+  /** Resets the backoff of a key after a success. */
   forget(key: string): void {
     this.#failures.delete(key);
   }

@@ -26,18 +26,21 @@ export interface ControllersOptions {
   readonly apiServers: ApiServers;
   readonly podUsage: PodUsages;
   readonly readings: View['metrics'];
-  /** Default: there are no servers of other APIs. */
+  /** Default: no extension API servers. */
   readonly extensionContent?: View['extensionContent'];
   /** Default: there are none. */
   readonly extensions?: LoopExtensions;
-  /** Of the reign in which these loops run; every write carries it. */
+  /** The fence of the leadership term in which these loops run. Every write carries it. */
   readonly fence: Fence;
   readonly world: World;
   readonly log: Logger;
   readonly metrics: LoopMetrics;
   readonly recordEvent: RecordEvent;
   readonly settings: ControllerSettings;
-  /** When agents may first be expected to have found this server; on the monotonic clock. Default: at once. */
+  /**
+   * The earliest time at which agents can be expected to have found this server, on the monotonic clock. Default:
+   * immediately.
+   */
   readonly agentsComeFromMs?: number;
   /** Default: all of `@berth/controllers`. */
   readonly controllers?: readonly Controller[];
@@ -45,15 +48,15 @@ export interface ControllersOptions {
 
 const { namespaces } = resources;
 
-/** The edge shares this thread: after so long others get their turn. */
+/** The API server shares this thread, so the loops yield after this time. */
 const sliceMs = 5;
 /** Pause before asking the store again for its newest revision. */
 const catchUpRetryMs = 200;
 
 /**
- * Runs every control loop for one reign of this server. They begin once the cache shows everything that was acknowledged under
- * earlier leaders, and end by themselves when the store says that another leader reigns. Disposing waits for the writes
- * that are under way; after it nothing more is written.
+ * Runs all control loops for one leadership term. They start once the cache contains every write acknowledged under
+ * earlier leaders, and stop when the store reports another leader. Disposing waits for the writes in progress. Nothing
+ * is written after that.
  */
 export function startControllers(options: ControllersOptions): AsyncDisposable {
   const { cache, extensions, log, registry, sessions, world } = options;
@@ -70,15 +73,15 @@ export function startControllers(options: ControllersOptions): AsyncDisposable {
     catchUp: () => catchUp(options, ending.signal),
     end() {
       if (ending.signal.aborted) return;
-      log.info('another leader reigns: the control loops end');
-      ending.abort(new Error('another leader reigns'));
+      log.info('another server is the leader: stopping the control loops');
+      ending.abort(new Error('another server is the leader'));
     },
   };
   const loops: ControlLoop[] = [];
   const turns = new LoopTurns(world, loops);
   const listening = new DisposableStack();
   const running = run().catch((error: unknown) => {
-    if (!ending.signal.aborted) log.error({ err: error }, 'the control loops did not start');
+    if (!ending.signal.aborted) log.error({ err: error }, 'failed to start the control loops');
   });
 
   async function run(): Promise<void> {
@@ -101,11 +104,11 @@ export function startControllers(options: ControllersOptions): AsyncDisposable {
       }),
     );
     const offer = (kinds: readonly Kind[]): Promise<void> => offerObjects(reign, resourcesOf(kinds), loops);
-    // What is stored of a kind that is served from now on is new to these loops as well.
+    // The stored objects of a newly served kind are also new to these loops.
     listening.use(
       registry.kinds.onChange((added) => {
         offer(added).catch((error: unknown) => {
-          if (!ending.signal.aborted) log.error({ err: error }, 'the objects of a new kind were not looked at');
+          if (!ending.signal.aborted) log.error({ err: error }, 'failed to enqueue the objects of a new kind');
         });
       }),
     );
@@ -140,7 +143,10 @@ function resourcesOf(kinds: readonly Kind[]): readonly Resource[] {
   return storedKinds(kinds).map(({ resource }) => resource);
 }
 
-/** Once a kind is listed, any object may turn out to have lost an owner of it. One pass serves all kinds that were listed during the one before. */
+/**
+ * Once a kind is listed, any object may turn out to have lost an owner of that kind. One pass covers all kinds that
+ * were listed during the previous pass.
+ */
 function offerExtensions(reign: Reign, extensions: LoopExtensions, loop: ControlLoop): Disposable {
   let passes = Promise.resolve();
   let isDue = false;
@@ -153,7 +159,7 @@ function offerExtensions(reign: Reign, extensions: LoopExtensions, loop: Control
         return offerObjects(reign, [...resourcesOf(reign.view.kinds()), ...extensions.resources], [loop]);
       })
       .catch((error: unknown) => {
-        if (!reign.signal.aborted) reign.log.error({ err: error }, 'the dependents of a new kind were not looked at');
+        if (!reign.signal.aborted) reign.log.error({ err: error }, 'failed to enqueue the dependents of a new kind');
       });
   };
   const listening = new DisposableStack();
@@ -163,7 +169,7 @@ function offerExtensions(reign: Reign, extensions: LoopExtensions, loop: Control
   return listening;
 }
 
-/** What exists already is new to these loops. In slices: there may be a hundred thousand objects. */
+/** Enqueues the existing objects. Works in time slices, because there may be a hundred thousand of them. */
 async function offerObjects(
   { signal, view, world }: Reign,
   offered: readonly Resource[],
@@ -180,7 +186,7 @@ async function offerObjects(
   }
 }
 
-/** A linearizable read tells how far the store is; then the cache must get there. */
+/** Gets the store's current revision with a linearizable read, then waits for the cache to reach it. */
 async function catchUp({ cache, log, registry, world }: ControllersOptions, signal: AbortSignal): Promise<void> {
   for (;;) {
     try {
@@ -193,7 +199,7 @@ async function catchUp({ cache, log, registry, world }: ControllersOptions, sign
       return await cache.waitFor(revision, signal);
     } catch (error) {
       signal.throwIfAborted();
-      log.warn({ err: error }, 'the control loops wait for the store');
+      log.warn({ err: error }, 'the control loops are waiting for the store');
       await world.timers.sleep(catchUpRetryMs, signal);
     }
   }

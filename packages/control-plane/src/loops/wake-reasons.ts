@@ -1,16 +1,16 @@
 import type { ObjectChange, Trigger } from '@berth/registry';
 
-/** What made a loop look at a key. */
+/** The reason why a key is reconciled. */
 export interface WokenBy {
-  /** Of several reasons the weightiest is told, of equal ones the last. */
+  /** The reason with the highest weight is reported. Among equal weights, the latest is. */
   readonly weight: 0 | 1 | 2;
-  /** Absent: the loops had only begun. */
+  /** Absent for the initial reconciliation at startup. */
   readonly trigger?: Trigger;
 }
 
 const timer: WokenBy = { weight: 0, trigger: { kind: 'timer' } };
 
-/** That something is wanted, made or deleted weighs more than news of how it is: it is what most plans follow from. */
+/** Creations, deletions and spec changes outweigh status changes, because they cause most plans. */
 export function wokenByChange({
   after,
   before,
@@ -25,10 +25,10 @@ export function wokenByChange({
   return { weight: isTelling ? 2 : 1, trigger: { kind: 'change', revision } };
 }
 
-/** Why the keys that wait for their loop do, so that what it writes can say what it follows from. */
+/** Tracks why each queued key was enqueued, so that its writes can record their cause. */
 export class WakeReasons {
   readonly #reasons = new Map<string, WokenBy>();
-  /** Of keys that wait for a time: what had made the loop look before. */
+  /** For keys that wait for a timer: the reason for their previous reconciliation. */
   readonly #deferred = new Map<string, WokenBy>();
 
   note(key: string, reason: WokenBy): void {
@@ -36,12 +36,12 @@ export class WakeReasons {
     if (known === undefined || known.weight <= reason.weight) this.#reasons.set(key, reason);
   }
 
-  /** The loop has looked, for this reason, and will look again when a time has come. */
+  /** Records the reason for a reconciliation that scheduled a delayed requeue. */
   defer(key: string, reason: WokenBy): void {
     this.#deferred.set(key, reason);
   }
 
-  /** A key that nothing woke is looked at because its time has come. */
+  /** A key without a recorded reason is being reconciled because its timer fired. */
   take(key: string): WokenBy {
     const reason = this.#reasons.get(key) ?? waitedSince(this.#deferred.get(key));
     this.#reasons.delete(key);

@@ -1,6 +1,6 @@
 import type { World } from '@berth/world';
 
-/** Level-triggered loops look again anyway; far longer timers would overflow the event loop's. */
+/** Level-triggered loops requeue as needed, and much longer delays would overflow the event loop's timers. */
 const longestDelayMs = 3_600_000;
 
 interface Delayed {
@@ -9,8 +9,8 @@ interface Delayed {
 }
 
 /**
- * Keys that wait for their loop, each at most once, in the order of their arrival. A key that is added while it is worked on
- * is handed out again when that work is done, so no change is lost and no key is ever worked on twice at a time.
+ * A FIFO queue of keys without duplicates. A key that is added while it is being processed is queued again afterwards,
+ * so no change is lost and no key is processed concurrently.
  */
 export class WorkQueue implements Disposable {
   readonly #world: World;
@@ -45,7 +45,7 @@ export class WorkQueue implements Disposable {
     this.#onArrival();
   }
 
-  /** Adds later; of several delays for one key the shortest counts. */
+  /** Adds a key after a delay. If a key has several delays, the earliest applies. */
   addAfter(key: string, delayMs: number): void {
     const { clock, timers } = this.#world;
     const waitMs = Math.max(0, Math.min(delayMs, longestDelayMs));
@@ -60,7 +60,7 @@ export class WorkQueue implements Disposable {
     this.#delayed.set(key, { dueMs, timer });
   }
 
-  /** The key that has waited longest. The caller says `done` with it, whatever happens. */
+  /** Takes the key that has waited longest. The caller must always call `done` with it. */
   take(): string | undefined {
     const [key] = this.#waiting;
     if (key === undefined) return undefined;
@@ -69,7 +69,7 @@ export class WorkQueue implements Disposable {
     return key;
   }
 
-  /** The work on the key has ended; it is not handed out again for `restMs`. */
+  /** Marks a key as processed. It is not returned again for `throttleMs`. */
   done(key: string, restMs = 0): void {
     this.#working.delete(key);
     if (restMs > 0)
@@ -85,7 +85,7 @@ export class WorkQueue implements Disposable {
     if (this.#again.delete(key)) this.add(key);
   }
 
-  /** Forgets everything that waits; what is in work is not touched. */
+  /** Drops all waiting keys. Keys in progress are not affected. */
   [Symbol.dispose](): void {
     for (const { timer } of this.#delayed.values()) timer[Symbol.dispose]();
     for (const timer of this.#resting.values()) timer[Symbol.dispose]();

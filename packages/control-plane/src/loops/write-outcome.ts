@@ -1,19 +1,19 @@
 import { ApiError, type StatusReason } from '@berth/api';
 import { StoreError } from '@berth/store';
 
-/** What a failed write means for the loop that wanted it. */
+/** The meaning of a failed write for the loop that requested it. */
 export type WriteFailure =
-  /** The cluster is no longer as the plan supposed: look again. */
+  /** The plan was based on stale state. Reconcile again. */
   | 'conflict'
-  /** The object breaks a rule: somebody must change something first. */
+  /** The object is invalid or forbidden. A user must change something first. */
   | 'refused'
-  /** What was to be made belongs to a namespace that is going: nothing is to be done any more. */
+  /** The object's namespace is terminating, so the write is no longer needed. */
   | 'moot'
-  /** Not done; the same may work later. */
+  /** The write was not applied, but may succeed later. */
   | 'unavailable'
-  /** Perhaps done: look at what became of it before anything else. */
+  /** The write may have been applied. The cache must catch up before the next attempt. */
   | 'unknown'
-  /** Another leader reigns: this loop is over. */
+  /** Another server is the leader. This loop must stop. */
   | 'fenced';
 
 const failures: Readonly<Record<StatusReason, WriteFailure>> = {
@@ -44,7 +44,7 @@ export function failureOf(error: unknown): WriteFailure {
   return isNamespaceGoing(error) ? 'moot' : failures[error.reason];
 }
 
-/** The registry wraps what the store said. */
+/** The registry wraps the store's error. */
 function isFenced(error: unknown): boolean {
   for (let cause = error; cause instanceof Error; cause = cause.cause) {
     if (cause instanceof StoreError && cause.code === 'fenced') return true;

@@ -21,15 +21,15 @@ import {
 
 type StateReader = AdmissionRequest['reader'];
 
-/** What is known of nodes and of the pods on them. */
+/** The cached nodes and pods. */
 type CapacityCache = Pick<ObjectCache, 'of' | 'waitFor'>;
 
 const { nodes, pods } = resources;
 const bindings = { group: '', resource: 'pods/binding' };
 
 /**
- * A pod is bound only to a node that has room for it, as the scheduler counts it. A pod that is made on its node, or wants another size there, was decided by nobody:
- * bindings to that node that are on their way look again.
+ * Admits a binding only if the node has capacity for the pod, counted as the scheduler does. A pod that is created with
+ * a node name, or resized, bypasses scheduling, so it makes in-flight bindings to that node check again.
  */
 export function nodeCapacity(cache: CapacityCache): AdmissionStep {
   const reservations = new BindingReservations(cache);
@@ -61,36 +61,40 @@ function isConcerned(kind: Kind, operation: string): boolean {
 }
 
 type ReservationAnswer =
-  /** `devices`: for a pod that asks for devices and was not told which, the value of its annotation. */
+  /** `devices` is the annotation value for a pod that requests devices and has no assignment yet. */
   | { readonly kind: 'reserved'; readonly reservation: Reservation; readonly devices: string | undefined }
-  /** `why` says what is in the way. */
+  /** `why` explains why the pod does not fit. */
   | { readonly kind: 'full'; readonly why: string };
 
 /**
- * Keeps nodes from being oversold, whoever binds pods to them and through whichever server: a binding is written on condition that
- * no other one was since its room was found, so of two that saw the same room the second looks again.
+ * Prevents nodes from being overcommitted, whichever client binds pods and through whichever server. A binding is
+ * written only if no other was written since its capacity check. If two bindings saw the same free capacity, the second
+ * checks again.
  */
 class BindingReservations {
   readonly #cache: CapacityCache;
   readonly #room = new NodeRoom();
-  /** At most one for a node: where the next binding goes. It stays when all that were in it are written. */
+  /** At most one queue for each node, which the next binding joins. It is kept after all its bindings are written. */
   readonly #queues = new Map<string, ReservationQueue>();
 
   constructor(cache: CapacityCache) {
     this.#cache = cache;
   }
 
-  /** `pod` as it would be bound, but for the devices of the answer. */
+  /** `pod` is the pod as it would be bound, except for the devices in the result. */
   async take(nodeName: string, pod: Stored<Pod>, reader: StateReader): Promise<ReservationAnswer> {
     if (!isStorableName(nodeName)) return noNode(nodeName);
     if (reader.isNewest) await this.#catchUp(nodeName, reader);
     const answer = await this.#join(nodeName, pod, reader);
-    // A refusal counts only when it was decided on what the store has now.
+    // A rejection is valid only if it is based on the store's current state.
     if (answer.kind === 'full' && !reader.used) await this.#catchUp(nodeName, reader);
     return answer;
   }
 
-  /** Behind the bindings that are on their way, or as the first. Nothing may come between the choice of a queue and the place in it. */
+  /**
+   * Joins the queue of in-flight bindings, or starts one. There must be no `await` between choosing a queue and
+   * entering it.
+   */
   async #join(nodeName: string, pod: Stored<Pod>, reader: StateReader): Promise<ReservationAnswer> {
     for (;;) {
       const queue = this.#queues.get(nodeName);
@@ -113,7 +117,7 @@ class BindingReservations {
     return queue;
   }
 
-  /** Brings the cache to where the reader is. */
+  /** Waits for the cache to reach the reader's revision. */
   async #catchUp(nodeName: string, reader: StateReader): Promise<Turns> {
     const { kvs, revision } = await reader.range(turnsRange(nodeName));
     await this.#cache.waitFor(revision);
@@ -128,7 +132,7 @@ class BindingReservations {
     }
     const { uid } = pod.metadata;
     const room = this.#room.look(node, this.#othersOn(nodeName, uid, queue), pod);
-    if (room.kind === 'short') return { kind: 'full', why: `no room for it on node ${nodeName}: ${room.why}` };
+    if (room.kind === 'short') return { kind: 'full', why: `the pod does not fit on node ${nodeName}: ${room.why}` };
     this.#queues.set(nodeName, queue);
     const reservation = queue.enter(
       told(pod, room.devices),
@@ -153,7 +157,7 @@ class BindingReservations {
   }
 }
 
-/** A copy: what a pod takes is remembered by its object, and this one has been looked at without its devices. */
+/** Returns a copy, because footprints are cached by object identity and this pod was checked without its devices. */
 function told(pod: Stored<Pod>, devices: string | undefined): Stored<Pod> {
   if (devices === undefined) return pod;
   const annotations = { ...pod.metadata.annotations, [devicesAnnotation]: devices };
@@ -161,5 +165,5 @@ function told(pod: Stored<Pod>, devices: string | undefined): Stored<Pod> {
 }
 
 function noNode(nodeName: string): ReservationAnswer {
-  return { kind: 'full', why: `there is no node ${nodeName}` };
+  return { kind: 'full', why: `node ${nodeName} does not exist` };
 }

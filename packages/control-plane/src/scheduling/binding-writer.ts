@@ -3,10 +3,10 @@ import type { Registry, WriteContext } from '@berth/registry';
 import { devicesAnnotation } from '@berth/scheduler';
 import type { World } from '@berth/world';
 
-/** Bindings on their way at once; the scheduler decides no more while so many are. */
+/** The maximum number of in-flight bindings. At this limit, the scheduler makes no more decisions. */
 export const bindingsMax = 512;
 
-/** A binding that failed is decided anew after this, doubled each time it fails again. */
+/** The backoff before a pod with a failed binding is scheduled again. It doubles with each failure. */
 const retryMs = 100;
 const retryMsMax = 10_000;
 
@@ -23,11 +23,13 @@ export interface BindingWriterOptions {
   readonly world: Pick<World, 'clock' | 'timers'>;
   readonly context: WriteContext;
   onResult(result: BindingResult): void;
-  /** The pod is to be decided on again now. */
+  /** Called when the pod should be scheduled again. */
   onReleased(uid: string): void;
 }
 
-/** Writes decisions into the store, many at once. Whatever is refused is given back to the scheduler after a pause. */
+/**
+ * Writes bindings to the store concurrently. A pod whose binding fails is returned to the scheduler after a backoff.
+ */
 export class BindingWriter {
   readonly #options: BindingWriterOptions;
   readonly #onTheirWay = new Set<Promise<void>>();
@@ -45,7 +47,7 @@ export class BindingWriter {
     return Math.max(0, bindingsMax - this.#onTheirWay.size);
   }
 
-  /** `devices` is what the pod's annotation will say of them. */
+  /** `devices` is the value for the pod's devices annotation. */
   bind(pod: Pod, node: string, devices?: string): void {
     const writing = this.#write(pod, node, devices).finally(() => this.#onTheirWay.delete(writing));
     this.#onTheirWay.add(writing);
@@ -58,7 +60,7 @@ export class BindingWriter {
     this.#pauses.delete(uid);
   }
 
-  /** Resolves when nothing of what is on its way now is so any more. */
+  /** Resolves when all bindings that are currently in flight have finished. */
   async idle(): Promise<void> {
     await Promise.all(this.#onTheirWay);
   }

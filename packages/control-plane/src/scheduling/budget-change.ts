@@ -3,7 +3,7 @@ import type { ClusterChange } from './placement-engine.ts';
 
 export const budgetResource = 'poddisruptionbudgets.policy';
 
-/** A budget as news for the scheduler, without what it does not read. */
+/** Converts a budget to a change for the scheduler, omitting the fields that it does not read. */
 export function budgetChange({ metadata, spec, status }: DisruptionBudget): ClusterChange {
   const budget: DisruptionBudget = {
     metadata: { namespace: metadata.namespace ?? '', name: metadata.name ?? '' },

@@ -19,24 +19,27 @@ import { groupMembers } from './volume-groups.ts';
 
 const { csiNodes, persistentVolumeClaims, persistentVolumes, pods, storageClasses } = resources;
 
-/** Follows what decides where the pods of a claim can run: the claim, its volume, free volumes, its class, who uses it, and the drivers of nodes. */
+/**
+ * Tracks everything that determines where the pods of a claim can run: the claim, its volume, free volumes, its class,
+ * its users, and the drivers of nodes.
+ */
 export class ClaimFeed {
   readonly #cache: Pick<ObjectCache, 'of'>;
-  /** What the scheduler was told last, by namespace and name. */
+  /** The last state sent to the scheduler, by namespace and name. */
   readonly #told = new Map<string, VolumeClaim>();
 
   constructor(cache: Pick<ObjectCache, 'of'>) {
     this.#cache = cache;
   }
 
-  /** Everything, for a scheduler that knows nothing. */
+  /** The full state, for a newly started scheduler. */
   restart(): readonly ClusterChange[] {
     this.#told.clear();
     const drivers = this.#cache.of(csiNodes).list().map(driversChange);
     return [...drivers, ...this.#look(this.#cache.of(persistentVolumeClaims).list())];
   }
 
-  /** What a change means for claims; nothing for most changes. */
+  /** The claim changes that an object change causes. Usually none. */
   follow({ after, before, key, resource }: ObjectChange): readonly ClusterChange[] {
     switch (resource) {
       case persistentVolumeClaims.resource:
@@ -63,7 +66,7 @@ export class ClaimFeed {
     }
   }
 
-  /** Claims that few may use at a time are free again, or not any more. */
+  /** Updates the exclusive claims that a pod has acquired or released. */
   #followPod(before: Stored<Pod> | undefined, after: Stored<Pod> | undefined): readonly ClusterChange[] {
     const [held, holds] = [before, after].map((pod) => pod !== undefined && holdsClaims(pod));
     const pod = after ?? before;

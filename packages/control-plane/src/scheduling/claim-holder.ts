@@ -2,8 +2,8 @@ import { isFinalPhase, type PersistentVolumeClaim, type Pod, resources, type Sto
 import type { ObjectCache } from '@berth/registry';
 
 /**
- * A pod that has the claim: it has a node, and its containers are not known to have ended. The pod of a silent node still has it: its
- * containers may be writing.
+ * A pod that holds the claim: it is scheduled, and is not known to have finished. A pod on an unreachable node still
+ * holds it, because its containers may be writing.
  */
 export function claimHolder(
   cache: Pick<ObjectCache, 'of'>,

@@ -17,14 +17,14 @@ import { claimHolder } from './claim-holder.ts';
 import { requiredNode } from './volume-groups.ts';
 
 type VolumeCache = Pick<ObjectCache, 'of'>;
-/** What a claim means for the nodes, without its name. */
+/** A claim's constraints on nodes, without its name. */
 type Reach = Omit<VolumeClaim, 'namespace' | 'name'>;
 
 const { persistentVolumes, storageClasses } = resources;
 
 /**
- * A claim as scheduling reads it: which nodes can have its pods, and why others cannot. `asking`: uid of a pod that is in nobody's way, as it is the one that the
- * question is about.
+ * A claim as the scheduler reads it: which nodes can run its pods, and why others cannot. `excludedUid` is the pod that
+ * a question is about, which must not count as holding the claim.
  */
 export function claimView(cache: VolumeCache, claim: Stored<PersistentVolumeClaim>, asking?: string): VolumeClaim {
   const { name, namespace = '' } = claim.metadata;
@@ -59,7 +59,7 @@ function boundReach(
   const { name } = claim.metadata;
   const sharing = claimSharing(claim);
   const folder = volumeFolder(volume);
-  // A folder is where it is: of pods on several nodes there is no danger.
+  // A local volume is on one node, so pods on different nodes cannot use it concurrently.
   const isWatched = sharing === 'one-pod' || (sharing === 'one-node' && folder === undefined);
   const holder = isWatched ? claimHolder(cache, claim, asking) : undefined;
   const place = nodesOf(volume);
@@ -67,7 +67,7 @@ function boundReach(
     const reason =
       folder === undefined
         ? undefined
-        : `node(s) had volume node affinity conflict: claim "${name}" lies on node ${folder.nodeName}`;
+        : `node(s) had volume node affinity conflict: claim "${name}" is stored on node ${folder.nodeName}`;
     return { state: 'bound', ...place, ...(reason === undefined ? {} : { reason }) };
   }
   if (sharing === 'one-pod') {
@@ -76,11 +76,11 @@ function boundReach(
   }
   const { nodeName = '' } = holder.spec;
   const here = [{ matchFields: [{ key: 'metadata.name', operator: 'In', values: [nodeName] }] }];
-  const reason = `node(s) may not write claim "${name}" while pod ${holder.metadata.name} has it on node ${nodeName}`;
+  const reason = `node(s) may not use claim "${name}" while pod ${holder.metadata.name} uses it on node ${nodeName}`;
   return { state: 'bound', nodeAffinity: { nodeSelectorTerms: here }, reason };
 }
 
-/** A claim whose class waits for the first pod can go where there is a volume for it, or where one can be made. */
+/** With `WaitForFirstConsumer`, a claim can go to any node where a volume exists or can be provisioned. */
 function unboundReach(cache: VolumeCache, claim: Stored<PersistentVolumeClaim>): Reach {
   const storageClass = cache.of(storageClasses).get(classOf(claim));
   if (storageClass?.volumeBindingMode !== 'WaitForFirstConsumer') return { state: 'pending' };

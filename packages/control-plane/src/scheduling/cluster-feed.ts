@@ -10,7 +10,7 @@ import { labelsOfNamespace, slimNode } from './slim-object.ts';
 export type SchedulingCache = Pick<ObjectCache, 'of' | 'onChange'>;
 
 export interface FeedListener {
-  /** There are news again. */
+  /** Called when there are new changes. */
   onNews(): void;
   /** The pod has a node. */
   onAssigned(uid: string): void;
@@ -18,15 +18,15 @@ export interface FeedListener {
 }
 
 /**
- * Follows the object cache and keeps what the scheduler has not heard yet: per object the latest news alone, so that its size is
- * bounded by the number of objects, however far the scheduler falls behind.
+ * Watches the object cache and buffers the changes that the scheduler has not received. Only the latest change of each
+ * object is kept, so the buffer is bounded by the number of objects however far the scheduler falls behind.
  */
 export class ClusterFeed implements Disposable {
   readonly #cache: SchedulingCache;
   readonly #listener: FeedListener;
   readonly #claims: ClaimFeed;
   readonly #following: Disposable;
-  /** By kind and identity, in the order in which objects first had news. */
+  /** By kind and identity, in the order in which the objects first changed. */
   readonly #news = new Map<string, ClusterChange>();
   /** As the cache has them, by uid. */
   readonly #pods = new Map<string, Pod>();
@@ -53,7 +53,7 @@ export class ClusterFeed implements Disposable {
     return this.#pods.get(uid);
   }
 
-  /** Makes everything news again, for a scheduler that knows nothing. */
+  /** Queues the full state again, for a newly started scheduler. */
   restart(): void {
     this.#news.clear();
     this.#pods.clear();
@@ -65,13 +65,13 @@ export class ClusterFeed implements Disposable {
     this.#listener.onNews();
   }
 
-  /** The binding of a pod did not come about. */
+  /** Reports that a pod's binding failed. */
   release(uid: string): void {
     this.#news.set(`released ${uid}`, { kind: 'released', uid });
     this.#listener.onNews();
   }
 
-  /** The oldest news, at most `count`; they are the caller's then. */
+  /** Removes and returns up to `count` of the oldest changes. */
   take(count: number): readonly ClusterChange[] {
     const taken: ClusterChange[] = [];
     for (const [key, change] of this.#news) {

@@ -2,7 +2,7 @@ import { type ApiObject, type DeviceTaintRule, formatTime, resources } from '@be
 import type { AdmissionStep } from '@berth/registry';
 import type { Clock } from '@berth/world';
 
-/** Tolerations end some time after a taint began: a rule says since when its taint has the present effect. */
+/** Sets `timeAdded` when a rule's taint gets its current effect, because tolerations expire relative to that time. */
 export function deviceTaints(clock: Pick<Clock, 'wallMs'>): AdmissionStep {
   return {
     name: 'device-taints',

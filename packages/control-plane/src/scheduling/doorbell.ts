@@ -1,4 +1,7 @@
-/** Lets one loop sleep until somebody rings. A ring while nobody waits is not lost; several count as one. */
+/**
+ * Lets one loop sleep until it is notified. A notification that arrives while the loop is not waiting is kept, and
+ * several count as one.
+ */
 export class Doorbell {
   #rung = false;
   #waiting: (() => void) | undefined;

@@ -2,7 +2,7 @@ import { ApiError, type Pod, resources } from '@berth/api';
 import type { Registry, WriteContext } from '@berth/registry';
 import type { World } from '@berth/world';
 
-/** A deletion that failed is tried again after this, doubled each time up to the most. */
+/** The backoff before a failed deletion is retried. It doubles up to the maximum. */
 const retryMs = 200;
 const retryMsMax = 10_000;
 
@@ -10,18 +10,18 @@ export interface EvictionWriterOptions {
   readonly registry: Pick<Registry, 'delete'>;
   readonly world: Pick<World, 'timers'>;
   readonly context: WriteContext;
-  /** The pod is being deleted to make room for `preemptor` on `node`; called once per victim. */
+  /** Called once for each victim that is deleted so that `preemptor` can run on `node`. */
   onEvicted(victim: Pod, preemptor: Pod, node: string): void;
   onFailed(victim: Pod, error: unknown): void;
 }
 
-/** Deletes the pods that have to make room, with their grace period, and does not give up while they are there. */
+/** Deletes preemption victims with their grace period, and retries until they are gone. */
 export class EvictionWriter {
   readonly #options: EvictionWriterOptions;
   readonly #writing = new Set<Promise<void>>();
   /** Pauses before another try, by uid of the victim. */
   readonly #pauses = new Map<string, Disposable>();
-  /** Victims whose deletion is under way or written, by uid. */
+  /** The uids of victims whose deletion is in progress or written. */
   readonly #under = new Set<string>();
   #isClosed = false;
 

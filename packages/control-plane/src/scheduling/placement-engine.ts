@@ -1,7 +1,7 @@
 import type { Node } from '@berth/api';
 import type { DisruptionBudget, NodeDriver, SchedulingView, Strategy, VolumeClaim } from '@berth/scheduler';
 
-/** News for the scheduler. Plain data: it crosses a thread. */
+/** A change for the scheduler. It is plain data, because it is sent to another thread. */
 export type ClusterChange =
   | { readonly kind: 'node'; readonly node: Node }
   | { readonly kind: 'node-gone'; readonly name: string }
@@ -14,32 +14,32 @@ export type ClusterChange =
   | { readonly kind: 'drivers'; readonly nodeName: string; readonly drivers: readonly NodeDriver[] }
   | { readonly kind: 'claim'; readonly claim: VolumeClaim }
   | { readonly kind: 'claim-gone'; readonly namespace: string; readonly name: string }
-  /** The binding of a placed pod did not come about. */
+  /** The binding of a placed pod failed. */
   | { readonly kind: 'released'; readonly uid: string };
 
-/** One hand-over: the news are taken in first, then pods are decided on, then old refusals are looked at again. */
+/** One scheduler step: apply the changes, schedule pods, then re-evaluate unschedulable pods. */
 export interface StepRequest {
   readonly changes: readonly ClusterChange[];
-  /** Pods to decide on, at most. */
+  /** The maximum number of pods to schedule. */
   readonly decisions: number;
-  /** Pods to tell new reasons why they fit nowhere, at most. */
+  /** The maximum number of unschedulable pods to report new reasons for. */
   readonly reviews: number;
 }
 
 export interface Placement {
   readonly uid: string;
   readonly node: string;
-  /** Of pods that ask for devices: which ones, as `devicesAnnotation` says it. */
+  /** For pods that request devices: the value of `devicesAnnotation`. */
   readonly devices?: string;
 }
 
 export interface Refused {
   readonly uid: string;
-  /** The sentence for event and condition. */
+  /** The message for the event and the condition. */
   readonly message: string;
 }
 
-/** A pod has the promise of a node where others have to be ended first. */
+/** A pod is nominated for a node where other pods must be evicted first. */
 export interface Preempting {
   readonly uid: string;
   readonly node: string;
@@ -51,29 +51,29 @@ export interface EngineAnswer {
   readonly placed: readonly Placement[];
   readonly preempting: readonly Preempting[];
   readonly refused: readonly Refused[];
-  /** Objects that could not be understood and were left out. */
+  /** Errors for invalid objects that were skipped. */
   readonly faults: readonly string[];
   /** Whether there is more to decide. */
   readonly hasWork: boolean;
-  /** Pods waiting for a decision, and pods that fit nowhere. */
+  /** The numbers of pending and of unschedulable pods. */
   readonly pending: number;
   readonly parked: number;
   /** Milliseconds spent deciding. */
   readonly decisionMs: number;
 }
 
-/** A scheduler by its name, and what decides between nodes that suit its pods equally well. */
+/** A scheduler name, and its strategy for choosing among equally suitable nodes. */
 export interface SchedulerChoice {
   readonly schedulerName: string;
   readonly strategy: Strategy;
 }
 
-/** What schedules where nothing else is set. */
+/** The default schedulers. */
 export const standardSchedulers: readonly SchedulerChoice[] = [
   { schedulerName: 'default-scheduler', strategy: 'pack' },
 ];
 
-/** Where the scheduler's session lives: in a thread of its own, or right here. */
+/** Runs the scheduler's session, in a worker thread or in the calling thread. */
 export interface PlacementEngine extends AsyncDisposable {
   /** One call at a time; rejects when the session is lost. */
   step(request: StepRequest): Promise<EngineAnswer>;

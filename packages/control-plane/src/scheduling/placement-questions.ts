@@ -21,23 +21,23 @@ import { labelsOfNamespace, slimNode } from './slim-object.ts';
 
 const { pods } = resources;
 
-/** Objects told at once before other work gets its turn. */
+/** The number of objects loaded before yielding to other work. */
 const sliceLength = 500;
 
 export interface PlacementQuestionsOptions {
   readonly cache: Pick<ObjectCache, 'of' | 'revision'>;
-  /** As the scheduler itself is run with. */
+  /** The same configuration as the running scheduler. */
   readonly schedulers: readonly SchedulerChoice[];
   readonly timers: Pick<Timers, 'sleep'>;
 }
 
-/** An answer, and the state of the cluster that it was given for. */
+/** A result, and the revision of the cluster state that it is based on. */
 export interface Answered<T> {
   readonly revision: number;
   readonly answer: T;
 }
 
-/** A move as people call pods. */
+/** A move, with the pod identified by namespace and name. */
 export interface PlannedMove {
   readonly namespace: string;
   readonly name: string;
@@ -47,12 +47,12 @@ export interface PlannedMove {
 }
 
 /**
- * What would the scheduler do? Asked of a session of its own, made of what this server knows at this moment: the scheduler at work is not
- * disturbed, any server can answer, also without a leader, and nothing is changed.
+ * Answers what-if questions about scheduling. Each question uses its own session, built from this server's cache. It
+ * does not disturb the running scheduler or change anything, and any server can answer, even without a leader.
  */
 export class PlacementQuestions {
   readonly #options: PlacementQuestionsOptions;
-  /** Sessions are made one after the other: each may take a second in a large cluster. */
+  /** Sessions are built one at a time, because each may take a second in a large cluster. */
   #busy: Promise<unknown> = Promise.resolve();
 
   constructor(options: PlacementQuestionsOptions) {
@@ -105,7 +105,7 @@ export class PlacementQuestions {
     );
   }
 
-  /** `asking`: uid of the pod that the question is about, where it is about one. */
+  /** `excludedUid` is the pod that the question is about, if any. */
   #ask<T>(question: (session: Session) => T, asking?: string): Promise<Answered<T>> {
     const asked = this.#busy.then(async () => {
       const { cache, schedulers, timers } = this.#options;

@@ -1,13 +1,16 @@
 import { formatTime, type Pod, type PodCondition, type Stored } from '@berth/api';
 
-/** What the scheduler tells a pod that has no node yet. */
+/** The status that the scheduler reports for an unscheduled pod. */
 export interface PendingStatus {
   readonly message: string;
-  /** The node that was promised, where others have to go first. */
+  /** The node on which the pod is preempting others. */
   readonly nominatedNodeName?: string;
 }
 
-/** The pod with this status, or undefined when it has it already, has a node, or is another pod of that name. */
+/**
+ * The pod with this status. Undefined if it already has the status, is scheduled, or is a different pod with the same
+ * name.
+ */
 export function withPendingStatus(current: Stored<Pod>, uid: string, wanted: PendingStatus, nowMs: number): unknown {
   const { spec, status } = current;
   if (current.metadata.uid !== uid || (spec.nodeName ?? '') !== '') return undefined;

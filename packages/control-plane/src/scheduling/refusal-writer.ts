@@ -12,7 +12,7 @@ export interface RefusalWriterOptions {
   readonly registry: Pick<Registry, 'modify'>;
   readonly world: Pick<World, 'clock' | 'timers'>;
   readonly context: WriteContext;
-  /** The condition says so now; called once per pod and message. */
+  /** Called once for each pod and message, after the condition is written. */
   onWritten(pod: Pod, message: string): void;
   onFailed(pod: Pod, error: unknown): void;
 }
@@ -22,14 +22,14 @@ interface Refusal extends PendingStatus {
 }
 
 /**
- * Tells pods that they fit nowhere, and why, in their PodScheduled condition. The latest message wins; what was said already
- * is not said again; a pod that found a node meanwhile is told nothing.
+ * Writes the reason why a pod is unschedulable to its PodScheduled condition. The latest message wins, unchanged
+ * messages are not written again, and pods that have been scheduled in the meantime are skipped.
  */
 export class RefusalWriter {
   readonly #options: RefusalWriterOptions;
   /** By uid: to be written. */
   readonly #waiting = new Map<string, Refusal>();
-  /** By uid: what the pod was told. */
+  /** By uid: the last status written. */
   readonly #told = new Map<string, string>();
   readonly #writing = new Set<Promise<void>>();
   readonly #pauses = new Set<Disposable>();

@@ -1,24 +1,26 @@
 import type { Pod } from '@berth/api';
 import { type Compare, type KeyRange, type KeyValue, type Operation, prefixRange, type Revision } from '@berth/store';
 
-/** A node's two keys: the opening, and the turn within it. */
+/** The two store keys of a node: `opening` identifies the current queue, and `turn` counts its bindings. */
 export interface Turns {
   readonly opening: KeyValue | undefined;
   readonly turn: KeyValue | undefined;
 }
 
-/** What a binding supposes and does besides. */
+/** The conditions and additional operations of a binding's transaction. */
 interface Condition {
   /** The binding is to be written only while these hold. */
   readonly compare: readonly Compare[];
   readonly success: readonly Operation[];
 }
 
-/** Room on a node for a pod that is about to be bound. One of the two methods is called in the end. */
+/**
+ * Capacity reserved on a node for a pod that is about to be bound. Exactly one of the two methods is called eventually.
+ */
 export interface Reservation extends Condition {
   /** The binding was written. */
   written(at: Revision): void;
-  /** It was not, or nobody knows. */
+  /** The binding was not written, or its outcome is unknown. */
   dropped(): void;
 }
 
@@ -34,12 +36,15 @@ export function turnsIn(nodeName: string, kvs: readonly KeyValue[]): Turns {
   return { opening: find(keyOf(nodeName, 'opening')), turn: find(keyOf(nodeName, 'turn')) };
 }
 
-/** Makes every binding to the node that is on its way look for its room again. `owner` is for people who look at the store. */
+/**
+ * Invalidates all in-flight bindings to the node, so that they check its capacity again. `owner` is stored only for
+ * debugging.
+ */
 export function endReservations(nodeName: string, owner: string): Operation {
   return { kind: 'put', key: keyOf(nodeName, 'opening'), value: text.encode(owner) };
 }
 
-/** For a node that goes. */
+/** Deletes the keys of a node that is being deleted. */
 export function forgetReservations(nodeName: string): Operation {
   return { kind: 'delete', ...turnsRange(nodeName) };
 }
@@ -49,13 +54,13 @@ function keyOf(nodeName: string, name: 'opening' | 'turn'): string {
 }
 
 /**
- * Bindings of one server to one node that follow one another without waiting for their answers. The first one opens the queue: it
- * writes the node's opening on condition that nobody bound anything since the room was looked at, and that ends what others have on their
- * way. The revision of the opening, known with its answer, tells this queue from all others: those that follow suppose it, and raise the
- * turn by one each. When one of them fails, those behind it fail too: they counted on what it would take.
+ * Pipelines the bindings of one server to one node. The first binding opens the queue: it writes the node's `opening`
+ * key on condition that nothing was bound since its capacity check, which invalidates the in-flight bindings of other
+ * servers. The revision of that write identifies the queue. Each later binding requires that revision and increments
+ * `turn`. If one binding fails, those behind it fail too, because their checks included its pod.
  */
 export class ReservationQueue {
-  /** By uid: pods whose bindings are on their way, or so new that the cache may not show them. */
+  /** By uid: pods whose bindings are in flight, or are too recent for the cache to show. */
   readonly pending: Map<string, Pod> = new Map();
   /** Resolves when the queue is open, or never will be. */
   readonly opened: Promise<void>;
@@ -66,7 +71,7 @@ export class ReservationQueue {
   #opening: Revision | undefined;
   #nextTurn: number;
 
-  /** `onEnd`: nobody may follow any more. May be called more than once. */
+  /** `onEnd` is called, possibly more than once, when no further binding may join. */
   constructor(nodeName: string, turns: Turns, onEnd: () => void) {
     const answered = Promise.withResolvers<void>();
     this.opened = answered.promise;
@@ -81,12 +86,12 @@ export class ReservationQueue {
     return this.#opening !== undefined;
   }
 
-  /** Whether the next one of this queue would be the next one to bind; undecided while bindings are on their way. */
+  /** Whether the stored keys match this queue's next position. Not meaningful while bindings are in flight. */
   isAt({ opening, turn }: Turns): boolean {
     return this.#opening === opening?.modRevision && this.#nextTurn === (turn?.version ?? 0);
   }
 
-  /** `seen` resolves once the cache shows what was written at a revision; `compare` is supposed besides. */
+  /** `seen` resolves once the cache contains a revision. `compare` is an additional condition for the transaction. */
   enter(pod: Pod, uid: string, compare: Compare, seen: (at: Revision) => Promise<void>): Reservation {
     const { compare: conditions, success } =
       this.#opening === undefined ? this.#first(uid) : this.#next(this.#opening, uid);

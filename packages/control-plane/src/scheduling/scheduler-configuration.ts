@@ -7,19 +7,20 @@ const profilesMax = 32;
 const namePattern = /^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/;
 
 /**
- * The schedulers that a configuration names, as YAML or JSON: `profiles`, a list of `schedulerName` and `strategy`. The default scheduler
- * packs where the file does not say otherwise. Throws an `Error` whose message names the field, what was found and what is wanted.
+ * Parses a scheduler configuration in YAML or JSON: `profiles`, a list of `schedulerName` and `strategy`. The default
+ * scheduler uses `pack` unless the file overrides it. Throws an `Error` that names the field, the value found and what
+ * is expected.
  */
 export function parseSchedulers(text: string): readonly SchedulerChoice[] {
   const root = fieldsOf('the file', valueIn(text), ['profiles']);
   const { profiles } = root;
   if (!Array.isArray(profiles) || profiles.length === 0)
     throw new Error(`profiles must be a list of at least one profile, got ${shown(profiles)}`);
-  if (profiles.length > profilesMax) throw new Error(`profiles must be at most ${profilesMax}, got ${profiles.length}`);
+  if (profiles.length > profilesMax) throw new Error(`profiles must have at most ${profilesMax} entries, got ${profiles.length}`);
   const chosen = profiles.map((profile: unknown, at) => choiceOf(`profiles[${at}]`, profile));
   const names = chosen.map(({ schedulerName }) => schedulerName);
   const twice = names.findIndex((name, at) => names.indexOf(name) < at);
-  if (twice >= 0) throw new Error(`profiles[${twice}].schedulerName: ${names[twice]} is named twice`);
+  if (twice >= 0) throw new Error(`profiles[${twice}].schedulerName: ${names[twice]} is used twice`);
   return [...standardSchedulers.filter(({ schedulerName }) => !names.includes(schedulerName)), ...chosen];
 }
 
@@ -27,7 +28,7 @@ function valueIn(text: string): unknown {
   try {
     return readYaml(text, { depth: 10, entries: 1_000 })[0]?.value ?? null;
   } catch (error) {
-    throw new Error(`is no YAML: ${(error as Error).message}`, { cause: error });
+    throw new Error(`is not valid YAML: ${(error as Error).message}`, { cause: error });
   }
 }
 
@@ -47,7 +48,7 @@ function fieldsOf(path: string, value: unknown, known: readonly string[]): Reado
   if (typeof value !== 'object' || value === null || Array.isArray(value))
     throw new Error(`${path} must have the fields ${known.join(', ')}, got ${shown(value)}`);
   const unknown = Object.keys(value).find((field) => !known.includes(field));
-  if (unknown !== undefined) throw new Error(`${path} has no field ${unknown}, only ${known.join(', ')}`);
+  if (unknown !== undefined) throw new Error(`${path} has an unknown field ${unknown}, expected only ${known.join(', ')}`);
   return value as Readonly<Record<string, unknown>>;
 }
 

@@ -1,6 +1,9 @@
 import type { SchedulerChoice } from './placement-engine.ts';
 
-/** What the scheduler's thread is started with. It takes a `StepRequest` at a time and answers each with an `EngineAnswer`. */
+/**
+ * The startup data of the scheduler's thread. The thread handles one `StepRequest` at a time and replies with an
+ * `EngineAnswer`.
+ */
 export interface SchedulerThreadData {
   readonly schedulers: readonly SchedulerChoice[];
 }

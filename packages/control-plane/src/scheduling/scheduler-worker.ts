@@ -5,7 +5,10 @@ import type { EngineAnswer, StepRequest } from './placement-engine.ts';
 import type { SchedulerThreadData } from './scheduler-message.ts';
 import { sessionFor, takeStep } from './session-step.ts';
 
-/** The scheduler's thread: one session, one answer per hand-over. A fault ends the thread; its owner starts another. */
+/**
+ * The scheduler's thread: one session, and one reply for each step. An error terminates the thread, and its owner
+ * starts a new one.
+ */
 function serve(port: NonNullable<typeof parentPort>): void {
   const { schedulers } = workerData as SchedulerThreadData;
   const session = sessionFor(schedulers);

@@ -14,7 +14,7 @@ import { RefusalWriter } from './refusal-writer.ts';
 import { type SchedulingMetrics, schedulingMetrics } from './scheduling-metrics.ts';
 import { workerEngine } from './worker-engine.ts';
 
-/** Something the user should find in the events of a pod. */
+/** An event to record about a pod. */
 export interface SchedulingEvent {
   readonly about: Pod;
   readonly type: 'Normal' | 'Warning';
@@ -25,7 +25,7 @@ export interface SchedulingEvent {
 export interface SchedulingOptions {
   readonly registry: Pick<Registry, 'bind' | 'modify' | 'delete'>;
   readonly cache: SchedulingCache;
-  /** The reign under which decisions are made: writes after its end are refused. */
+  /** The fence of the current leadership term. Writes after the term has ended are rejected. */
   readonly fence: Fence;
   readonly world: Pick<World, 'clock' | 'timers'>;
   readonly log: Pick<Logger, 'info' | 'warn' | 'error'>;
@@ -37,17 +37,17 @@ export interface SchedulingOptions {
   readonly schedulers: readonly SchedulerChoice[];
 }
 
-/** News handed over at once, so that no hand-over takes long. */
+/** The maximum number of changes in one step, so that no step takes long. */
 const changesMax = 500;
-/** Decisions asked for at once. */
+/** The maximum number of decisions in one step. */
 const decisionsMax = 500;
-/** The reasons of pods that fit nowhere are brought up to date after this, for so many pods at a time. */
+/** How often the reasons of unschedulable pods are refreshed, and for how many pods at a time. */
 const reviewMs = 2_000;
 const reviewsMax = 100;
 /** Pause before a scheduler that failed is started again. */
 const restartMs = 1_000;
 
-/** Runs the scheduler while this server leads; disposing of it ends it and waits for the writes on their way. */
+/** Runs the scheduler while this server is the leader. Disposing stops it and waits for in-flight writes. */
 export function startScheduling(options: SchedulingOptions): AsyncDisposable {
   const loop = new SchedulingLoop(options);
   return { [Symbol.asyncDispose]: () => loop.end() };
@@ -89,7 +89,7 @@ class SchedulingLoop {
       context,
       onWritten: (about, message) => recordEvent({ about, type: 'Warning', reason: 'FailedScheduling', message }),
       onFailed: ({ metadata }, err) =>
-        log.warn({ err, pod: metadata.name }, 'the PodScheduled condition was not written'),
+        log.warn({ err, pod: metadata.name }, 'failed to write the PodScheduled condition'),
     });
     this.#evictions = new EvictionWriter({
       registry,
@@ -100,7 +100,7 @@ class SchedulingLoop {
         recordEvent({ about, type: 'Normal', reason: 'Preempted', message });
       },
       onFailed: ({ metadata }, err) =>
-        log.warn({ err, pod: metadata.name }, 'a pod that has to make room was not deleted'),
+        log.warn({ err, pod: metadata.name }, 'failed to delete a preemption victim'),
     });
     this.#feed = new ClusterFeed(cache, {
       onNews: () => this.#doorbell.ring(),
@@ -126,7 +126,7 @@ class SchedulingLoop {
     await Promise.all([this.#bindings.close(), this.#refusals.close(), this.#evictions.close()]);
   }
 
-  /** A scheduler that fails is started again and told everything; bindings on their way are not affected. */
+  /** A scheduler that fails is restarted and given the full state. In-flight bindings are not affected. */
   async #run(): Promise<void> {
     const { log, world } = this.#options;
     while (!this.#isEnding) {
@@ -134,9 +134,9 @@ class SchedulingLoop {
         await using engine = this.#startEngine();
         await this.#drive(engine);
       } catch (error) {
-        log.error({ err: error }, 'the scheduler failed and is started again');
+        log.error({ err: error }, 'the scheduler failed and will be restarted');
         await world.timers.sleep(restartMs);
-        // What is on its way would not be reckoned with by a scheduler that did not decide it.
+        // The new scheduler would not account for bindings that are still in flight.
         await this.#bindings.idle();
         this.#feed.restart();
       }
@@ -165,7 +165,7 @@ class SchedulingLoop {
     return !this.#feed.isEmpty || (this.#hasWork && this.#bindings.vacancies > 0) || this.#isReviewDue;
   }
 
-  /** Nothing is decided on half of the news: the other half may hold the node that is free or the pod that is gone. */
+  /** Makes no decisions until all changes are applied: the remaining ones may free a node or delete a pod. */
   #nextStep(): StepRequest {
     const changes = this.#feed.take(changesMax);
     if (!this.#feed.isEmpty) return { changes, decisions: 0, reviews: 0 };
@@ -174,7 +174,7 @@ class SchedulingLoop {
     return { changes, decisions: Math.min(decisionsMax, this.#bindings.vacancies), reviews };
   }
 
-  /** While pods fit nowhere, their reasons are looked at again every now and then. */
+  /** Periodically refreshes the reasons of unschedulable pods. */
   #reviewLater({ parked }: EngineAnswer): void {
     if (parked === 0 || this.#review !== undefined || this.#isEnding) return;
     this.#review = this.#options.world.timers.after(reviewMs, () => {
@@ -185,10 +185,10 @@ class SchedulingLoop {
   }
 
   #carryOut({ placed, preempting, refused, faults }: EngineAnswer): void {
-    for (const fault of faults) this.#options.log.error({ fault }, 'the scheduler leaves an object out');
+    for (const fault of faults) this.#options.log.error({ fault }, 'the scheduler skipped an invalid object');
     for (const { uid, node, devices } of placed) {
       const pod = this.#feed.unassigned(uid);
-      // Gone or bound meanwhile: the news of it are on their way to the scheduler.
+      // The pod was deleted or bound in the meantime. The scheduler will receive that change.
       if (pod === undefined) continue;
       this.#bindings.bind(pod, node, devices);
     }
@@ -202,7 +202,7 @@ class SchedulingLoop {
   #makeRoom({ uid, node, victims }: Preempting): void {
     const pod = this.#feed.unassigned(uid);
     if (pod === undefined) return;
-    const message = `waits for ${victims.length} pod(s) of lower priority to leave node ${node}`;
+    const message = `waiting for ${victims.length} pod(s) of lower priority to terminate on node ${node}`;
     this.#refusals.tell(pod, { message, nominatedNodeName: node });
     for (const victim of victims) {
       const other = this.#feed.pod(victim);

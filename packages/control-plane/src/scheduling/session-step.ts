@@ -15,7 +15,7 @@ export function sessionFor(schedulers: readonly SchedulerChoice[]): Session {
   return createSession({ profiles: schedulers.map(({ schedulerName, strategy }) => profile(schedulerName, strategy)) });
 }
 
-/** One hand-over: news in, decisions out. `nowMs` is a clock for the time spent. */
+/** Runs one step: applies the changes and returns the decisions. `nowMs` is a clock for measuring the time spent. */
 export function takeStep(
   session: Session,
   { changes, decisions, reviews }: StepRequest,
@@ -47,7 +47,7 @@ export function takeStep(
   };
 }
 
-/** An object that cannot be understood is left out; it must not keep all others from being scheduled. */
+/** Skips an invalid object, so that it does not prevent all others from being scheduled. */
 function tryTell(session: Session, change: ClusterChange, faults: string[]): void {
   try {
     tell(session, change);

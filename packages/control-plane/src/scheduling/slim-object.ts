@@ -16,7 +16,7 @@ export function labelsOfNamespace({ metadata }: Namespace): Readonly<Record<stri
   return metadata.labels ?? {};
 }
 
-/** A member, or nothing where there is no value: API objects have no undefined members. */
+/** An object with one property, or an empty object if the value is undefined. API objects have no undefined fields. */
 function given<K extends string, V>(name: K, value: V | undefined): { readonly [P in K]?: V } {
   return (value === undefined ? {} : { [name]: value }) as { readonly [P in K]?: V };
 }

@@ -48,8 +48,9 @@ export interface VolumeAdmissionOptions {
 }
 
 /**
- * Claims that wait for their first pod get their volume with the binding of that pod, in one transaction: a free volume that the node
- * reaches, or a new folder on it. Claims that have one let a pod only where it can be reached, and where nobody else may write it.
+ * Binds `WaitForFirstConsumer` claims in the same transaction as their first pod, to a free volume that the node can
+ * reach or to a new local volume on it. For a bound claim, admits the pod only if the node can reach the volume and no
+ * other pod has exclusive access.
  */
 export function volumeBinding(options: VolumeAdmissionOptions): AdmissionStep {
   return {
@@ -65,12 +66,12 @@ export function volumeBinding(options: VolumeAdmissionOptions): AdmissionStep {
       const { revision } = await request.reader.range({ from: storageKey(nodes, { name: nodeName }) });
       await cache.waitFor(revision);
       const node = cache.of(nodes).get(nodeName);
-      // Room on nodes is the business of another step, which refuses it.
+      // The node-capacity step rejects a binding to a missing node.
       if (node === undefined) return;
       const binder = new ClaimBinder(options, request, pod, node);
       for (const claim of new Map(claims.map((each) => [each.name, each])).values()) {
         const obstacle = binder.bind(claim);
-        // A pod that was made on its node was decided by nobody: it waits there for its claims.
+        // A pod that was created with a node name bypassed scheduling. It waits on that node for its claims.
         if (obstacle !== undefined && request.operation === 'bind')
           throw conflict(bindings, pod.metadata.name, obstacle);
       }
@@ -78,7 +79,7 @@ export function volumeBinding(options: VolumeAdmissionOptions): AdmissionStep {
   };
 }
 
-/** Binds the claims of one pod that comes to its node. */
+/** Binds the claims of one pod that is being assigned to a node. */
 class ClaimBinder {
   readonly #options: VolumeAdmissionOptions;
   readonly #request: AdmissionRequest;
@@ -94,14 +95,14 @@ class ClaimBinder {
     this.#node = node;
   }
 
-  /** Answers what is in the way, if anything is. */
+  /** Returns the reason why the claim cannot be used, if any. */
   bind({ isEphemeral, name }: PodClaim): string | undefined {
     const { cache } = this.#options;
     const claim = cache.of(persistentVolumeClaims).get(`${this.#pod.metadata.namespace}/${name}`);
     if (claim === undefined) return `persistentvolumeclaim "${name}" not found`;
     if (claim.metadata.deletionTimestamp !== undefined) return `persistentvolumeclaim "${name}" is being deleted`;
     if (isEphemeral && controllerOf(claim) !== this.#pod.metadata.uid)
-      return `persistentvolumeclaim "${name}" was not made for this pod: its volume would take the same name`;
+      return `persistentvolumeclaim "${name}" was not created for this pod, but has the name that its ephemeral volume needs`;
     const { volumeName } = claim.spec ?? {};
     if (volumeName === undefined) return this.#bindNow(claim);
     const volume = cache.of(persistentVolumes).get(volumeName);
@@ -109,20 +110,20 @@ class ClaimBinder {
     return this.#join(claim, volume);
   }
 
-  /** The pod uses what others may be using. */
+  /** Lets the pod use a bound claim that other pods may be using. */
   #join(claim: Stored<PersistentVolumeClaim>, volume: Stored<PersistentVolume>): string | undefined {
     const { metadata } = claim;
     if (!this.#isReached(volume.spec?.nodeAffinity?.required))
       return `volume ${volume.metadata.name} of claim ${metadata.name} is not on this node`;
-    // Whoever ends the claim must know of the pod.
+    // A concurrent deletion of the claim must either see this pod or make this transaction fail.
     this.#suppose(persistentVolumeClaims, claim);
     const sharing = claimSharing(claim);
-    // A folder is on one node anyway.
+    // A local volume is on one node anyway.
     if (sharing === 'everywhere' || (sharing === 'one-node' && volumeFolder(volume) !== undefined)) return undefined;
     const holder = claimHolder(this.#options.cache, claim, this.#pod.metadata.uid);
     if (holder !== undefined && (sharing === 'one-pod' || holder.spec.nodeName !== this.#node.metadata.name))
-      return `pod ${holder.metadata.name} has claim ${metadata.name} on node ${holder.spec.nodeName}`;
-    // Of two pods that saw it free at the same time, the second finds it changed.
+      return `pod ${holder.metadata.name} uses claim ${metadata.name} on node ${holder.spec.nodeName}`;
+    // If two pods see the claim free at the same time, this write makes the second transaction fail.
     this.#put(persistentVolumeClaims, claim);
     return undefined;
   }
@@ -138,16 +139,16 @@ class ClaimBinder {
     );
     const isMade = found === undefined;
     if (!isMade && !this.#isReached(found.spec?.nodeAffinity?.required))
-      return `volume ${found.metadata.name} is kept for claim ${claim.metadata.name}, and not on this node`;
+      return `volume ${found.metadata.name} is reserved for claim ${claim.metadata.name}, but is not on this node`;
     if (isMade && isProvisionedOutside(storageClass)) return this.#claimFor(claim);
     if (isMade && (storageClass.provisioner !== folderDriver || folderFault(storageClass, claim) !== undefined))
       return "node(s) didn't find available persistent volumes to bind";
     if (isMade && !this.#isReached(topologyOf(storageClass).nodeAffinity))
-      return `class ${storageClass.metadata.name} allows no volumes on this node`;
+      return `storage class ${storageClass.metadata.name} allows no volumes on this node`;
     const required = isMade ? requiredNode(cache, claim) : undefined;
     if (required !== undefined && required !== this.#node.metadata.name)
       return `claim ${claim.metadata.name} has to be on node ${required}`;
-    // Of two pods that start a volume group on different nodes at the same time, the second finds it changed.
+    // If two pods start a volume group on different nodes at the same time, the second transaction fails.
     if (required === undefined)
       for (const member of groupMembers(cache, claim)) this.#suppose(persistentVolumeClaims, member);
     const wallMs = world.clock.wallMs();
@@ -161,11 +162,14 @@ class ClaimBinder {
     return undefined;
   }
 
-  /** Its provisioner is told of the pod's node, and the pod waits there; another node would get a volume that is not for it. */
+  /**
+   * For an external provisioner: it is given the pod's node, and the pod waits there. A pod on another node could not
+   * use that volume.
+   */
   #claimFor(claim: Stored<PersistentVolumeClaim>): string | undefined {
     const user = claimHolder(this.#options.cache, claim, this.#pod.metadata.uid);
     if (user !== undefined && user.spec.nodeName !== this.#node.metadata.name)
-      return `the volume of claim ${claim.metadata.name} is being made for node ${user.spec.nodeName}`;
+      return `the volume of claim ${claim.metadata.name} is being provisioned for node ${user.spec.nodeName}`;
     this.#suppose(persistentVolumeClaims, claim);
     this.#put(persistentVolumeClaims, claim);
     return undefined;
@@ -184,7 +188,7 @@ class ClaimBinder {
     return affinity === undefined || selectsNode(affinity, { name, labels });
   }
 
-  /** Nothing may have come between; version 0: there is no such object yet. */
+  /** Makes the transaction conditional on the object being unchanged. Version 0 means that it must not exist. */
   #suppose(kind: Kind, { metadata }: Stored<ApiObject>): void {
     const revision = Number(metadata.resourceVersion) as Revision;
     this.#request.companions.suppose({ key: storageKey(kind, nameOf(metadata)), target: 'mod', is: '=', revision });

@@ -2,7 +2,7 @@ import { Worker } from 'node:worker_threads';
 import type { EngineAnswer, PlacementEngine, SchedulerChoice, StepRequest } from './placement-engine.ts';
 import type { SchedulerThreadData } from './scheduler-message.ts';
 
-/** The session in a thread of its own, so that a large placement never delays the edge. */
+/** Runs the session in a worker thread, so that a large placement never delays the API server. */
 export function workerEngine(schedulers: readonly SchedulerChoice[]): PlacementEngine {
   return new WorkerEngine(schedulers);
 }
@@ -20,12 +20,12 @@ class WorkerEngine implements PlacementEngine {
       this.#waiting = undefined;
     });
     this.#worker.on('error', (error) => this.#fail(error instanceof Error ? error : new Error(String(error))));
-    this.#worker.on('exit', (code) => this.#fail(new Error(`the scheduler thread ended with code ${code}`)));
+    this.#worker.on('exit', (code) => this.#fail(new Error(`the scheduler thread exited with code ${code}`)));
   }
 
   step(request: StepRequest): Promise<EngineAnswer> {
     if (this.#fault !== undefined) return Promise.reject(this.#fault);
-    if (this.#waiting !== undefined) return Promise.reject(new Error('the scheduler is asked one step at a time'));
+    if (this.#waiting !== undefined) return Promise.reject(new Error('a scheduler step is already in progress'));
     this.#waiting = Promise.withResolvers();
     this.#worker.postMessage(request);
     return this.#waiting.promise;

@@ -3,7 +3,7 @@ import { LoopCluster, node, webDeployment } from './loop-cluster.ts';
 import { MeasuredWork } from './measured-work.ts';
 import { PlayedAgents } from './played-agents.ts';
 
-/** A Deployment with an autoscaler at half of the 100m that each pod asks for; the test says what all its pods together have to do. */
+/** A Deployment with an autoscaler that targets 50% of each pod's 100m request. The test sets the total load. */
 async function scaled(replicas: number) {
   const cluster: LoopCluster = new LoopCluster({ podUsage: (pod) => work.usageOf(pod) });
   const work = new MeasuredWork(cluster.world, 'n1');
@@ -20,7 +20,7 @@ async function scaled(replicas: number) {
       spec: { containers: [{ name: 'web', image: 'web', resources: { requests: { cpu: '100m' } } }] },
     },
   }));
-  // It looks just before each measurement: nothing is known later.
+  // The autoscaler evaluates just before each measurement, which is the worst case for latency.
   await cluster.settle(4_000);
   await cluster.create('horizontalpodautoscalers.autoscaling', 'default', {
     metadata: { name: 'web' },
@@ -47,7 +47,7 @@ async function scaled(replicas: number) {
 }
 
 test.each([0, 1, 2, 3, 4, 5, 6, 7, 8, 9])(
-  'copies follow four times the load within two evaluation periods, whenever it begins (%i s later), and go after five quiet minutes',
+  'scales up for a fourfold load within two evaluation periods (load starts %i s later), and down after five idle minutes',
   async (seconds) => {
     await using scene = await scaled(2);
     const { cluster, live, work } = scene;

@@ -3,7 +3,7 @@ import { type CauseChain, parseCause } from '@berth/registry';
 import { expect, test } from 'vitest';
 import { LoopCluster, node, webDeployment } from './loop-cluster.ts';
 
-/** Why the last change of a pod came to be; each step as who made it. */
+/** The cause chain of a pod's last change, with the author of each step. */
 async function causesOf(cluster: LoopCluster, name: string): Promise<Pick<CauseChain, 'origin'> & { by: string[] }> {
   const place = { namespace: 'default', name };
   const { past } = cluster.registry.typed;
@@ -11,7 +11,7 @@ async function causesOf(cluster: LoopCluster, name: string): Promise<Pick<CauseC
   return { origin, by: steps.map(({ cause }) => parseCause(cause).name ?? '') };
 }
 
-test('a pod that replaces one of a lost node leads back to the node', async () => {
+test('the cause chain of a replacement pod leads to the lost node', async () => {
   await using cluster = new LoopCluster();
   cluster.start();
   await cluster.settle();
@@ -31,7 +31,7 @@ test('a pod that replaces one of a lost node leads back to the node', async () =
   expect(by[0]).toBe('replica-set');
 });
 
-test('a pod of a rollout leads back to who wanted it, one of a schedule to the time', async () => {
+test('the cause chain of a pod leads to the user who started its rollout, or to the schedule that created it', async () => {
   await using cluster = new LoopCluster();
   cluster.start();
   await cluster.settle();

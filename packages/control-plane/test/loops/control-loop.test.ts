@@ -12,7 +12,7 @@ import {
   valueIn,
 } from './small-controllers.ts';
 
-test('what exists at the start and what changes later is looked at', async () => {
+test('reconciles objects that exist at startup and objects that change later', async () => {
   await using cluster = await open({ controllers: [copier] });
   await cluster.create('configmaps', namespace, configMap('early', '1'));
   cluster.start();
@@ -23,7 +23,7 @@ test('what exists at the start and what changes later is looked at', async () =>
   expect([valueIn(cluster, 'copy-of-early'), valueIn(cluster, 'copy-of-late')]).toEqual(['2', '1']);
 });
 
-test('a change during the work on its key is not lost', async () => {
+test('a change is not lost while its key is being reconciled', async () => {
   const gate = gated();
   await using cluster = await open({ controllers: [copier], around: gate.around });
   await cluster.create('configmaps', namespace, configMap('a', '1'));
@@ -36,7 +36,7 @@ test('a change during the work on its key is not lost', async () => {
   expect(valueIn(cluster, 'copy-of-a')).toBe('2');
 });
 
-test('more keys than are worked on at once all get their turn', async () => {
+test('all keys are reconciled when there are more than the concurrency limit', async () => {
   const gate = gated();
   const keys = ({ metadata }: AnyObject): readonly string[] =>
     metadata.name.startsWith('copy-of-') ? [] : [metadata.name];
@@ -51,7 +51,7 @@ test('more keys than are worked on at once all get their turn', async () => {
   for (let at = 0; at < 40; at += 1) expect(valueIn(cluster, `copy-of-c${at}`)).toBe('1');
 });
 
-test('writes that hang, as before a webhook without an answer, hold up no other objects', async () => {
+test('writes that hang, for example on a webhook, do not block other objects', async () => {
   const gate = gated();
   await using cluster = await open({ controllers: [copier], around: gate.around });
   for (let at = 0; at < 20; at += 1) await cluster.create('configmaps', namespace, configMap(`c${at}`, '1'));
@@ -60,12 +60,12 @@ test('writes that hang, as before a webhook without an answer, hold up no other 
   const soon = gate.arrived;
   await cluster.world.pass(3_000);
   const later = gate.arrived;
-  // Nothing ends before its writes have.
+  // Shutdown waits for the writes to finish.
   gate.open();
   expect([soon, later]).toEqual([8, 20]);
 });
 
-test('while the cache lags, what was just made is not made again', async () => {
+test('an object is not created twice while the cache lags', async () => {
   let looks = 0;
   const maker = standing((view) => {
     looks += 1;
@@ -83,7 +83,7 @@ test('while the cache lags, what was just made is not made again', async () => {
   expect(cluster.cache.of('configmaps').list(namespace)).toHaveLength(1);
 });
 
-test('while the cache lags, what was just deleted is not deleted again', async () => {
+test('an object is not deleted twice while the cache lags', async () => {
   let deletions = 0;
   const sweeper = standing((view) => ({
     writes: view
@@ -115,7 +115,7 @@ test('while the cache lags, what was just deleted is not deleted again', async (
   expect(deletions).toBe(1);
 });
 
-test('the loops begin only when the cache shows what earlier leaders did', async () => {
+test('the loops start only when the cache contains the writes of earlier leaders', async () => {
   const maker = standing((view) => ({
     writes: view.of('configmaps').list(namespace).length > 0 ? [] : [creation({ generateName: 'made-' })],
   }));
@@ -130,7 +130,7 @@ test('the loops begin only when the cache shows what earlier leaders did', async
   expect(cluster.cache.of('configmaps').list(namespace)).toHaveLength(1);
 });
 
-test('stopping waits for the write under way; after it nothing is written and no timer is left', async () => {
+test('stopping waits for the write in progress, then writes nothing and leaves no timer', async () => {
   const gate = gated();
   await using cluster = await open({ controllers: [copier], around: gate.around });
   await cluster.settle();
@@ -152,7 +152,7 @@ test('stopping waits for the write under way; after it nothing is written and no
   expect(cluster.world.waiting).toBe(timersBefore);
 });
 
-test('a controller that fails is tried again and does not disturb the others', async () => {
+test('a controller that throws is retried and does not affect the others', async () => {
   let failures = 2;
   const faulty = standing(() => {
     if (failures-- > 0) throw new TypeError('a fault of ours');
@@ -166,7 +166,7 @@ test('a controller that fails is tried again and does not disturb the others', a
   expect(valueIn(cluster, 'copy-of-a')).toBe('1');
 });
 
-test('a key is looked at again when its plan asks for it', async () => {
+test('a key is requeued when its plan requests it', async () => {
   let looks = 0;
   const patient = standing(() => {
     looks += 1;
@@ -180,7 +180,7 @@ test('a key is looked at again when its plan asks for it', async () => {
   expect(looks).toBe(3);
 });
 
-test('a key that takes long to decide on rests ten times as long, and changes meanwhile share one look', async () => {
+test('an expensive key pauses for ten times its duration, and changes in the meantime share one reconciliation', async () => {
   const looks: number[] = [];
   const clock = { now: (): number => 0, spend: (_ms: number): void => undefined };
   const slow = standing(() => {

@@ -16,7 +16,7 @@ function revisions(cluster: LoopCluster): readonly (string | undefined)[] {
   return cluster.replicaSets.map(({ metadata }) => metadata.annotations?.['deployment.kubernetes.io/revision']).sort();
 }
 
-test('the life of a Deployment: 6 pods, 12, a new image, undo, delete', async () => {
+test('the lifecycle of a Deployment: create, scale, update, roll back, delete', async () => {
   await using cluster = new LoopCluster();
   cluster.start();
   await cluster.settle();
@@ -62,7 +62,7 @@ test('the life of a Deployment: 6 pods, 12, a new image, undo, delete', async ()
   expect(cluster.cache.of('pods').list()).toEqual([]);
 });
 
-test('deleting in the foreground leaves the Deployment until its last pod has ended', async () => {
+test('foreground deletion keeps the Deployment until its last pod has terminated', async () => {
   await using cluster = new LoopCluster();
   cluster.start();
   await cluster.settle();
@@ -97,7 +97,7 @@ test('an empty cluster has its namespaces, accounts, certificates and the servic
   expect(cache.of('endpointslices.discovery.k8s.io').get('default/kubernetes')).toBeDefined();
 });
 
-test('a service follows its pods', async () => {
+test('the endpoints of a Service track its pods', async () => {
   await using cluster = new LoopCluster();
   cluster.start();
   await cluster.settle();
@@ -119,7 +119,7 @@ test('a service follows its pods', async () => {
   expect(cluster.cache.of('endpoints').get('default/web')).toMatchObject({ subsets: [{ ports: [{ port: 8080 }] }] });
 });
 
-test('a new leader finds nothing to change in a cluster at rest', async () => {
+test('a new leader changes nothing in a converged cluster', async () => {
   await using cluster = new LoopCluster();
   cluster.start();
   await cluster.settle();
@@ -175,7 +175,7 @@ test('a namespace with everything in it is deleted and leaves nothing', async ()
   for (const resource of cluster.cache.counts().keys()) expect(cluster.cache.of(resource).list('team')).toEqual([]);
 });
 
-test('objects of a kind that is served later go with their owner and with their namespace', async () => {
+test('objects of a kind that is added later are deleted with their owner and with their namespace', async () => {
   await using cluster = new LoopCluster();
   cluster.start();
   await cluster.settle();

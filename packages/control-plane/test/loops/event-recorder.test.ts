@@ -27,7 +27,7 @@ async function eventsOf(cluster: LoopCluster): Promise<readonly Stored<Event>[]>
   return cluster.cache.of(resources.events).list('default');
 }
 
-test('an event tells who says what about which object', async () => {
+test('an event records its source, message and involved object', async () => {
   await using cluster = await clusterWithDefault();
   cluster.events.record(report());
   expect(await eventsOf(cluster)).toMatchObject([
@@ -47,7 +47,7 @@ test('an event tells who says what about which object', async () => {
   ]);
 });
 
-test('what happens again raises the count and the last time', async () => {
+test('a repeated event updates the count and the last timestamp', async () => {
   await using cluster = await clusterWithDefault();
   cluster.events.record(report());
   await eventsOf(cluster);
@@ -59,7 +59,7 @@ test('what happens again raises the count and the last time', async () => {
   ]);
 });
 
-test('an event that has expired meanwhile is written anew', async () => {
+test('an event that has expired in the meantime is created again', async () => {
   await using cluster = await clusterWithDefault();
   cluster.events.record(report());
   const [first] = await eventsOf(cluster);
@@ -79,7 +79,7 @@ test('events about objects without a namespace are in the namespace default', as
   expect(await eventsOf(cluster)).toMatchObject([{ involvedObject: { kind: 'Node', name: 'n1' } }]);
 });
 
-test('more than ten different messages for one reason become one event that counts', async () => {
+test('more than ten different messages with one reason are combined into one event', async () => {
   await using cluster = await clusterWithDefault();
   for (let at = 1; at <= 20; at += 1) cluster.events.record(report({ message: `try ${at}` }));
   const events = await eventsOf(cluster);
@@ -87,13 +87,13 @@ test('more than ten different messages for one reason become one event that coun
   expect(events.filter(({ message }) => message?.startsWith('(combined from similar events): '))).toMatchObject([
     { count: 10 },
   ]);
-  // After a while of silence a message stands for itself again.
+  // After a quiet period, messages are no longer combined.
   await cluster.world.pass(600_001);
   cluster.events.record(report({ message: 'try later' }));
   expect((await eventsOf(cluster)).map(({ message }) => message)).toContain('try later');
 });
 
-test('whoever reports too much about one object is cut off, and heard again later', async () => {
+test('a source with too many events about one object is rate-limited, and recovers later', async () => {
   await using cluster = await clusterWithDefault();
   for (let at = 0; at < 100; at += 1) cluster.events.record(report());
   expect(await eventsOf(cluster)).toMatchObject([{ count: 25 }]);
@@ -105,14 +105,14 @@ test('whoever reports too much about one object is cut off, and heard again late
   expect((await cluster.metrics.eventsDropped.get()).values).toMatchObject([{ value: 75, labels: { cause: 'spam' } }]);
 });
 
-test('that a release was undone is told however much was said about its pods', async () => {
+test('a rollback event is recorded regardless of how many pod events preceded it', async () => {
   await using cluster = await clusterWithDefault();
   for (let count = 0; count < 30; count++) cluster.events.record(report());
   cluster.events.record(report({ reason: 'RolledBack' }));
   expect(await eventsOf(cluster)).toContainEqual(expect.objectContaining({ reason: 'RolledBack' }));
 });
 
-test('a refused event is dropped, one that the store cannot take now is tried again', async () => {
+test('a rejected event is dropped, and one that fails on an unavailable store is retried', async () => {
   await using cluster = await clusterWithDefault();
   cluster.memory.elect({ leaderless: 'no quorum' });
   cluster.events.record(report());
@@ -127,7 +127,7 @@ test('a refused event is dropped, one that the store cannot take now is tried ag
   expect((await cluster.metrics.eventsDropped.get()).values).toMatchObject([{ labels: { cause: 'failed' } }]);
 });
 
-test('recording never throws, not even after the end', async () => {
+test('recording never throws, even after the recorder is closed', async () => {
   const cluster = await clusterWithDefault();
   await cluster[Symbol.asyncDispose]();
   expect(() => cluster.events.record(report())).not.toThrow(ApiError);

@@ -1,9 +1,9 @@
 import type { Store, WatchSink } from '@berth/store';
 
 export interface LateStore extends Store {
-  /** From now on watchers hear nothing until `deliver`. */
+  /** Withholds changes from watchers until `deliver` is called. */
   hold(): void;
-  /** Tells watchers what was held back, and lets later changes through at once. */
+  /** Delivers the withheld changes, and lets later ones through immediately. */
   deliver(): void;
 }
 

@@ -3,13 +3,13 @@ import { expect, test } from 'vitest';
 import { duringReigns } from '../../src/loops/leader-reigns.ts';
 import { ManualWorld } from './manual-world.ts';
 
-/** Leadership as a test says it is, and a diary of the work done under it. */
+/** Leadership that the test controls, and a log of the work done under it. */
 class Throne {
   readonly diary: string[] = [];
   readonly world = new ManualWorld();
   readonly #listeners = new Set<(leadership: Leadership) => void>();
   #present: Leadership = { kind: 'leaderless', reason: 'nobody yet' };
-  /** Ends of work that wait for `finish`. */
+  /** Shutdowns that wait for `finish`. */
   readonly #ending: (() => void)[] = [];
 
   onLeadership(listener: (leadership: Leadership) => void): Disposable {
@@ -44,7 +44,7 @@ class Throne {
 const leader = (token: string): Leadership => ({ kind: 'leader', fence: { token } });
 const nobody: Leadership = { kind: 'leaderless', reason: 'an election' };
 
-test('work runs while this server leads, and once per reign', async () => {
+test('work runs while this server is the leader, once for each term', async () => {
   const throne = new Throne();
   const work = duringReigns(throne, throne.start);
   expect(throne.diary).toEqual([]);
@@ -58,7 +58,7 @@ test('work runs while this server leads, and once per reign', async () => {
   expect(throne.diary).toEqual(['start 1', 'stop 1', 'stopped 1']);
 });
 
-test('the next reign begins only when the work of the last has ended', async () => {
+test('the work of a new term starts only when that of the previous term has stopped', async () => {
   const throne = new Throne();
   duringReigns(throne, throne.start);
   await throne.become(leader('1'));
@@ -69,7 +69,7 @@ test('the next reign begins only when the work of the last has ended', async () 
   expect(throne.diary).toEqual(['start 1', 'stop 1', 'stopped 1', 'start 2']);
 });
 
-test('a reign that is over before it could begin is skipped', async () => {
+test('a term that ends before its work could start is skipped', async () => {
   const throne = new Throne();
   duringReigns(throne, throne.start);
   await throne.become(leader('1'));

@@ -39,21 +39,21 @@ export interface LoopClusterOptions {
   readonly seed?: number;
   /** From the start of the loops until agents may have found the server. */
   readonly agentsComeAfterMs?: number;
-  /** What agents have measured; default: nothing. */
+  /** The usage that agents have measured. Default: none. */
   readonly podUsage?: PodUsages;
-  /** Servers of other APIs; default: none. */
+  /** Extension API servers. Default: none. */
   readonly apis?: ExtensionObjectsOptions['apis'];
   /** In place of `sessions`, which a test sets by hand. */
   readonly directory?: (world: ManualWorld) => NodeSessions;
-  /** Stands between the loops and the registry. */
+  /** Wraps the registry that the loops use. */
   readonly around?: (registry: Registry, world: ManualWorld) => LoopRegistry;
 }
 
-/** Agents' sessions, as a test says they are. */
+/** Agent sessions that the test controls. */
 class TestSessions implements NodeSessions {
   readonly #world: ManualWorld;
   readonly #sessions = new Map<string, NodeSession>();
-  /** As if some other node were there all the time, unless a test says otherwise. */
+  /** By default, behaves as if another node were always connected. */
   heardSinceMs: number | undefined = Number.NEGATIVE_INFINITY;
   readonly #listeners = new Set<(nodeName: string) => void>();
 
@@ -75,13 +75,13 @@ class TestSessions implements NodeSessions {
     for (const listener of this.#listeners) listener(nodeName);
   }
 
-  /** As a leader that has not heard of the node yet. */
+  /** Simulates a leader that has no session information for the node. */
   forget(nodeName: string): void {
     this.#sessions.delete(nodeName);
   }
 }
 
-/** A server's loops over the real registry, cache and memory store; agents and users are played by the test. */
+/** A server's loops over the real registry, cache and memory store. The test simulates agents and users. */
 export class LoopCluster implements AsyncDisposable {
   readonly world: ManualWorld;
   readonly memory: MemoryStore;
@@ -110,7 +110,7 @@ export class LoopCluster implements AsyncDisposable {
     this.events = createEventRecorder({ registry, world, metrics, log: pino({ level: 'silent' }) });
   }
 
-  /** Runs the loops in every reign of this server. */
+  /** Runs the loops in every leadership term of this server. */
   start(): void {
     const { cache, metrics, sessions, world } = this;
     const registry = this.registry.typed;
@@ -153,7 +153,7 @@ export class LoopCluster implements AsyncDisposable {
     await this.memory[Symbol.asyncDispose]();
   }
 
-  /** Everything that follows from what was done has happened, retries and slow writes within `ms` included. */
+  /** Advances time by `ms`, so that all consequences, including retries and slow writes, take effect. */
   async settle(ms = 200): Promise<void> {
     await this.world.pass(ms);
   }
@@ -170,7 +170,7 @@ export class LoopCluster implements AsyncDisposable {
     return this.cache.of(resources.replicaSets).list('default');
   }
 
-  /** Neither finished nor on their way out. */
+  /** The pods that are not terminating. */
   get pods(): readonly Stored<Pod>[] {
     return this.cache
       .of(resources.pods)
@@ -194,7 +194,7 @@ export class LoopCluster implements AsyncDisposable {
     );
   }
 
-  /** As agents do: deleted pods end, all others become ready, until nothing moves any more. */
+  /** Simulates agents until nothing changes: deleted pods terminate, and all others become ready. */
   async completeRollout(settleMs = 200): Promise<void> {
     for (let rounds = 0; rounds < 100; rounds += 1) {
       await this.settle(settleMs);
@@ -203,7 +203,7 @@ export class LoopCluster implements AsyncDisposable {
       if (waiting.length + (await this.endDeleted()) === 0) return;
       for (const pod of waiting) await this.makeReady(pod);
     }
-    throw new Error('the rollout does not come to rest');
+    throw new Error('the rollout does not converge');
   }
 
   async endDeleted(): Promise<number> {
@@ -241,7 +241,7 @@ export class LoopCluster implements AsyncDisposable {
   }
 }
 
-/** A registry whose writes take up to 20 ms before and after they are done, each as chance has it. */
+/** A registry that adds a random delay of up to 20 ms before and after each write. */
 export function slowRegistry(registry: Registry, world: ManualWorld): LoopRegistry {
   const slowly = async <T>(write: () => Promise<T>): Promise<T> => {
     await world.timers.sleep(world.random.integer(20));

@@ -6,7 +6,7 @@ interface Timer {
   readonly run: () => void;
 }
 
-/** A world whose time stands still until a test moves it; chance is a small generator with a seed. */
+/** A world whose time advances only when the test moves it. Randomness comes from a small seeded generator. */
 export class ManualWorld implements World {
   #nowMs = 0;
   #seed: number;
@@ -47,22 +47,22 @@ export class ManualWorld implements World {
     },
   };
 
-  /** Timers that have not run out. */
+  /** The number of pending timers. */
   get waiting(): number {
     return this.#timers.size;
   }
 
-  /** Time goes by while something computes: no timer runs out before it has ended. */
+  /** Simulates CPU time: the clock advances, but no timer fires. */
   spend(ms: number): void {
     this.#nowMs += ms;
   }
 
-  /** Lets everything that waits for no timer happen: promises chained to promises end within one turn of the event loop. */
+  /** Runs everything that waits for no timer. Promise chains complete within one turn of the event loop. */
   async quiet(): Promise<void> {
     await new Promise((resolve) => setImmediate(resolve));
   }
 
-  /** Moves time on, timer by timer, with everything that follows from each. */
+  /** Advances time timer by timer, running the consequences of each. */
   async pass(ms: number): Promise<void> {
     const endMs = this.#nowMs + ms;
     await this.quiet();

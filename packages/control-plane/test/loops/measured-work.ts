@@ -12,9 +12,9 @@ interface Worker {
   cpuNanos: number;
 }
 
-/** Work that ready pods share, measured by a node's agent and known to the servers as it would be in a cluster. */
+/** A CPU load that ready pods share, measured by an agent and reported to the servers as in a real cluster. */
 export class MeasuredWork implements Disposable {
-  /** Of all pods together, in thousandths of a processor. */
+  /** The total load in millicores. */
   millis = 0;
   readonly #world: World;
   readonly #directory: UsageDirectory;

@@ -80,7 +80,7 @@ function isUnknown(object: unknown): boolean {
   return status?.conditions?.some((each) => each.type === 'Ready' && each.status === 'Unknown') === true;
 }
 
-test('a node that loses the servers for 5 s ten times is taken for lost twice, and after 8 s when it dies', async () => {
+test('a node that disconnects for 5 s ten times is considered lost twice, and after 8 s when it dies', async () => {
   await using flapping = await new FlappingNode().start();
   await flapping.flap(10);
   expect(flapping.losses).toHaveLength(2);
@@ -103,7 +103,7 @@ test.each([
   expect(await flapping.secondsUntilLoss()).toBe(seconds);
 });
 
-test('a node whose server cannot report to the leader is doubted less and less often, and lost when it dies', async () => {
+test('a node whose server cannot report to the leader is marked Unknown less and less often, and is lost when it dies', async () => {
   await using flapping = await new FlappingNode().start();
   flapping.directory.lose('s2');
   await flapping.cluster.world.pass(125_000);

@@ -32,7 +32,7 @@ function unassigned(cluster: LoopCluster): readonly Stored<Pod>[] {
   return cluster.pods.filter(({ spec }) => spec.nodeName === undefined);
 }
 
-test('two seconds after an agent is gone its node is Unknown, one second later replacements are there', async () => {
+test('a node is Unknown two seconds after its agent disconnects, and replacements exist one second later', async () => {
   await using cluster = await afterLoss();
   await cluster.world.pass(1_990);
   expect(nodeReady(cluster)).toBe('True');
@@ -45,7 +45,7 @@ test('two seconds after an agent is gone its node is Unknown, one second later r
   expect(cluster.replicaSets[0]?.status?.replicas).toBe(4);
 });
 
-test('an agent that comes back in time costs nothing', async () => {
+test('an agent that reconnects in time causes no changes', async () => {
   await using cluster = await afterLoss();
   const before = cluster.pods;
   await cluster.world.pass(1_500);
@@ -54,7 +54,7 @@ test('an agent that comes back in time costs nothing', async () => {
   expect(cluster.pods).toEqual(before);
 });
 
-test('when the node comes back later its pods stay and the replacements go', async () => {
+test('when the node returns later, its pods are kept and the replacements are deleted', async () => {
   await using cluster = await afterLoss();
   const originals = on(cluster, 'n1').map(({ metadata }) => metadata.name);
   await cluster.world.pass(3_100);
@@ -83,7 +83,7 @@ test('when the node comes back later its pods stay and the replacements go', asy
   expect(cluster.pods).toHaveLength(4);
 });
 
-test('a node that stays away loses its pods after ten minutes, a deleted one at once', async () => {
+test('the pods of an unreachable node are deleted after ten minutes, and those of a deleted node immediately', async () => {
   await using cluster = await afterLoss();
   await cluster.world.pass(3_100);
   const lostAt = cluster.cache
@@ -102,7 +102,7 @@ test('a node that stays away loses its pods after ten minutes, a deleted one at 
   expect(on(cluster, 'n2')).toEqual([]);
 });
 
-test('a new leader judges nobody for four seconds, and then by what it has heard itself', async () => {
+test('a new leader marks no node as lost for four seconds, then uses its own session information', async () => {
   await using cluster = await afterLoss();
   cluster.sessions.set('n1', true);
   await cluster.world.pass(5_000);
@@ -115,7 +115,7 @@ test('a new leader judges nobody for four seconds, and then by what it has heard
   expect(nodeReady(cluster)).toBe('Unknown');
 });
 
-test('a leader that stood still does not take its own silence for that of the agents', async () => {
+test('a leader that was stalled does not consider the agents lost', async () => {
   await using cluster = await afterLoss();
   const before = cluster.pods;
   cluster.world.spend(6_000);
@@ -127,7 +127,7 @@ test('a leader that stood still does not take its own silence for that of the ag
   expect(cluster.pods).toEqual(before);
 });
 
-test('an agent that stays away after a standstill of the leader is lost four seconds later', async () => {
+test('an agent that stays disconnected after a stall of the leader is lost four seconds later', async () => {
   await using cluster = await afterLoss();
   cluster.world.spend(6_000);
   await cluster.world.pass(3_900);
@@ -136,7 +136,7 @@ test('an agent that stays away after a standstill of the leader is lost four sec
   expect(nodeReady(cluster)).toBe('Unknown');
 });
 
-test('the first leader after an outage of all servers waits longer for agents, which ask again now and then only', async () => {
+test('the first leader after an outage of all servers waits longer for agents, which reconnect with backoff', async () => {
   await using cluster = new LoopCluster({ agentsComeAfterMs: 8_000 });
   await cluster.create('nodes', undefined, node('n1'));
   cluster.start();

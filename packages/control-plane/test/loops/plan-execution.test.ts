@@ -14,7 +14,7 @@ import {
   valueIn,
 } from './small-controllers.ts';
 
-test('a conflict ends the plan, and the key is looked at again', async () => {
+test('a conflict aborts the plan, and the key is reconciled again', async () => {
   let conflicts = 2;
   await using cluster = await open({
     controllers: [copier],
@@ -34,7 +34,7 @@ test('a conflict ends the plan, and the key is looked at again', async () => {
   expect(valueIn(cluster, 'copy-of-a')).toBe('2');
 });
 
-test('a plan decided on an old version loses against the user, and is made anew', async () => {
+test('a plan based on an old version does not overwrite the change of a user, and is computed again', async () => {
   const gate = gated();
   await using cluster = await open({ controllers: [copier], around: gate.around });
   await cluster.create('configmaps', namespace, configMap('a', '1'));
@@ -47,7 +47,7 @@ test('a plan decided on an old version loses against the user, and is made anew'
   expect(valueIn(cluster, 'copy-of-a')).toBe('1');
 });
 
-test('a refusal is written down, and the plan tried again with growing delays', async () => {
+test('a rejection is reported, and the plan is retried with backoff', async () => {
   const looks: number[] = [];
   const clock = { now: (): number => 0 };
   const refused = standing(
@@ -70,7 +70,7 @@ test('a refusal is written down, and the plan tried again with growing delays', 
   expect(looks).toEqual([0, 5, 15, 35, 75]);
 });
 
-test('when the outcome of a write is unknown, the loop first learns what became of it', async () => {
+test('when the outcome of a write is unknown, the loop catches up with the store before it retries', async () => {
   let failures = 1;
   const maker = standing((view) => ({
     writes: view.of('configmaps').list(namespace).length > 0 ? [] : [creation({ generateName: 'made-' })],
@@ -94,7 +94,7 @@ test('when the outcome of a write is unknown, the loop first learns what became 
   expect(cluster.cache.of('configmaps').list(namespace)).toHaveLength(1);
 });
 
-test('while the store takes no writes the loops wait, and within a second after that they go on', async () => {
+test('the loops wait while the store accepts no writes, and resume within a second afterwards', async () => {
   let isAway = true;
   await using cluster = await open({
     controllers: [copier],
@@ -115,7 +115,7 @@ test('while the store takes no writes the loops wait, and within a second after 
   expect(valueIn(cluster, 'copy-of-a')).toBe('1');
 });
 
-test('the first write that another leader refuses ends every loop', async () => {
+test('the first fenced write stops every loop', async () => {
   let writes = 0;
   await using cluster = await open({
     controllers: [copier],
@@ -137,7 +137,7 @@ test('the first write that another leader refuses ends every loop', async () => 
   expect(writes).toBe(1);
 });
 
-test('the loops of a reign that is over write nothing, and those of the next carry on', async () => {
+test('the loops of a past leadership term write nothing, and those of the next term continue', async () => {
   const gate = gated();
   await using cluster = await open({ controllers: [copier], around: gate.around });
   await cluster.create('configmaps', namespace, configMap('a', '1'));
@@ -151,7 +151,7 @@ test('the loops of a reign that is over write nothing, and those of the next car
   expect(gate.arrived).toBe(2);
 });
 
-test('what cannot be made in a namespace that is going is not tried again', async () => {
+test('a creation in a terminating namespace is not retried', async () => {
   let looks = 0;
   const maker = standing(() => {
     looks += 1;
@@ -165,7 +165,7 @@ test('what cannot be made in a namespace that is going is not tried again', asyn
   expect(looks).toBe(1);
 });
 
-test('of many creations that are refused only the first is tried', async () => {
+test('of many creations that would be rejected, only the first is attempted', async () => {
   let tries = 0;
   const maker = standing(() => ({ writes: Array.from({ length: 100 }, () => creation({ generateName: 'x-' })) }));
   await using cluster = await open({
@@ -183,7 +183,7 @@ test('of many creations that are refused only the first is tried', async () => {
   expect(tries).toBe(1);
 });
 
-test('creations of one plan go 1, 2, 4 … at a time', async () => {
+test('the creations of one plan run in batches of 1, 2, 4 …', async () => {
   const atOnce: number[] = [];
   let underWay = 0;
   const maker = standing(() => ({ writes: Array.from({ length: 12 }, () => creation({ generateName: 'x-' })) }));

@@ -4,15 +4,15 @@ import type { StoredObject } from '@berth/registry';
 import { usageOfPod } from '../../src/usage/usage-objects.ts';
 import { admin, type LoopCluster } from './loop-cluster.ts';
 
-/** What an image does when it is run. */
+/** How an image behaves when it runs. */
 export interface ImageLife {
   /** From the start of the program to its readiness; absent: it never becomes ready. */
   readonly readyAfterMs?: number;
   /** How long the program runs; absent: for ever. */
   readonly runsMs?: number;
-  /** What it takes to answer a probe, without noise; default: 3 ms. */
+  /** The probe latency without noise. Default: 3 ms. */
   readonly probeMs?: number;
-  /** It is never started, for this reason. */
+  /** If set, the container never starts and has this waiting reason. */
   readonly held?: string;
 }
 
@@ -20,13 +20,13 @@ interface PlayedPod {
   readonly nodeName: string;
   readonly startedMs: number;
   told: string;
-  /** What its last probes took. */
+  /** The latencies of its last probes. */
   probesMs: readonly number[];
   ready: boolean;
   readyChangedMs: number;
 }
 
-/** As the agent waits before it starts a program again. */
+/** The agent's restart backoff. */
 const restartDelaysMs = [0, 10_000, 20_000, 40_000, 80_000, 160_000, 300_000];
 
 interface Run {
@@ -46,9 +46,9 @@ function runAt(ageMs: number, runsMs: number): Run {
   }
 }
 
-/** Nodes with agents that place pods, run images as told, and report what a kubelet would. */
+/** Simulated agents that place pods, run images with the configured behaviour, and report status as a kubelet would. */
 export class PlayedAgents {
-  /** Everything on it answers late. */
+  /** A node on which all probes are slow. */
   busyNode: string | undefined;
   readonly #cluster: LoopCluster;
   readonly #lives: Readonly<Record<string, ImageLife>>;
@@ -63,7 +63,7 @@ export class PlayedAgents {
   connect(nodeName: string): void {
     this.#connected.add(nodeName);
     this.#cluster.sessions.set(nodeName, true);
-    // A new session begins with everything that is known.
+    // A new session starts by reporting the status of every pod.
     for (const played of this.#pods.values()) if (played.nodeName === nodeName) played.told = '';
   }
 
@@ -87,7 +87,7 @@ export class PlayedAgents {
     return usageOfPod(pod, { get: () => ({ takenAtMs: 0, node: undefined, pods, series: new Map() }) });
   }
 
-  /** What has happened up to now is reported, and so much time passes. */
+  /** Reports the current status of all pods, then advances time by `ms`. */
   async pass(ms: number): Promise<void> {
     for (const pod of this.#cluster.cache.of('pods').list('default') as readonly Stored<Pod>[])
       await this.#play(pod).catch(unlessGone);
@@ -130,7 +130,7 @@ export class PlayedAgents {
     await this.#cluster.registry.modify(ref, 'status', merged, admin);
   }
 
-  /** Every ten seconds. The first answer is late, and so is one of ten. */
+  /** Probes every ten seconds. The first probe is slow, and so is one in ten. */
   #probe({ spec }: Stored<Pod>, played: PlayedPod): void {
     const { clock, random } = this.#cluster.world;
     if (!played.ready || (clock.wallMs() - played.readyChangedMs) % 10_000 >= 1_000) return;
@@ -165,7 +165,7 @@ export class PlayedAgents {
   }
 }
 
-/** Pods go while others are played. */
+/** Ignores pods that were deleted during the simulation step. */
 function unlessGone(error: unknown): void {
   if (!(error instanceof ApiError && error.reason === 'NotFound')) throw error;
 }

@@ -34,7 +34,7 @@ const nodes = ['n1', 'n2', 'n3', 'n4'];
 const seeds = Array.from({ length: 40 }, (_, at) => at + 1);
 const stepMs = 1_000;
 
-/** A Deployment of some copies of `good`, all ready, whose releases are undone when they fail. */
+/** A Deployment with automatic rollback and ready replicas of the image `good`. */
 async function serving(seed: number, busyNode?: string) {
   const cluster: LoopCluster = new LoopCluster({ seed, podUsage: (pod) => agents.usageOf(pod) });
   cluster.start();
@@ -91,7 +91,7 @@ function isServed(cluster: LoopCluster, image: string, replicas: number): boolea
   return readyCopies(cluster, image) === replicas && cluster.pods.length === replicas;
 }
 
-test('40 bad releases are undone, with the signal that decided, and the old version serves all the time', async () => {
+test('40 bad revisions are rolled back with the right signal, and the old revision serves throughout', async () => {
   for (const seed of seeds) {
     const { agents, cluster, replicas } = await serving(seed);
     await using _cluster = cluster;
@@ -105,12 +105,12 @@ test('40 bad releases are undone, with the signal that decided, and the old vers
       () => expect(readyCopies(cluster, 'good'), `${image}, seed ${seed}`).toBeGreaterThanOrEqual(allowed),
     );
     expect(condition(cluster, 'RolledBack'), `seed ${seed}`).toMatchObject({ status: 'True', reason: signals[image] });
-    // Who waits for the release with `kubectl rollout status` learns that it has failed.
+    // `kubectl rollout status` reports the failure.
     expect(condition(cluster, 'Progressing')?.reason).toBe('ProgressDeadlineExceeded');
   }
 });
 
-test('40 good releases come to their end, though a node is lost on the way and another is busy', async () => {
+test('40 good rollouts complete, although one node is lost and another is busy', async () => {
   for (const seed of seeds) {
     const { agents, cluster, replicas } = await serving(seed, nodes[(seed + 1) % nodes.length]);
     await using _cluster = cluster;
@@ -131,7 +131,7 @@ test('40 good releases come to their end, though a node is lost on the way and a
   }
 });
 
-test('a corrected template starts anew, and the same bad one is not tried again by itself', async () => {
+test('a corrected template starts a new rollout, and the same bad one is not retried automatically', async () => {
   const { agents, cluster, replicas } = await serving(3);
   await using _cluster = cluster;
   await cluster.setImage('crash loop');

@@ -10,7 +10,7 @@ interface Story {
   readonly maxSurge: number;
   readonly maxUnavailable: number;
   readonly seed: number;
-  /** Which of the waiting pods becomes ready next, or, when it is odd, that the deleted pods end. */
+  /** Which pending pod becomes ready next or, for an odd number, that the deleted pods terminate. */
   readonly moves: readonly number[];
   /** Before which move a further image is set. */
   readonly overtakenAt: number;
@@ -40,7 +40,7 @@ async function settled({ replicas, maxSurge, maxUnavailable, seed }: Story): Pro
   return cluster;
 }
 
-test('with all loops running over a slow store, no change ever shows more or fewer pods than maxSurge and maxUnavailable allow', async () => {
+test('with all loops running over a slow store, the pod count always stays within maxSurge and maxUnavailable', async () => {
   const property = fc.asyncProperty(
     stories.filter(({ maxSurge, maxUnavailable }) => maxSurge + maxUnavailable > 0),
     async (story) => {

@@ -33,7 +33,7 @@ export const copier: Controller = {
   },
 };
 
-/** A controller with one key, which is looked at from the start. */
+/** A controller with one key, which is reconciled at startup. */
 export function standing(reconcile: (view: View) => Plan, refused?: NonNullable<Controller['refused']>): Controller {
   return {
     name: 'standing',

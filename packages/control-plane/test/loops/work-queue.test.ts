@@ -8,13 +8,13 @@ function queueIn(world: ManualWorld): WorkQueue {
   return new WorkQueue(world, () => undefined);
 }
 
-test('a key that is added twice is handed out once, keys in the order of their arrival', () => {
+test('a key that is added twice is returned once, and keys are returned in order', () => {
   const queue = queueIn(new ManualWorld());
   for (const key of ['a', 'b', 'a']) queue.add(key);
   expect([queue.take(), queue.take(), queue.take()]).toEqual(['a', 'b', undefined]);
 });
 
-test('a key added while it is worked on is handed out again, but not before that work is done', () => {
+test('a key that is added while it is processed is returned again, but only after it is done', () => {
   const queue = queueIn(new ManualWorld());
   queue.add('a');
   queue.take();
@@ -24,7 +24,7 @@ test('a key added while it is worked on is handed out again, but not before that
   expect(queue.take()).toBe('a');
 });
 
-test('a delayed key comes when its time has come, the shortest of several delays counting', async () => {
+test('a delayed key is returned after the shortest of its delays', async () => {
   const world = new ManualWorld();
   const queue = queueIn(world);
   queue.addAfter('a', 1_000);
@@ -48,7 +48,7 @@ test('a disposed queue holds neither keys nor timers', () => {
   expect(world.waiting).toBe(0);
 });
 
-test('whatever the order of adding, taking and finishing, no addition is lost and no key is in work twice', () => {
+test('in any order of add, take and done, no key is lost and none is processed concurrently', () => {
   const moves = fc.array(fc.record({ move: fc.constantFrom('add', 'take', 'done'), key: fc.nat({ max: 3 }) }));
   fc.assert(
     fc.property(moves, (sequence) => {
@@ -82,7 +82,7 @@ test('whatever the order of adding, taking and finishing, no addition is lost an
   );
 });
 
-test('delays double from 5 ms to a minute and begin anew after a success', () => {
+test('the backoff doubles from 5 ms to a minute, and resets after a success', () => {
   const backoff = new RetryBackoff();
   const delays = Array.from({ length: 16 }, () => backoff.nextDelayMs('a'));
   expect(delays.slice(0, 4)).toEqual([5, 10, 20, 40]);

@@ -21,7 +21,7 @@ async function clusterOf(...names: readonly string[]): Promise<LoopCluster> {
 
 const podNames = (cluster: LoopCluster): readonly string[] => cluster.pods.map(({ metadata }) => metadata.name).sort();
 
-/** Controllers that answer their own writes would go on for ever. */
+/** Controllers that react to their own writes would never stop writing. */
 async function expectQuiet(cluster: LoopCluster): Promise<void> {
   const revision = async () => {
     await cluster.settle(20_000);
@@ -31,7 +31,7 @@ async function expectQuiet(cluster: LoopCluster): Promise<void> {
 }
 
 describe('a Job', () => {
-  test('makes its pods, counts those that end well, and is complete', async () => {
+  test('creates its pods, counts those that succeed, and completes', async () => {
     await using cluster = await clusterOf('n1');
     const podSpec = { ...template.spec, restartPolicy: 'Never' };
     const spec = { completions: 3, parallelism: 2, template: { spec: podSpec } };
@@ -54,7 +54,7 @@ describe('a Job', () => {
 });
 
 describe('a ReplicationController', () => {
-  test('keeps its number of pods, tells it, and goes with them', async () => {
+  test('maintains and reports its pod count, and is deleted with its pods', async () => {
     await using cluster = await clusterOf('n1');
     const spec = { replicas: 2, selector: labels, template };
     await cluster.create('replicationcontrollers', 'default', { metadata: { name: 'web' }, spec });
@@ -71,7 +71,7 @@ describe('a ReplicationController', () => {
 });
 
 describe('a StatefulSet', () => {
-  test('makes its pods one after another and takes the last away first', async () => {
+  test('creates its pods in order and deletes the last one first', async () => {
     await using cluster = await clusterOf('n1');
     const spec = { replicas: 3, serviceName: 'web', selector, template };
     await cluster.create('statefulsets.apps', 'default', { metadata: { name: 'web' }, spec });
@@ -107,7 +107,7 @@ describe('a DaemonSet', () => {
 });
 
 describe('a PodDisruptionBudget', () => {
-  test('lets one pod after another go as the others are ready', async () => {
+  test('allows one eviction at a time as the other pods become ready', async () => {
     await using cluster = await clusterOf('n1');
     await cluster.create('poddisruptionbudgets.policy', 'default', {
       metadata: { name: 'web' },

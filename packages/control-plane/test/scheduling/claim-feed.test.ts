@@ -6,7 +6,7 @@ import { claimView } from '../../src/scheduling/claim-view.ts';
 import { ClusterFeed } from '../../src/scheduling/cluster-feed.ts';
 import { volumeBinding } from '../../src/scheduling/volume-admission.ts';
 
-test('scheduling learns where the pods of a claim can go, and why not elsewhere', async () => {
+test('the scheduler learns which nodes can run the pods of a claim, and why others cannot', async () => {
   await using engine = await openEngine({
     admission: (cache) => [volumeBinding({ cache, world: realWorld, recordEvent: () => undefined })],
   });
@@ -50,7 +50,7 @@ test('scheduling learns where the pods of a claim can go, and why not elsewhere'
   expect(await view()).toEqual({ namespace: 'default', name: 'data', state: 'bound' });
 });
 
-test("scheduling learns of a claim's driver, and how many of its volumes a node takes", async () => {
+test("the scheduler learns a claim's driver and each node's volume limit", async () => {
   await using engine = await openEngine();
   const { cache, registry, store } = engine;
   const ignore = () => undefined;

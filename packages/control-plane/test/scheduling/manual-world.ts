@@ -1,6 +1,6 @@
 import type { Clock, Timers } from '@berth/world';
 
-/** A clock that moves when the test says so, and timers that ring then. */
+/** A clock and timers that advance only when the test moves them. */
 export interface ManualWorld {
   readonly clock: Clock;
   readonly timers: Timers;
@@ -20,7 +20,7 @@ export function manualWorld(): ManualWorld {
     timers: {
       after,
       every: () => {
-        throw new Error('no part of scheduling repeats itself by the clock');
+        throw new Error('scheduling uses no periodic timers');
       },
       sleep: (delayMs) => new Promise((resolve) => after(delayMs, resolve)),
     },

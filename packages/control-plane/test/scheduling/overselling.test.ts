@@ -37,7 +37,7 @@ const nodeOf = async (name: string): Promise<unknown> =>
   at(await engine.registry.get({ resource: 'pods', namespace: 'default', name }, newest), 'spec', 'nodeName');
 
 describe('a binding', () => {
-  test('to a node without room is refused and says what is missing', async () => {
+  test('to a node without capacity is rejected and names the missing resource', async () => {
     await addNode(engine.registry, 'n1', { cpu: '2' });
     await addPod('a', { cpu: '1500m' });
     await addPod('b', { cpu: '1' });
@@ -52,7 +52,7 @@ describe('a binding', () => {
     expect(await nodeOf('b')).toBeUndefined();
   });
 
-  test('finds the room of a pod that has ended, or that is gone', async () => {
+  test('can use the capacity of a finished or deleted pod', async () => {
     await addNode(engine.registry, 'n1', { cpu: '1' });
     for (const name of ['a', 'b', 'c']) await addPod(name, { cpu: '1' });
     await bind('a');
@@ -66,7 +66,7 @@ describe('a binding', () => {
     expect(await nodeOf('c')).toBe('n1');
   });
 
-  test('to a node that is not there, or that is cordoned, is refused', async () => {
+  test('to a missing or cordoned node is rejected', async () => {
     await addPod('a', {});
     const refusal = 'Operation cannot be fulfilled on pods/binding "a"';
     expect((await refusalOf(bind('a', 'n9'))).message).toBe(`${refusal}: there is no node n9`);
@@ -79,14 +79,14 @@ describe('a binding', () => {
     );
   });
 
-  test('counts pods that were made on their node without being asked', async () => {
+  test('counts pods that were created with a node name', async () => {
     await addNode(engine.registry, 'n1', { cpu: '2' });
     await addPod('static', { cpu: '2' }, { nodeName: 'n1' });
     await addPod('a', { cpu: '1' });
     expect((await refusalOf(bind('a'))).message).toContain('asks for 1, 0 of 2 is free');
   });
 
-  test('says which devices the pod has when nobody chose them, and takes none that is in use', async () => {
+  test('assigns devices if none were chosen, and never one that is in use', async () => {
     await addNode(engine.registry, 'n1', { 'berth.dev/gpu': '2' });
     const gpu = { 'berth.dev/gpu': '1' };
     for (const name of ['a', 'b', 'c']) await addPod(name, gpu, { limits: gpu });
@@ -112,7 +112,7 @@ describe('a binding', () => {
     expect(given.sort()).toEqual(['{"berth.dev/gpu":[0]}', '{"berth.dev/gpu":[1]}', '{"berth.dev/gpu":[2]}']);
   });
 
-  test('that is only tried takes no room', async () => {
+  test('that is a dry run reserves no capacity', async () => {
     await addNode(engine.registry, 'n1', { cpu: '1' });
     for (const name of ['a', 'b']) await addPod(name, { cpu: '1' });
     await engine.registry.typed.bind({ namespace: 'default', pod: 'a', nodeName: 'n1' }, { ...admin, dryRun: true });
@@ -120,7 +120,7 @@ describe('a binding', () => {
     expect([await nodeOf('a'), await nodeOf('b')]).toEqual([undefined, 'n1']);
   });
 
-  test('to a node of the same name as one that is gone starts with all its room', async () => {
+  test('to a new node with the name of a deleted one can use its full capacity', async () => {
     await addNode(engine.registry, 'n1', { cpu: '1' });
     for (const name of ['a', 'b']) await addPod(name, { cpu: '1' });
     await bind('a');
@@ -136,7 +136,7 @@ describe('a binding', () => {
   });
 });
 
-test('hundreds of bindings to one node at once through one server are written in one go each, without a lost race', async () => {
+test('hundreds of concurrent bindings to one node through one server each succeed on the first attempt', async () => {
   await addNode(engine.registry, 'n1', { pods: '100' });
   let transactions = 0;
   const counting = new Proxy<Store>(engine.store, {
@@ -158,7 +158,7 @@ test('hundreds of bindings to one node at once through one server are written in
   expect(transactions).toBe(100);
 });
 
-/** Of each node in the storms. */
+/** The cores of each node in the concurrency tests. */
 const cores = 7;
 
 interface Try {
@@ -167,13 +167,13 @@ interface Try {
   readonly node: number;
 }
 
-/** What chance has decided, over and over. */
+/** Cycles through pre-generated random numbers. */
 function cycle(numbers: readonly number[]): () => number {
   let next = 0;
   return () => numbers[next++ % numbers.length] ?? 0;
 }
 
-/** Cores that are taken of each node. */
+/** The cores in use on each node. */
 async function usedOf({ registry }: Fixture): Promise<readonly number[]> {
   const { items } = await registry.list('pods', 'default', newest);
   return ['n0', 'n1'].map((name) =>
@@ -183,7 +183,7 @@ async function usedOf({ registry }: Fixture): Promise<readonly number[]> {
   );
 }
 
-/** Bindings, all at once, through servers that know more or less late what the others did. */
+/** Runs all bindings concurrently, through servers whose caches lag by different amounts. */
 async function storm(tries: readonly Try[], delays: readonly (readonly number[])[]): Promise<void> {
   await using fixture = await openEngine({ admission: (cache) => [nodeCapacity(cache)] });
   const caches = delays.map((each) => {
@@ -210,7 +210,7 @@ async function storm(tries: readonly Try[], delays: readonly (readonly number[])
   for (const [at, result] of results.entries()) {
     if (result.status === 'fulfilled') continue;
     expect(result.reason).toMatchObject({ reason: 'Conflict' });
-    // Who asks again when all is quiet gets what fits, and only that.
+    // A retry without concurrency succeeds exactly if the pod fits.
     const { cpu, node } = tries[at] as Try;
     const [again] = await Promise.allSettled([attempt(tries[at] as Try, at)]);
     expect(again?.status).toBe((used[node] ?? 0) + cpu > cores ? 'rejected' : 'fulfilled');
@@ -219,7 +219,7 @@ async function storm(tries: readonly Try[], delays: readonly (readonly number[])
   for (const { cache } of caches) await cache[Symbol.asyncDispose]();
 }
 
-test('three servers that bind at the same moment sell each node once, and in the end refuse nothing that fits', async () => {
+test('three servers that bind concurrently never overcommit a node, and eventually accept everything that fits', async () => {
   const tries = fc.array(
     fc.record({ cpu: fc.integer({ min: 1, max: 2 }), server: fc.nat(2), node: fc.constantFrom(0, 0, 0, 1) }),
     {

@@ -58,7 +58,7 @@ async function createPod(server: ServerFixture, name: string, cpu: string, more:
   await server.cache.waitFor(revision(Number(json.metadata.resourceVersion)));
 }
 
-test('a pod that fits nowhere is told what stands in the way, node by node, and what would help', async () => {
+test('explains for each node why a pod is unschedulable, and what would help', async () => {
   await using server = await serverWith({ a1: '2', b1: '4' });
   await createPod(server, 'wide', '6');
   const { code, json } = await server.call('GET', '/berth/v1/explain/default/wide');
@@ -71,7 +71,7 @@ test('a pod that fits nowhere is told what stands in the way, node by node, and 
   );
 });
 
-test('a pod that fits is told what each rule gives to each node', async () => {
+test('explains the score of each rule on each node for a pod that fits', async () => {
   await using server = await serverWith({ a1: '2', b1: '4' });
   await createPod(server, 'small', '1');
   const { json } = await server.call('GET', '/berth/v1/explain/default/small?nodes=1');
@@ -79,7 +79,7 @@ test('a pod that fits is told what each rule gives to each node', async () => {
   expect(json.nodes).toMatchObject([{ node: 'a1', refusals: [], parts: [{ rule: 'Pack' }] }]);
 });
 
-test('a pod with a claim fits where its data lies, also while it has the claim for itself', async () => {
+test('a pod with a claim fits on the node with its data, even while it holds the claim exclusively', async () => {
   await using server = await serverWith({ a1: '2', b1: '2' });
   const accessModes = ['ReadWriteOncePod'];
   const claim = { accessModes, resources: { requests: { storage: '1Gi' } }, volumeName: 'v' };
@@ -110,7 +110,7 @@ test('a pod with a claim fits where its data lies, also while it has the claim f
   expect(json).toMatchObject({ fits: 1, nodes: [{ node: 'b1', refusals: [] }, { node: 'a1' }] });
 });
 
-test('a plan moves pods to where the scheduler itself would put them, no more than asked for', async () => {
+test('a rebalancing plan moves pods to where the scheduler would place them, within the move limit', async () => {
   await using server = await serverWith({ a1: '4', b1: '4' });
   const owner = { apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'web', uid: 'web', controller: true };
   for (const name of ['p1', 'p2', 'p3', 'p4']) await createPod(server, name, '500m', { owner, nodeName: 'a1' });
@@ -119,7 +119,7 @@ test('a plan moves pods to where the scheduler itself would put them, no more th
   expect((await server.call('GET', '/berth/v1/rebalance')).json.moves).toHaveLength(2);
 });
 
-test('how many more like a pod fit, and which pods would find no place without a node', async () => {
+test('reports the headroom for a pod, and which pods would be stranded by the loss of a node', async () => {
   await using server = await serverWith({ a1: '2', b1: '4' });
   await createPod(server, 'p1', '1', { nodeName: 'a1' });
   await createPod(server, 'p2', '4', { nodeName: 'b1' });
@@ -129,7 +129,7 @@ test('how many more like a pod fit, and which pods would find no place without a
   expect(loss.json).toMatchObject({ moved: 0, stranded: ['default/p1', 'default/p2'] });
 });
 
-test('pods that are not there and counts that are none are refused in words', async () => {
+test('missing pods and invalid counts are rejected with a message', async () => {
   await using server = await serverWith({ a1: '2' });
   const missing = await server.call('GET', '/berth/v1/explain/default/ghost');
   expect([missing.code, missing.json.message]).toEqual([404, 'pods "ghost" not found']);

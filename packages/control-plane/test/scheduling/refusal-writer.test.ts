@@ -32,7 +32,7 @@ test.each([
   expect(asked).toBe(calls);
 });
 
-test('a pod is told the same once, but again when it had a node in between', async () => {
+test('the same status is written once, but again if the pod was scheduled in between', async () => {
   const told: string[] = [];
   const writer = new RefusalWriter({
     registry: { modify: async () => undefined as never },
@@ -54,7 +54,7 @@ test('a pod is told the same once, but again when it had a node in between', asy
   await writer.close();
 });
 
-/** The status of a pod that was told these things, one a minute from 1970 on. */
+/** The status of a pod after these updates, one a minute starting in 1970. */
 function statusAfter(...told: readonly PendingStatus[]): Pod['status'] {
   let pod = clusterPod('web') as Stored<Pod>;
   for (const [minute, status] of told.entries())
@@ -62,13 +62,13 @@ function statusAfter(...told: readonly PendingStatus[]): Pod['status'] {
   return pod.status;
 }
 
-test('a pod waits since it was first refused, whatever the reason is now', () => {
+test('the transition time stays that of the first rejection when the reason changes', () => {
   expect(statusAfter({ message: 'no node' }, { message: 'no room' })?.conditions).toMatchObject([
     { message: 'no room', lastTransitionTime: '1970-01-01T00:00:00Z' },
   ]);
 });
 
-test('a node that was promised to a pod is taken back, also when the reason stays', () => {
+test('a nominated node is cleared even if the reason stays the same', () => {
   const promised = { message: 'no room', nominatedNodeName: 'n1' };
   expect(statusAfter(promised)?.nominatedNodeName).toBe('n1');
   expect(statusAfter(promised, { message: 'no room' })).not.toHaveProperty('nominatedNodeName');

@@ -3,7 +3,7 @@ import { UsageError } from '../../src/flag-reader.ts';
 import { parseSchedulers } from '../../src/scheduling/scheduler-configuration.ts';
 import { parseServerOptions } from '../../src/server-options.ts';
 
-test('profiles are read from YAML or JSON; a default scheduler that is not named packs', () => {
+test('profiles are read from YAML or JSON, and the default scheduler uses pack unless it is listed', () => {
   const gpu = { schedulerName: 'gpu', strategy: 'stranding' };
   expect(parseSchedulers('profiles:\n  - schedulerName: gpu\n    strategy: stranding\n')).toEqual([
     { schedulerName: 'default-scheduler', strategy: 'pack' },
@@ -32,11 +32,11 @@ test.each([
     'profiles: [{ schedulerName: a, strategy: pack }, { schedulerName: a, strategy: spread }]',
     'profiles[1].schedulerName: a is named twice',
   ],
-])('%j is refused: %s', (text, message) => {
+])('%j is rejected: %s', (text, message) => {
   expect(() => parseSchedulers(text)).toThrow(message);
 });
 
-test('a mistake is one of the command line, and names flag and file', () => {
+test('an invalid file is a usage error that names the flag and the file', () => {
   const start = (): unknown =>
     parseServerOptions(['--scheduler-config', 'profiles.yaml'], { readFile: () => 'profiles: 1' });
   expect(start).toThrow(UsageError);

@@ -9,7 +9,7 @@ function scheduledCondition(cluster: SmallCluster, name: string): PodCondition |
 
 const nodeOf = (cluster: SmallCluster, name: string): string | undefined => cluster.pod(name)?.spec.nodeName;
 
-test('pods that were there before and pods that come later are bound, under the fence of the reign, with an event', async () => {
+test('existing and new pods are bound with the fence of the leadership term, and get an event', async () => {
   const cluster = new SmallCluster();
   cluster.put('nodes', clusterNode('n1'));
   cluster.put('pods', clusterPod('before'));
@@ -24,7 +24,7 @@ test('pods that were there before and pods that come later are bound, under the 
   ]);
 });
 
-test('nothing is oversold while bindings are on their way', async () => {
+test('no node is overcommitted while bindings are in flight', async () => {
   const cluster = new SmallCluster();
   cluster.put('nodes', clusterNode('n1', '2'));
   for (const name of ['a', 'b', 'c']) cluster.put('pods', clusterPod(name));
@@ -35,7 +35,7 @@ test('nothing is oversold while bindings are on their way', async () => {
   cluster.answer();
 });
 
-test('a gang waits until all of it is there and has room, and is bound together', async () => {
+test('a gang waits until all its pods exist and fit, and is bound together', async () => {
   const cluster = new SmallCluster();
   cluster.put('nodes', clusterNode('n1', '2'));
   await using _scheduling = cluster.start();
@@ -51,7 +51,7 @@ test('a gang waits until all of it is there and has room, and is bound together'
   await cluster.until(() => ['a', 'b', 'c'].every((name) => nodeOf(cluster, name) !== undefined));
 });
 
-test('a pod that asks for devices is bound with the ones it was given, and nobody else gets them', async () => {
+test('a pod that requests devices is bound with its assignment, and no other pod gets them', async () => {
   const cluster = new SmallCluster();
   const node = clusterNode('n1');
   cluster.put('nodes', {
@@ -76,7 +76,7 @@ test('a pod that asks for devices is bound with the ones it was given, and nobod
   expect(new Set(given)).toEqual(new Set(['{"berth.dev/gpu":[0]}', '{"berth.dev/gpu":[1]}']));
 });
 
-test('a pod that fits nowhere is told why, once, and is placed when room comes', async () => {
+test('an unschedulable pod gets its reason once, and is placed when capacity is available', async () => {
   const cluster = new SmallCluster();
   cluster.put('nodes', clusterNode('n1', '2'));
   await using _scheduling = cluster.start();
@@ -99,7 +99,7 @@ test('a pod that fits nowhere is told why, once, and is placed when room comes',
   await cluster.until(() => nodeOf(cluster, 'big') === 'n2');
 });
 
-test('the sentence follows the cluster, a little later', async () => {
+test('the unschedulable message is refreshed after the cluster changes', async () => {
   const cluster = new SmallCluster();
   await using _scheduling = cluster.start();
   cluster.put('pods', clusterPod('big', '64'));
@@ -116,7 +116,7 @@ test('the sentence follows the cluster, a little later', async () => {
   expect(cluster.events.map(({ reason }) => reason)).toEqual(['FailedScheduling', 'FailedScheduling']);
 });
 
-test('a refused binding is decided anew after a pause that grows', async () => {
+test('a pod whose binding is rejected is rescheduled with backoff', async () => {
   const cluster = new SmallCluster();
   cluster.put('nodes', clusterNode('n1'));
   cluster.refusals.set('a', conflict({ group: '', resource: 'pods' }, 'a', 'someone was faster'));
@@ -136,7 +136,7 @@ test('a refused binding is decided anew after a pause that grows', async () => {
   await cluster.until(() => nodeOf(cluster, 'a') === 'n1');
 });
 
-test('a pod that went while its binding was on its way leaves its room to others', async () => {
+test('a pod that is deleted while its binding is in flight frees its capacity', async () => {
   const cluster = new SmallCluster();
   cluster.put('nodes', clusterNode('n1', '1'));
   cluster.hold();
@@ -149,7 +149,7 @@ test('a pod that went while its binding was on its way leaves its room to others
   await cluster.until(() => nodeOf(cluster, 'b') === 'n1');
 });
 
-test('a pod made again under the same name is another pod', async () => {
+test('a pod that is created again with the same name is a different pod', async () => {
   const cluster = new SmallCluster();
   cluster.put('nodes', clusterNode('n1'));
   cluster.put('pods', { ...clusterPod('a', '64', 'first') });
@@ -175,7 +175,7 @@ test('when another scheduler binds a pod first, that binding counts', async () =
   await cluster.until(() => nodeOf(cluster, 'b') === chosen);
 });
 
-test('an object that cannot be understood keeps no other pod from being placed', async () => {
+test('an invalid object does not prevent other pods from being placed', async () => {
   const cluster = new SmallCluster();
   cluster.put('nodes', clusterNode('n1'));
   await using _scheduling = cluster.start();
@@ -185,7 +185,7 @@ test('an object that cannot be understood keeps no other pod from being placed',
   expect(JSON.stringify(cluster.faults)).toContain('pod default/broken: ');
 });
 
-test('a pod of higher priority makes room: its node is promised, the victim deleted and told, then it is bound', async () => {
+test('a higher-priority pod preempts: it is nominated, the victim is deleted with an event, then it is bound', async () => {
   const cluster = new SmallCluster();
   cluster.put('nodes', clusterNode('n1', '1'));
   await using _scheduling = cluster.start();
@@ -204,7 +204,7 @@ test('a pod of higher priority makes room: its node is promised, the victim dele
   await cluster.until(() => nodeOf(cluster, 'high') === 'n1');
 });
 
-test('only so many bindings are on their way at once', async () => {
+test('the number of in-flight bindings is limited', async () => {
   const cluster = new SmallCluster();
   cluster.put('nodes', {
     ...clusterNode('n1', '4000'),
@@ -220,7 +220,7 @@ test('only so many bindings are on their way at once', async () => {
   await cluster.until(() => nodeOf(cluster, `p${bindingsMax + 99}`) === 'n1');
 });
 
-test('after its end it listens no more and writes no more', async () => {
+test('a stopped loop neither watches nor writes', async () => {
   const cluster = new SmallCluster();
   cluster.put('nodes', clusterNode('n1'));
   await using scheduling = cluster.start();
@@ -230,7 +230,7 @@ test('after its end it listens no more and writes no more', async () => {
   expect([cluster.listeners, cluster.bindingCalls.length]).toEqual([0, 0]);
 });
 
-test('a server that leads again uses the metrics of its first reign', async () => {
+test('a server that becomes leader again reuses the metrics of its first term', async () => {
   const cluster = new SmallCluster();
   cluster.put('nodes', clusterNode('n1'));
   await (async () => {
@@ -244,7 +244,7 @@ test('a server that leads again uses the metrics of its first reign', async () =
   expect(await cluster.metrics.metrics()).toContain('berth_scheduler_decisions_total{result="placed"} 2');
 });
 
-test('the thread decides as the loop without a thread does', async () => {
+test('the worker thread makes the same decisions as the in-process engine', async () => {
   const decided = async (engine: 'thread' | 'in-process'): Promise<readonly (string | undefined)[]> => {
     const cluster = new SmallCluster();
     for (const name of ['n1', 'n2', 'n3']) cluster.put('nodes', clusterNode(name));

@@ -8,8 +8,8 @@ import { type ManualWorld, manualWorld } from './manual-world.ts';
 type Change = Parameters<Parameters<Parameters<typeof startScheduling>[0]['cache']['onChange']>[0]>[0];
 
 /**
- * A store, its cache and its registry in one: objects in maps, listeners told at once. `refuse` makes bindings fail, `hold`
- * keeps them unanswered.
+ * A fake store, cache and registry: objects are kept in maps, and listeners are called synchronously. `rejections`
+ * makes bindings fail, and `hold` leaves them unanswered.
  */
 export class SmallCluster {
   readonly world: ManualWorld = manualWorld();
@@ -101,7 +101,7 @@ export class SmallCluster {
   /** Lets the loop run until `condition` holds; turns of the event loop, not time, are the limit. */
   async until(condition: () => boolean, turns = 2_000): Promise<void> {
     for (let turn = 0; turn < turns && !condition(); turn += 1) await new Promise((resolve) => setImmediate(resolve));
-    if (!condition()) throw new Error(`still not so after ${turns} turns: ${condition.toString()}`);
+    if (!condition()) throw new Error(`condition not met after ${turns} turns: ${condition.toString()}`);
   }
 
   /** Resolves when a change makes `condition` true: for what happens in another thread. */
@@ -153,7 +153,7 @@ export class SmallCluster {
   }
 }
 
-/** The scheduling loop does not look at what its writes answer. */
+/** The scheduling loop ignores the results of its writes. */
 const unread = undefined as never;
 
 export function clusterNode(name: string, cpu = '4'): Node {

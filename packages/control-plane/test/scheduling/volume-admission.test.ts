@@ -73,7 +73,7 @@ async function volumeOf(name: string): Promise<PersistentVolume> {
   return (await engine.registry.get(ref, newest)) as PersistentVolume;
 }
 
-test('a claim gets a folder on the node of its first pod, with the binding of the pod', async () => {
+test('a claim gets a local volume on the node of its first pod when that pod is bound', async () => {
   await addClass('standard', 'folder.berth.dev');
   await addClaim('data', 'standard');
   await addPod('a', ['data']);
@@ -100,7 +100,7 @@ test('later pods of the claim may only go where its volume is', async () => {
   await bind('c', 'n2');
 });
 
-test('a pod that finds no room leaves its claims as they were', async () => {
+test('a pod that does not fit leaves its claims unchanged', async () => {
   await addClass('standard', 'folder.berth.dev');
   await addClaim('data', 'standard');
   const resources = { requests: { cpu: '64' } };
@@ -110,7 +110,7 @@ test('a pod that finds no room leaves its claims as they were', async () => {
   expect((await engine.registry.list('persistentvolumes', undefined, newest)).items).toEqual([]);
 });
 
-test('volumes that people made are taken on their nodes, one for each claim', async () => {
+test('manually created volumes are bound on their nodes, one for each claim', async () => {
   await addClass('disks', 'kubernetes.io/no-provisioner');
   const label = (object: { readonly metadata: object }) => ({
     ...object,
@@ -129,7 +129,7 @@ test('volumes that people made are taken on their nodes, one for each claim', as
   expect([(await claim('a')).spec?.volumeName, (await claim('b')).spec?.volumeName]).toEqual(['d1', 'd3']);
 });
 
-test('of two pods that want a claim for one pod at the same time, one gets it', async () => {
+test('only one of two concurrent pods gets a ReadWriteOncePod claim', async () => {
   await addClass('standard', 'folder.berth.dev');
   await addClaim('data', 'standard', ['ReadWriteOncePod']);
   for (const name of ['a', 'b', 'c']) await addPod(name, ['data']);
@@ -139,7 +139,7 @@ test('of two pods that want a claim for one pod at the same time, one gets it', 
   expect(outcomes.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
 });
 
-test('a volume that every node reaches is written by one node at a time where its claim says so', async () => {
+test('a volume that every node can reach is used by one node at a time if its access mode requires it', async () => {
   await addClass('net', 'kubernetes.io/no-provisioner');
   const everywhere = { local: undefined, nodeAffinity: undefined, nfs: { server: 'files', path: '/a' } };
   await addVolume('share', '', { ...everywhere, storageClassName: 'net' });
@@ -150,14 +150,14 @@ test('a volume that every node reaches is written by one node at a time where it
   await bind('b', 'n1');
 });
 
-test('a pod that was made on its node gets its folder there, and a claim that is gone is no hindrance', async () => {
+test('a pod created with a node name gets its local volume there, and a missing claim does not block its creation', async () => {
   await addClass('standard', 'folder.berth.dev');
   await addClaim('data', 'standard');
   await addPod('fixed', ['data', 'missing'], { nodeName: 'n1' });
   expect((await volumeOf('data')).spec?.csi?.volumeAttributes).toEqual({ node: 'n1' });
 });
 
-test('claims that name no class get the newest default one, and grow where their class lets them', async () => {
+test('claims without a class get the newest default class, and can be expanded if their class allows it', async () => {
   const annotations = { 'storageclass.kubernetes.io/is-default-class': 'true' };
   await addClass('fixed', 'a.example.com', { metadata: { name: 'fixed', annotations } });
   engine.laterBy(1_000);

@@ -65,13 +65,13 @@ test('the first claim of a group needs capacity and labels for all, and the othe
   await bind('other', 'n1');
 });
 
-test('of two pods that start a group on different nodes at once, one is refused', async () => {
+test('of two pods that start a group on different nodes at once, one is rejected', async () => {
   for (const name of ['db', 'web']) await addUser(name, { group: 'shop' });
   const results = await Promise.allSettled([bind('db', 'n1'), bind('web', 'n2')]);
   expect(results.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
 });
 
-test('a claim whose data is on a node already draws its group there', async () => {
+test('a claim whose data is already on a node determines the node of its group', async () => {
   await addUser('db', { group: 'shop', node: 'n2' });
   await addUser('web', { group: 'shop' });
   for (const name of ['db', 'web'])

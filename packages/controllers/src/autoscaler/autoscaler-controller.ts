@@ -14,11 +14,15 @@ type Autoscaler = Stored<HorizontalPodAutoscaler>;
 const { horizontalPodAutoscalers } = resources;
 
 /**
- * From one change of the number to the next, as in Kubernetes. Only a use of processors that has turned out higher raises it sooner, as far as the
- * policies go: copies that are too young count as idle there, while any other metric still tells of the time before the change.
+ * The minimum time between two scaling operations, as in Kubernetes. Only increased CPU usage can scale up sooner,
+ * within the scaling policies: pods that have just started count as idle for CPU, while other metrics still reflect the
+ * time before the last change.
  */
 const restMsMin = 15_000;
-/** More often, since looking costs nothing: a load shall not wait for the agents' next report and then for a whole rest as well. */
+/**
+ * Shorter than the cooldown, because evaluation is cheap: a load spike should not wait for the agents' next report and
+ * then for a full cooldown.
+ */
 const lookEveryMs = 5_000;
 
 const gotScale: Finding = {
@@ -28,7 +32,7 @@ const gotScale: Finding = {
   message: "the HPA controller was able to get the target's current scale",
 };
 
-/** Lets the number of pods follow what they have to do. */
+/** Scales workloads according to the metrics of their HorizontalPodAutoscaler. */
 export const autoscalerController: Controller = {
   name: 'horizontal-pod-autoscaler',
   watches: [{ resource: horizontalPodAutoscalers.resource, keys: (object) => [objectKey(object)] }],
@@ -46,7 +50,7 @@ export const autoscalerController: Controller = {
   },
 };
 
-/** What is left of the rest after the last change; undefined: it is over. */
+/** The remaining cooldown after the last scaling operation, or undefined if it has passed. */
 function restMsOf({ status }: Autoscaler, { wallMs }: Now): number | undefined {
   const restMs = (parseTime(status?.lastScaleTime ?? '') ?? 0) + restMsMin - wallMs;
   return restMs > 0 && restMs <= restMsMin ? restMs : undefined;
@@ -74,7 +78,7 @@ function evaluate(autoscaler: Autoscaler, view: View, now: Now): readonly Write[
   return follow(autoscaler, target, memory, view, now);
 }
 
-/** Asks the metrics; the one that wants most pods decides. */
+/** Evaluates the metrics. The metric that recommends the most replicas decides. */
 function follow(
   autoscaler: Autoscaler,
   target: ScaleTarget,
@@ -114,7 +118,7 @@ function follow(
   const unknown = answers.filter((answer) => answer.kind === 'unknown');
   const leading = advice.toSorted((left, right) => right.replicas - left.replicas)[0];
   const [fault] = unknown;
-  // What is not known might want more pods: it forbids to have fewer.
+  // An unavailable metric might require more replicas, so it prevents scaling down.
   if (leading === undefined || (fault !== undefined && leading.replicas < replicas)) {
     const counted = `invalid metrics (${unknown.length} invalid out of ${answers.length}), first error is: ${fault?.why}`;
     const conditions = [
@@ -185,7 +189,7 @@ interface Change {
   readonly conditions: readonly Finding[];
   readonly to: number;
   readonly reason: string;
-  /** What the metrics ask for. */
+  /** The replica count that the metrics recommend. */
   readonly wanted: number;
   readonly advice?: readonly KnownAdvice[];
   readonly leading?: KnownAdvice;
@@ -210,7 +214,7 @@ function rescale({ advice, autoscaler, leading, memory, now, target, to, ...chan
   return [{ kind: 'update', resource, object: target.resized(to), event }, ...findingWrites(autoscaler, findings, now)];
 }
 
-/** Another autoscaler that counts some of these pods as its own: the two would work against each other. */
+/** The name of another autoscaler that selects some of these pods. The two would work against each other. */
 function rivalOf({ metadata }: Autoscaler, pods: readonly Stored<Pod>[], view: View): string | undefined {
   return view
     .of(horizontalPodAutoscalers)

@@ -24,7 +24,7 @@ export interface Finding {
   readonly message: string;
 }
 
-/** What one look at an autoscaler has brought to light. Absent: as it was before. */
+/** The result of one evaluation of an autoscaler. An absent field keeps its previous value. */
 export interface Findings {
   readonly conditions: readonly Finding[];
   readonly currentReplicas?: number;
@@ -36,7 +36,10 @@ export interface Findings {
 
 const { horizontalPodAutoscalers } = resources;
 
-/** Writes down what is new, and tells of what has begun to fail. Figures that move by less than a tenth of their target are nothing new. */
+/**
+ * Updates the status and emits an event for each new failure. A metric that changed by less than 10% of its target
+ * causes no write.
+ */
 export function findingWrites(autoscaler: Autoscaler, findings: Findings, now: Now): readonly Write[] {
   const { advice, conditions, decision, memory } = findings;
   const before = autoscaler.status;

@@ -10,12 +10,12 @@ import {
 import { followResource, type ResourceAnswer, type ScaledPods } from './resource-metric.ts';
 import { followExternal, followObject, followPods } from './told-metric.ts';
 
-/** What one metric says about the number of pods. */
+/** The replica count that one metric recommends. */
 export type MetricAdvice =
   | {
       readonly kind: 'known';
       readonly replicas: number;
-      /** In Kubernetes' words, e.g. `cpu resource utilization (percentage of request)`. */
+      /** The name that Kubernetes uses, for example `cpu resource utilization (percentage of request)`. */
       readonly name: string;
       readonly current: MetricValueStatus;
       readonly target: MetricTarget;
@@ -26,7 +26,7 @@ export type MetricAdvice =
 
 export type KnownAdvice = Extract<MetricAdvice, { readonly kind: 'known' }>;
 
-/** A metric may miss its target by a tenth, unless the autoscaler says otherwise. */
+/** By default, a metric may differ from its target by 10% without causing scaling. */
 const toleranceDefault = 0.1;
 
 export function toleranceOf({ spec }: Pick<HorizontalPodAutoscaler, 'spec'>): ScaledPods['tolerance'] {
@@ -101,7 +101,7 @@ function told(
   };
 }
 
-/** `240%`, `100m`: as people compare it to the target. */
+/** Formats a value for comparison with its target: `240%`, `100m`. */
 export function shownValue({ averageUtilization, averageValue, value }: MetricValueStatus): string {
   return averageUtilization === undefined ? (averageValue ?? value ?? '') : `${averageUtilization}%`;
 }

@@ -1,16 +1,16 @@
 import type { PodGroups } from './pod-groups.ts';
 
-/** Shares by which a metric may miss its target without a change. */
+/** The fractions by which a metric may differ from its target without causing scaling. */
 export interface Tolerance {
   readonly up: number;
   readonly down: number;
 }
 
-/** What pods are measured by. */
+/** Compares the usage of pods with a target. */
 export interface Yardstick {
-  /** How the pods' use compares to what it is to be: 1 is just right, 2 twice as much. */
+  /** Current usage divided by the target: 1 is on target, 2 is twice the target. */
   ratio(used: ReadonlyMap<string, number>): number;
-  /** What a pod is taken to use of which nothing is known, when there seem to be too many pods. */
+  /** The usage assumed for a pod without metrics when scaling down. */
   assumed(pod: string): number;
 }
 
@@ -19,8 +19,8 @@ export function isWithin({ down, up }: Tolerance, ratio: number): boolean {
 }
 
 /**
- * How many pods it takes. What is not known is taken for what speaks against a change: an unknown pod is idle when there seem to be too few, and
- * busy when there seem to be too many. If that turns the direction round, nothing changes.
+ * Calculates the desired replica count. Missing data is treated conservatively: a pod without metrics counts as idle
+ * when scaling up, and as busy when scaling down. If that reverses the direction, the count stays the same.
  */
 export function neededReplicas(groups: PodGroups, yardstick: Yardstick, current: number, tolerance: Tolerance): number {
   const { measured, missing, unready } = groups;
@@ -39,7 +39,7 @@ export function neededReplicas(groups: PodGroups, yardstick: Yardstick, current:
   return isContrary ? current : replicas;
 }
 
-/** Pods that do nothing at all at the moment are as few as those that do next to nothing: the difference is chance, and not worth a note. */
+/** Zero usage gives the same result as very low usage. The difference is noise and should not cause a write. */
 function atLeastOne(pods: number): number {
   return Math.max(1, Math.ceil(pods));
 }

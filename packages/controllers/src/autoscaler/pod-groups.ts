@@ -2,16 +2,16 @@ import { type Pod, parseTime, type Stored } from '@berth/api';
 import type { Now, PodUsage } from '../controller.ts';
 import { readyCondition } from '../pod-state.ts';
 
-/** So long after its start a pod may be busy with getting ready, which says nothing about the load. */
+/** For this long after its start, a pod's CPU usage may come from initialization and not from load. */
 const startingMs = 300_000;
 /** A pod that became unready within this time after its start has never been ready. */
 const firstReadinessMs = 30_000;
 
-/** The pods of a workload, by what their use of a resource says about the load. Names, unless it says otherwise. */
+/** The pods of a workload, grouped by whether their metrics are usable. Pods are identified by name. */
 export interface PodGroups {
-  /** What each pod uses that counts. */
+  /** The usage of each pod that has usable metrics. */
   readonly measured: ReadonlyMap<string, number>;
-  /** They run, but nobody knows what they use. */
+  /** Running pods without metrics. */
   readonly missing: readonly string[];
   /** Not ready to share the load yet. */
   readonly unready: readonly string[];
@@ -20,11 +20,11 @@ export interface PodGroups {
 export interface MeasuredPod {
   readonly pod: Stored<Pod>;
   readonly usage?: PodUsage | undefined;
-  /** Of what is in question; undefined when nobody has measured it. */
+  /** The value of the metric, or undefined if it has not been measured. */
   readonly amount: number | undefined;
 }
 
-/** As Kubernetes counts them: pods that end or have failed are left out altogether. */
+/** Groups pods as Kubernetes does. Terminating and failed pods are ignored. */
 export function groupPods(pods: readonly MeasuredPod[], resource: string, now: Now): PodGroups {
   const measured = new Map<string, number>();
   const missing: string[] = [];

@@ -32,12 +32,12 @@ export type ResourceAnswer =
   | { readonly kind: 'known'; readonly replicas: number; readonly current: MetricValueStatus }
   | { readonly kind: 'unknown'; readonly why: string };
 
-/** How many pods it takes for their use of a resource to be as the target has it. */
+/** Calculates the replica count that brings the usage of a resource to its target. */
 export function followResource(question: ResourceQuestion, scaled: ScaledPods): ResourceAnswer {
   const { resource, target } = question;
   const { now, pods, replicas, tolerance } = scaled;
   if (resource !== 'cpu' && resource !== 'memory')
-    return unknown(`the use of ${resource} is not measured: only cpu and memory are`);
+    return unknown(`resource ${resource} is not supported: only cpu and memory usage is measured`);
   if (pods.length === 0) return unknown('no pods returned by selector while calculating replica count');
   const measured = pods.map((pod) => measure(pod, question, scaled));
   const groups = groupPods(measured, resource, now);
@@ -46,7 +46,7 @@ export function followResource(question: ResourceQuestion, scaled: ScaledPods): 
   const averageValue = resource === 'cpu' ? `${average}m` : String(average);
   if (target.averageUtilization === undefined) {
     const wanted = resourceAmount(resource, target.averageValue ?? '0');
-    if (wanted <= 0) return unknown(`the target of ${resource} is no amount above 0`);
+    if (wanted <= 0) return unknown(`the target for ${resource} must be greater than 0`);
     const needed = neededReplicas(groups, againstAmount(wanted), replicas, tolerance);
     return { kind: 'known', replicas: needed, current: { averageValue } };
   }
@@ -71,7 +71,7 @@ function measure(pod: Stored<Pod>, { container, resource }: ResourceQuestion, { 
   return { pod, usage, amount: counted.length === 0 ? undefined : sum(amounts) };
 }
 
-/** `wanted` of each pod, on average. */
+/** A target of `wanted` per pod, on average. */
 export function againstAmount(wanted: number): Yardstick {
   return {
     ratio: (used) => Math.trunc(sum(used.values()) / used.size) / wanted,
@@ -81,7 +81,7 @@ export function againstAmount(wanted: number): Yardstick {
 
 type Requests = ReadonlyMap<string, number>;
 
-/** `wanted` in percent of what the pods ask for. */
+/** A target of `wanted` percent of the pods' requests. */
 function againstRequests(requests: Requests, wanted: number): Yardstick {
   return {
     ratio: (used) => utilization(used, requests) / wanted,
@@ -94,7 +94,7 @@ function utilization(used: ReadonlyMap<string, number>, requests: Requests): num
   return asked === 0 ? 0 : Math.trunc((sum(used.values()) * 100) / asked);
 }
 
-/** By pod; or what is missing. Init containers count when they run beside the others. */
+/** The requests by pod name, or an error message if one is missing. Sidecar containers are included. */
 function requestsOf(pods: readonly Stored<Pod>[], { container, resource }: ResourceQuestion): Requests | string {
   const requests = new Map<string, number>();
   for (const { metadata, spec } of pods) {

@@ -14,7 +14,7 @@ import {
 import type { AnyObject, Resource, View } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 
-/** What all kinds with the sub-resource `scale` have. */
+/** The fields common to kinds with the `scale` subresource. */
 interface Scalable extends Stored<ApiObject> {
   readonly spec: { readonly replicas?: number; readonly selector?: LabelSelector };
 }
@@ -23,23 +23,23 @@ export interface ScaleTarget {
   readonly kind: 'found';
   readonly resource: Resource;
   readonly replicas: number;
-  /** Which pods are its; empty when it does not say. */
+  /** Selects the target's pods. Empty if the target has no selector. */
   readonly selector: LabelRequirements;
-  /** The object with another number of replicas. */
+  /** Returns the object with a different replica count. */
   resized(replicas: number): AnyObject;
 }
 
-/** `why` is half a sentence, as Kubernetes has it. */
+/** `why` is an error fragment in the format of Kubernetes. */
 export type FoundTarget = ScaleTarget | { readonly kind: 'missing'; readonly why: string };
 
-/** Any kind that has a `/scale`, also one that was added to the cluster. */
+/** Resolves the target, which can be of any kind with a `/scale` subresource, including custom resources. */
 export function scaleTarget({ metadata, spec }: Stored<HorizontalPodAutoscaler>, view: View): FoundTarget {
   const { apiVersion = '', kind, name } = spec.scaleTargetRef;
   const group = apiVersion.includes('/') ? apiVersion.slice(0, apiVersion.indexOf('/')) : '';
   const served = view.kinds().find((each) => each.kind === kind && each.group === group && each.namespaced);
   if (served === undefined) return missing(`no matches for kind "${kind}" in group "${group}"`);
   if (!served.subresources.some((subresource) => subresource.name === 'scale'))
-    return missing(`a ${kind} has no scale: only kinds with the sub-resource can be scaled`);
+    return missing(`kind ${kind} cannot be scaled: it has no scale subresource`);
   const found = view.of(served.resource).get(keyOf(metadata.namespace, name));
   if (found === undefined) return missing(`${served.resource} "${name}" not found`);
   const { labelSelector, specReplicas = ['spec', 'replicas'] } = served.scale ?? {};

@@ -1,21 +1,21 @@
 import { formatTime } from '@berth/api';
 import { type KnownAdvice, shownValue } from './metric-advice.ts';
 
-/** One change of the number of pods, with what it was decided by. */
+/** One change of the replica count and its cause. */
 export interface ScalingDecision {
   readonly at: string;
   readonly from: number;
   readonly to: number;
   readonly reason: string;
-  /** Absent when the bounds alone decided. */
+  /** Absent if the change only enforced `minReplicas` or `maxReplicas`. */
   readonly metric?: string;
   readonly value?: string;
   readonly target?: string;
-  /** What the metrics asked for, where rules allowed only a part of it at once. */
+  /** The recommended count, if the scaling rules allowed only part of the change. */
   readonly wanted?: number;
 }
 
-/** The last ten decisions of an autoscaler as JSON, newest first; older ones stand in the history of the object. */
+/** The last ten decisions of an autoscaler as JSON, newest first. Older ones are in the object's history. */
 export const decisionsAnnotation = 'berth.dev/scaling-decisions';
 const decisionsMax = 10;
 

@@ -1,7 +1,7 @@
 import type { HorizontalPodAutoscalerSpec, HPAScalingPolicy, HPAScalingRules } from '@berth/api';
 import { adviceWithin, growthWithin, type ScalingMemory } from './scaling-memory.ts';
 
-/** A number of pods, and why it is no other, in Kubernetes' words. */
+/** A replica count, with the Kubernetes reason and message that explain it. */
 export interface Reasoned {
   readonly replicas: number;
   readonly reason: string;
@@ -33,7 +33,10 @@ function rulesOf(given: HPAScalingRules | undefined, otherwise: Rules): Rules {
   };
 }
 
-/** The most careful of what the metrics have asked for lately: a short peak or dip changes nothing. */
+/**
+ * Picks the most conservative recommendation in the stabilization window, so that a short peak or dip causes no
+ * scaling.
+ */
 export function stabilized(
   { behavior }: Pick<HorizontalPodAutoscalerSpec, 'behavior'>,
   memory: ScalingMemory,
@@ -60,7 +63,7 @@ export function stabilized(
       };
 }
 
-/** As much of the change as bounds and policies allow now. */
+/** Limits the change to what the replica bounds and scaling policies allow now. */
 export function limited(
   spec: HorizontalPodAutoscalerSpec,
   memory: ScalingMemory,
@@ -110,14 +113,14 @@ function fastestGrowth(
   return reach(rulesOf(behavior.scaleUp, scaleUpDefault), 1, memory, current, nowSeconds);
 }
 
-/** The number of pods that the policies allow to be reached now, in the direction of `sign`. */
+/** The replica count that the policies allow now, in the direction of `sign`. */
 function reach(rules: Rules, sign: 1 | -1, memory: ScalingMemory, current: number, nowSeconds: number): number {
   if (rules.selectPolicy === 'Disabled') return current;
   const reached = rules.policies.map(({ periodSeconds, type, value }) => {
     const before = current - growthWithin(memory, periodSeconds, nowSeconds);
     if (type === 'Pods') return before + sign * value;
     const share = before * (1 + (sign * value) / 100);
-    // A share of few pods would else never let them become more.
+    // Round up, or a percentage of a small count would never add a pod.
     return sign === 1 ? Math.ceil(share) : Math.trunc(share);
   });
   const takesFurthest = rules.selectPolicy !== 'Min';

@@ -1,16 +1,16 @@
-/** What an autoscaler has to remember of its past, to be no faster than its rules. Times in seconds since the Unix epoch. */
+/** The history that an autoscaler needs for stabilization windows and rate limits. Times are Unix seconds. */
 export interface ScalingMemory {
-  /** What the metrics have asked for since the last entry of `past`. */
+  /** The current recommendation, valid since the last entry of `past`. */
   readonly advice: number;
-  /** What they asked for before, each with the time until which they did, oldest first. */
+  /** Earlier recommendations, each with the time at which it was superseded, oldest first. */
   readonly past: readonly (readonly [replicas: number, until: number])[];
-  /** How the number was changed, and when, oldest first. */
+  /** Changes of the replica count and their times, oldest first. */
   readonly changes: readonly (readonly [difference: number, at: number])[];
 }
 
 /**
- * On the autoscaler itself, so that the next leader keeps to the rules as well. It is only written when something is new: as long as the metrics ask
- * for the same number, nothing is.
+ * The history is stored on the autoscaler so that it survives a leader change. It is not rewritten while the
+ * recommendation stays the same.
  */
 export const memoryAnnotation = 'berth.dev/autoscaler-memory';
 
@@ -26,7 +26,7 @@ export function readMemory(text: string | undefined, replicas: number, nowSecond
     if (typeof advice !== 'number' || !isPairs(past) || !isPairs(changes)) return first;
     return { advice, past, changes };
   } catch {
-    // Somebody has written into it: it begins anew, with what there is.
+    // The annotation was edited and is not valid JSON: start a new history from the current count.
     return first;
   }
 }
@@ -41,7 +41,7 @@ function isPairs(value: unknown): value is readonly (readonly [number, number])[
 export function withAdvice(memory: ScalingMemory, advice: number, nowSeconds: number): ScalingMemory {
   if (advice === memory.advice) return memory;
   const past = [...memory.past, [memory.advice, nowSeconds] as const].filter(([, until]) => isKept(until, nowSeconds));
-  // An older entry between a smaller and a greater one that are younger decides nothing any more.
+  // Drop an entry if both a smaller and a larger one are newer: it can no longer be the minimum or maximum.
   const needed = past.filter(([replicas], at) => {
     const later = [...past.slice(at + 1).map(([other]) => other), advice];
     return !(later.some((other) => other >= replicas) && later.some((other) => other <= replicas));
@@ -54,12 +54,12 @@ export function withChange(memory: ScalingMemory, difference: number, nowSeconds
   return { ...memory, changes: changes.slice(-entriesMax) };
 }
 
-/** Everything that was asked for within the last so many seconds, the present included. */
+/** All recommendations of the last `seconds`, including the current one. */
 export function adviceWithin({ advice, past }: ScalingMemory, seconds: number, nowSeconds: number): readonly number[] {
   return [...past.filter(([, until]) => until > nowSeconds - seconds).map(([replicas]) => replicas), advice];
 }
 
-/** By how much the number has grown within the last so many seconds; below 0: shrunk. */
+/** The net change of the replica count in the last `seconds`. Negative if it decreased. */
 export function growthWithin({ changes }: ScalingMemory, seconds: number, nowSeconds: number): number {
   return changes.filter(([, at]) => at > nowSeconds - seconds).reduce((growth, [difference]) => growth + difference, 0);
 }

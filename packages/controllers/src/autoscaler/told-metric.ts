@@ -13,7 +13,7 @@ import { againstAmount, type ResourceAnswer, type ScaledPods } from './resource-
 
 const nanosPerMilli = 1_000_000;
 
-/** How many pods it takes for each to have as much of a metric as the target says. */
+/** Calculates the replica count that brings the average of a pod metric to its target. */
 export function followPods(
   { metric, target }: PodsMetricSource,
   namespace: string,
@@ -27,7 +27,7 @@ export function followPods(
   const groups = groupPods(measured, metric.name, now);
   if (groups.measured.size === 0) {
     const ofAdapter = metrics.whyUntold?.(namespace, { kind: 'pods', selector }, metric);
-    return untold(metric, ofAdapter ?? unscraped(`no pod of the workload in namespace ${namespace} tells it`));
+    return untold(metric, ofAdapter ?? unscraped(`no pod of the workload in namespace ${namespace} reports this metric`));
   }
   const wanted = millis(target.averageValue);
   if (wanted <= 0) return notPositive(target);
@@ -49,7 +49,7 @@ export function followObject(
   if (value !== undefined) return followValue(value, target, scaled);
   const ofAdapter = scaled.metrics.whyUntold?.(namespace, { kind: 'object', object: describedObject }, metric);
   const { kind, name } = describedObject;
-  return untold(metric, ofAdapter ?? unscraped(`nobody tells it of ${kind} ${namespace}/${name}`));
+  return untold(metric, ofAdapter ?? unscraped(`no pod reports this metric for ${kind} ${namespace}/${name}`));
 }
 
 export function followExternal(
@@ -60,7 +60,7 @@ export function followExternal(
   const values = scaled.metrics.external(namespace, metric);
   if (values.length === 0) {
     const ofAdapter = scaled.metrics.whyUntold?.(namespace, { kind: 'external' }, metric);
-    return untold(metric, ofAdapter ?? unscraped(`nobody in namespace ${namespace} tells it`));
+    return untold(metric, ofAdapter ?? unscraped(`no pod in namespace ${namespace} reports this metric`));
   }
   return followValue(
     values.reduce((sum, value) => sum + value, 0),
@@ -69,7 +69,9 @@ export function followExternal(
   );
 }
 
-/** One number for all pods together: it is to be `value` as a whole, or `averageValue` for each pod. */
+/**
+ * Handles a single value for the whole workload. The target is either a total (`value`) or per pod (`averageValue`).
+ */
 function followValue(value: number, target: MetricTarget, { pods, replicas, tolerance }: ScaledPods): ResourceAnswer {
   const now = value * 1_000;
   const wanted = millis(target.averageValue ?? target.value);
@@ -91,18 +93,18 @@ function untold({ name }: MetricIdentifier, why: string): ResourceAnswer {
 }
 
 function unscraped(why: string): string {
-  return `${why}; pods are read that have the annotation prometheus.io/scrape: "true"`;
+  return `${why}; only pods with the annotation prometheus.io/scrape: "true" are scraped`;
 }
 
 function notPositive({ averageValue, value }: MetricTarget): ResourceAnswer {
-  return { kind: 'unknown', why: `the target ${averageValue ?? value ?? '""'} is no amount above 0` };
+  return { kind: 'unknown', why: `the target ${averageValue ?? value ?? '""'} must be greater than 0` };
 }
 
 function millis(text: string | undefined): number {
   return Number(parseQuantity(text ?? '0').nanos) / nanosPerMilli;
 }
 
-/** Whole thousandths, as Kubernetes tells them: `1500m`. */
+/** Formats an amount in whole thousandths, as Kubernetes does: `1500m`. */
 function milliText(amount: number): string {
   return formatQuantity({ nanos: BigInt(Math.round(amount)) * BigInt(nanosPerMilli), style: 'decimal' });
 }

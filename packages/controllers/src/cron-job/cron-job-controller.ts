@@ -25,7 +25,7 @@ const { cronJobs, jobs } = resources;
 
 const minuteMs = 60_000;
 
-/** Makes a Job whenever its schedule says so. */
+/** Creates Jobs on the schedule of each CronJob. */
 export const cronJobController: Controller = {
   name: 'cron-job',
   watches: [
@@ -70,12 +70,12 @@ function nextTime({ spec }: CronJob, servedUntilMs: number, now: Now): number | 
   const schedule = parseCronSchedule(spec.schedule);
   if (typeof schedule === 'string') return undefined;
   const timeZone = spec.timeZone ?? 'UTC';
-  // An interval counts from its last time, not from now.
+  // An interval is counted from its last scheduled time, not from now.
   const lastMs = latestCronTime(schedule, timeZone, servedUntilMs, now.wallMs)?.ms ?? servedUntilMs;
   return nextCronTime(schedule, timeZone, lastMs);
 }
 
-/** The latest time that was not served yet; earlier ones are over. */
+/** The most recent scheduled time that has not been handled. Earlier missed times are skipped. */
 function dueTime(cronJob: Stored<CronJob>, servedUntilMs: number, now: Now): Due {
   const { spec } = cronJob;
   const schedule = parseCronSchedule(spec.schedule);
@@ -90,12 +90,12 @@ function dueTime(cronJob: Stored<CronJob>, servedUntilMs: number, now: Now): Due
 
 interface Start {
   readonly writes: readonly Write[];
-  /** The time is served: by a new Job, or by leaving it out. */
+  /** The scheduled time has been handled, by creating a Job or by skipping it. */
   readonly isStarted: boolean;
 }
 
 function starting(cronJob: Stored<CronJob>, owned: readonly Stored<Job>[], ms: number): Start {
-  // The plan that made it broke off before the status was written.
+  // The plan that created this Job was interrupted before it wrote the status.
   if (owned.some(({ metadata }) => metadata.name === jobName(cronJob, ms))) return { writes: [], isStarted: true };
   const active = owned.filter((job) => endCondition(job) === undefined);
   const { concurrencyPolicy = 'Allow' } = cronJob.spec;
@@ -108,7 +108,7 @@ function starting(cronJob: Stored<CronJob>, owned: readonly Stored<Job>[], ms: n
   return { writes: [...replaced, creation(cronJob, ms)], isStarted: true };
 }
 
-/** The name holds the time, so that no two servers ever make a Job for the same one. */
+/** The name contains the scheduled time, so that two servers cannot both create a Job for it. */
 function jobName({ metadata }: Stored<CronJob>, ms: number): string {
   return `${metadata.name}-${Math.floor(ms / minuteMs)}`;
 }
@@ -143,7 +143,7 @@ function removal(cronJob: Stored<CronJob>, job: Stored<Job>): Write {
   return { kind: 'delete', resource: jobs.resource, key: objectKey(job), uid, propagation: 'Background', event };
 }
 
-/** The oldest ones beyond what is to be kept. */
+/** The oldest finished Jobs beyond the history limits. */
 function expired({ spec }: CronJob, owned: readonly Stored<Job>[], now: Now): readonly Stored<Job>[] {
   const ended = (how: 'Complete' | 'Failed', kept: number): readonly Stored<Job>[] => {
     const jobsOfKind = owned.filter((job) => endCondition(job)?.type === how && !isDeleting(job));
@@ -155,7 +155,7 @@ function expired({ spec }: CronJob, owned: readonly Stored<Job>[], now: Now): re
   ];
 }
 
-/** A Job from a time when the clock was ahead is older than those that followed. */
+/** A Job that started while the clock was ahead is treated as older than the Jobs that followed it. */
 function startMs({ metadata, status }: Stored<Job>, now: Now): number {
   const ms = parseTime(status?.startTime ?? metadata.creationTimestamp) ?? 0;
   return isInFuture(ms, now) ? 0 : ms;
@@ -169,7 +169,7 @@ function recording(cronJob: Stored<CronJob>, status: CronJobStatus, annotation: 
   return [{ kind: 'updateStatus', resource: cronJobs.resource, object, alsoAnnotations: true }];
 }
 
-/** For the Jobs that leave `status.active` now because they have ended. */
+/** Events for the finished Jobs that are now removed from `status.active`. */
 function endEvents(about: Stored<CronJob>, owned: readonly Stored<Job>[]): readonly Write[] {
   return owned.flatMap((job): readonly Write[] => {
     const end = endCondition(job);

@@ -2,9 +2,9 @@ import { type CronJob, formatTime, parseTime, type Stored, scheduleSinceAnnotati
 import type { Now } from '../controller.ts';
 import { isInFuture } from '../stored-time.ts';
 
-/** Since when the present schedule holds. Only times that it has named since then can have been missed. */
+/** The period in which the current schedule has applied. Only scheduled times in this period can count as missed. */
 export interface SchedulePeriod {
-  /** Scheduled times after this one have not been served. */
+  /** Scheduled times after this one have not been handled. */
   readonly servedUntilMs: number;
   /** The value of `scheduleSinceAnnotation`: `TIME ZONE SCHEDULE`. */
   readonly annotation: string;

@@ -2,13 +2,16 @@ import type { CustomResourceDefinition, CustomResourceDefinitionNames } from '@b
 
 export interface NameAcceptance {
   readonly acceptedNames: CustomResourceDefinitionNames;
-  /** The last name that somebody else has. */
+  /** The last name that conflicts with another definition. */
   readonly conflict?: { readonly reason: string; readonly message: string };
 }
 
 type Definition = Pick<CustomResourceDefinition, 'spec' | 'status'>;
 
-/** Which of its names a definition gets: those that no other one of its group has. Names that it has already stay until it gets the new ones. */
+/**
+ * Accepts the names that no other definition in the group uses. Previously accepted names stay until their replacements
+ * are accepted.
+ */
 export function acceptNames({ spec, status }: Definition, others: readonly Definition[]): NameAcceptance {
   const { names } = spec;
   const held = status?.acceptedNames ?? { plural: '', kind: '' };

@@ -20,7 +20,10 @@ type Definition = Stored<CustomResourceDefinition>;
 /** Deletions in one plan. */
 const batch = 500;
 
-/** Gives definitions their names, by which their kinds are served, and empties a kind whose definition is being deleted. */
+/**
+ * Accepts the names of CustomResourceDefinitions, and deletes the custom resources of a definition that is being
+ * deleted.
+ */
 export const customDefinitionController: Controller = {
   name: 'custom-definition',
   watches: [
@@ -36,7 +39,7 @@ export const customDefinitionController: Controller = {
   },
 };
 
-/** A name that one definition gives back may be what another one waits for. */
+/** Another definition in the group may be waiting for a name that this one releases. */
 function inGroupOf({ metadata }: AnyObject, view: View): readonly ReconcileKey[] {
   const group = metadata.name.slice(metadata.name.indexOf('.'));
   return view
@@ -82,7 +85,7 @@ function named(definition: Definition, view: View, at: string): CustomResourceDe
   };
 }
 
-/** Its objects go first; each may have finalizers of its own. */
+/** Deletes the custom resources before their definition. Each may have its own finalizers. */
 function empty(definition: Definition, view: View, at: string): Plan {
   const finalizers = definition.metadata.finalizers ?? [];
   if (!finalizers.includes(cleanupFinalizer)) return { writes: [] };

@@ -9,7 +9,7 @@ import {
   tolerates,
 } from '@berth/api';
 
-/** A daemon stays on its node through all that befalls the node: it may be what the node needs. */
+/** Daemon pods tolerate all node problems, because the node may need them to recover. */
 const daemonTolerations: readonly Toleration[] = [
   { key: 'node.kubernetes.io/not-ready', operator: 'Exists', effect: 'NoExecute' },
   { key: 'node.kubernetes.io/unreachable', operator: 'Exists', effect: 'NoExecute' },
@@ -30,7 +30,7 @@ function tolerationsOf(spec: PodSpec): readonly Toleration[] {
   return [...(spec.tolerations ?? []), ...daemonTolerations, ...network];
 }
 
-/** What a node means for a DaemonSet: whether it is to get a pod, and whether it may keep one. */
+/** Whether a node should get a pod of a DaemonSet, and whether an existing pod may keep running there. */
 export interface NodeFit {
   readonly shouldRun: boolean;
   readonly mayStay: boolean;
@@ -59,7 +59,7 @@ function isSelected({ affinity, nodeName = '', nodeSelector = {} }: PodSpec, { m
   );
 }
 
-/** Only this node: the scheduler binds the pod there, as soon as it has room. */
+/** Restricts the pod to one node. The scheduler binds it as soon as the node has capacity. */
 export function boundTo(spec: PodSpec, nodeName: string): PodSpec {
   const field = { key: 'metadata.name', operator: 'In', values: [nodeName] };
   const required = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms ?? [

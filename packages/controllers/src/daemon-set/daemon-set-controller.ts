@@ -26,16 +26,16 @@ const { daemonSets, nodes, pods } = resources;
 /** Creations or deletions in one plan; the rest follows in the next. */
 const burst = 500;
 
-/** What a DaemonSet has on one node. */
+/** The pods of a DaemonSet on one node. */
 interface NodePods {
   readonly name: string;
   readonly shouldRun: boolean;
   readonly mayStay: boolean;
-  /** Its taints do not say that the node is failing. */
+  /** The node has neither the not-ready nor the unreachable taint. */
   readonly isNodeReady: boolean;
-  /** Alive, the oldest first. */
+  /** The active pods, oldest first. */
   readonly pods: readonly DaemonPod[];
-  /** One that is to go is still there. */
+  /** A pod that is terminating or has to be deleted is still on the node. */
   readonly isLeft: boolean;
 }
 
@@ -45,7 +45,7 @@ interface DaemonPod {
   readonly isAvailable: boolean;
 }
 
-/** Keeps one pod on every node that fits. */
+/** Keeps one pod on every eligible node. */
 export const daemonSetController: Controller = {
   name: 'daemon-set',
   watches: [
@@ -65,12 +65,12 @@ export const daemonSetController: Controller = {
   },
 };
 
-/** After a `refusal` only the status is written. */
+/** After a `refusal`, only the status is written. */
 function planOf(set: Stored<DaemonSet>, view: View, now: Now, refusal?: string): Plan {
   const { owned, writes: claims } = claimDependents(view, set, pods, set.spec.selector);
   const release = releaseOf(set, owned, view, now);
   if (release.state.kind === 'failed') return { writes: [release.state.write] };
-  // The template says which nodes get a pod, too.
+  // The template also determines which nodes get a pod.
   const daemonSet = { ...set, spec: { ...set.spec, template: release.template } };
   const places = placesOf(daemonSet, owned, view, release, now);
   const due = places.filter(({ shouldRun }) => shouldRun).map((place) => place.pods);
@@ -104,7 +104,7 @@ function daemonSetOfPod(pod: AnyObject): readonly ObjectKey[] {
   return controller?.kind === 'DaemonSet' ? [keyOf(pod.metadata.namespace, controller.name)] : [];
 }
 
-/** Pods that have ended, and those that wait for a node that is gone. */
+/** Finished pods, and unscheduled pods whose target node no longer exists. */
 function superfluous(owned: readonly Stored<Pod>[], view: View, now: Now): readonly Stored<Pod>[] {
   const isHomeless = (pod: Stored<Pod>): boolean => {
     const target = targetNode(pod);
@@ -122,8 +122,8 @@ function failureEvents(about: Stored<DaemonSet>, pod: Stored<Pod>): readonly Wri
 }
 
 /**
- * A rolling update without surge also removes the old pods from nodes where a `NoSchedule` taint allows no new one, as in Kubernetes. They cannot be
- * brought back, so they go last, and not from a node that is only down.
+ * As in Kubernetes, a rolling update without surge also deletes old pods on nodes where a `NoSchedule` taint prevents a
+ * new one. These pods cannot be restored, so they are deleted last, and not on a node that is only down.
  */
 function outdatedOnTaintedNodes(daemonSet: Stored<DaemonSet>, places: readonly NodePods[]): readonly Stored<Pod>[] {
   if (daemonSet.spec.updateStrategy?.type === 'OnDelete' || surgeOf(daemonSet, 1) > 0) return [];
@@ -159,8 +159,8 @@ function placesOf(
 }
 
 /**
- * One pod where one belongs, none where none may be. Two are there only while an update has a new one started beside the old one: else the next waits until
- * the last is gone, since both may need the same port or file of the node.
+ * Keeps one pod on an eligible node and none on a node that may not run one. Two pods overlap only during a surge
+ * update. Otherwise the new pod waits until the old one is gone, because both may need the same host port or file.
  */
 function placeWrites(daemonSet: Stored<DaemonSet>, place: NodePods, { label, state }: SetRelease): readonly Write[] {
   const { isLeft, mayStay, name, pods: present, shouldRun } = place;
@@ -182,7 +182,7 @@ function surgeOf({ spec }: DaemonSet, nodeCount: number): number {
   return scaledValue(spec.updateStrategy?.rollingUpdate?.maxSurge ?? 0, nodeCount, 'up');
 }
 
-/** Replaces old pods: those that do not work at once, the others as far as the strategy lets them go. */
+/** Replaces old pods: unavailable ones immediately, the others as the update strategy allows. */
 function updates(
   daemonSet: Stored<DaemonSet>,
   places: readonly NodePods[],

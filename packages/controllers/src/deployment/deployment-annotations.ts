@@ -7,7 +7,7 @@ const revisionHistoryAnnotation = 'deployment.kubernetes.io/revision-history';
 const desiredReplicasAnnotation = 'deployment.kubernetes.io/desired-replicas';
 const maxReplicasAnnotation = 'deployment.kubernetes.io/max-replicas';
 
-/** Annotations of a Deployment that say nothing about its ReplicaSets. */
+/** Annotations of a Deployment that are not copied to its ReplicaSets. */
 const notCopied: ReadonlySet<string> = new Set([
   'kubectl.kubernetes.io/last-applied-configuration',
   'deprecated.deployment.rollback.to',
@@ -15,7 +15,7 @@ const notCopied: ReadonlySet<string> = new Set([
   revisionHistoryAnnotation,
   desiredReplicasAnnotation,
   maxReplicasAnnotation,
-  // They speak of one release alone, and `kubectl rollout undo` copies them from its ReplicaSet.
+  // These describe a single revision, and `kubectl rollout undo` copies them from its ReplicaSet.
   provenAnnotation,
   undoneAnnotation,
   imageDigestsAnnotation,
@@ -25,7 +25,7 @@ const historyLengthMax = 2_000;
 
 type Annotations = Readonly<Record<string, string>>;
 
-/** 0 when there is none. Kubernetes counts in 64 bits, and clusters that were moved may have started high. */
+/** Returns 0 if there is no revision. Kubernetes uses 64 bits, and migrated objects may have high revisions. */
 export function revisionOf({ metadata }: { readonly metadata: ObjectMeta }): bigint {
   return revisionIn(metadata.annotations) ?? 0n;
 }
@@ -47,7 +47,7 @@ export function withRevision(annotations: Annotations | undefined, revision: big
   return { ...annotations, [revisionAnnotation]: String(revision) };
 }
 
-/** How large the Deployment was when the ReplicaSet was last sized; tells a later scaling what the proportions were. */
+/** Records the Deployment's size at the time the ReplicaSet is scaled, for later proportional scaling. */
 export function withSizes(annotations: Annotations | undefined, desired: number, max: number): Annotations {
   return { ...annotations, [desiredReplicasAnnotation]: String(desired), [maxReplicasAnnotation]: String(max) };
 }

@@ -53,7 +53,7 @@ import {
 const { deployments } = resources;
 const { replicaSets } = resources;
 
-/** Moves pods from one template to the next by sizing one ReplicaSet per template. */
+/** Rolls out Deployments by scaling one ReplicaSet per pod template. */
 export function deploymentController(settings: NodeLossSettings): Controller {
   return {
     name: 'deployment',
@@ -89,7 +89,10 @@ export function deploymentController(settings: NodeLossSettings): Controller {
   };
 }
 
-/** Pausing and scaling size what exists; a new template waits. */
+/**
+ * While a Deployment is paused or being scaled, only existing ReplicaSets are resized. A new template is not rolled
+ * out.
+ */
 function withoutRollout(
   family: ClaimedFamily,
   { sized, cleaned }: { readonly sized: readonly Write[]; readonly cleaned: readonly Write[] },
@@ -137,7 +140,7 @@ function rollout(family: ClaimedFamily, view: View, now: Now, settings: NodeLoss
     ? { sizing: rollingSizes(course.family, isSuspect ? new Map() : domainTurn(course.family, view)) }
     : recreationStep(course.family, view, now, settings);
   const { sizing } = step;
-  // While a recreation waits for old pods to end, the current set keeps its size, and is not made if it does not exist.
+  // While a `Recreate` rollout waits for old pods to terminate, the current ReplicaSet is neither resized nor created.
   const kept: Sizing = { current: specSize(course.family.current), old: new Map() };
   const created = current === undefined && sizing !== undefined && (isRolling || sizing.old.size === 0);
   if (created && nameIsTaken(family, view)) return afterCollision(family);
@@ -163,13 +166,13 @@ function rollout(family: ClaimedFamily, view: View, now: Now, settings: NodeLoss
       ...family.claims,
       ...(created ? [creationWrite(family, sizing.current)] : []),
       ...sized,
-      // Both write ReplicaSets whole, so one after the other.
+      // Both replace whole ReplicaSets, so they cannot be in the same plan.
       ...(sized.length === 0 ? markWrites(family, isDone && course.undone === undefined) : []),
       ...(isComplete(family, deployment.status ?? {}) ? cleanupWrites(family) : []),
       ...statusWrites(family, finished, created || current !== undefined ? currentRevision(family) : undefined),
       ...waitEvents(deployment, waits, inPassing(deployment)),
     ],
-    // Times have whole seconds: one more, so that the deadline has passed when we look again.
+    // Timestamps have a resolution of one second. Add one, so that the deadline has passed at the next reconciliation.
     ...(lookAgainMs === undefined ? {} : { requeueAfterMs: Math.max(0, lookAgainMs) + 1_000 }),
   };
 }
@@ -179,7 +182,7 @@ function soonest(...waits: readonly (number | undefined)[]): number | undefined 
   return known.length === 0 ? undefined : Math.min(...known);
 }
 
-/** Only of a release that is on its way, may be undone, and has something to go back to. */
+/** Evaluates a rollout only if it is in progress, has automatic rollback enabled, and has a revision to return to. */
 function verdictOn(family: Family, { undone }: Course, view: View, now: Now): Verdict {
   const { current, deployment } = family;
   const isOnItsWay = !isComplete(family, deployment.status ?? {}) && undone === undefined;
@@ -212,7 +215,7 @@ function noteCurrentSet(
   return setProgress(conditions, progressCondition('True', 'FoundNewReplicaSet', message, now));
 }
 
-/** Somebody else's ReplicaSet, or one of ours with another template, has the name that the hash gives. */
+/** The name derived from the hash is used by a ReplicaSet with a different owner or a different template. */
 function nameIsTaken(family: Family, view: View): boolean {
   const { namespace, name } = family.deployment.metadata;
   return view.of(replicaSets).get(keyOf(namespace, `${name}-${currentHash(family)}`)) !== undefined;
@@ -238,7 +241,7 @@ function creationRefused(family: Family, now: Now, { write, message }: Refusal):
   };
 }
 
-/** The Deployment that controls a ReplicaSet, or all that would like to adopt it. */
+/** The Deployment that controls a ReplicaSet, or all Deployments that could adopt it. */
 function deploymentsOfReplicaSet(replicaSet: AnyObject, view: View): readonly ObjectKey[] {
   const { namespace, labels } = replicaSet.metadata;
   const controller = controllerOf(replicaSet);
@@ -250,7 +253,10 @@ function deploymentsOfReplicaSet(replicaSet: AnyObject, view: View): readonly Ob
     .map(objectKey);
 }
 
-/** A recreation goes on when the last old pod is gone, a release that may be undone is judged by its pods, and a rollout says what holds it up. */
+/**
+ * Pod changes matter to a Deployment in three cases: a `Recreate` rollout waits for old pods, automatic rollback
+ * monitors new pods, or the status reports what blocks the rollout.
+ */
 function concernedDeploymentOfPod(object: AnyObject, view: View): readonly ObjectKey[] {
   const pod = object as Stored<Pod>;
   const replicaSet = view.of(replicaSets).get(keyOf(pod.metadata.namespace, controllerOf(pod)?.name ?? ''));

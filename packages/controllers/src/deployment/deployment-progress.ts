@@ -36,7 +36,7 @@ export function setProgress(conditions: Conditions, next: DeploymentCondition): 
   return before?.status === next.status && before.reason === next.reason ? conditions : withCondition(conditions, next);
 }
 
-/** Notes on `Progressing` that a pause begins or ends, so that the deadline does not run meanwhile. */
+/** Records a pause or resume in the `Progressing` condition, so that the deadline does not run during the pause. */
 export function notePause({ deployment }: Family, conditions: Conditions, now: Now): Conditions {
   const before = findCondition(conditions, progressing);
   const paused = deployment.spec.paused === true;
@@ -73,14 +73,17 @@ export function noteProgress(family: Family, next: DeploymentStatus, now: Now): 
   return conditions;
 }
 
-/** Whether a rollout has not moved for `progressDeadlineSeconds`. */
+/** Whether a rollout has made no progress for `progressDeadlineSeconds`. */
 export function isOverdue(family: Family, now: Now): boolean {
   const conditions = family.deployment.status?.conditions ?? [];
   const isNoted = findCondition(conditions, progressing)?.reason === 'ProgressDeadlineExceeded';
   return isNoted || (deadlineInMs(family, conditions, now) ?? 1) <= 0;
 }
 
-/** `kubectl rollout status` fails by the word `ProgressDeadlineExceeded` alone: whoever waits for the release learns that it will not come. */
+/**
+ * Records an automatic rollback. The reason must be `ProgressDeadlineExceeded`, because it is the only one that makes
+ * `kubectl rollout status` fail.
+ */
 export function noteUndone(
   { current, deployment }: Family,
   conditions: Conditions,
@@ -119,7 +122,7 @@ export function isComplete({ deployment }: Family, status: DeploymentStatus): bo
   );
 }
 
-/** When the rollout will count as stuck if nothing moves; undefined when it cannot, being complete, paused or stuck. */
+/** The time until the progress deadline. Undefined if the rollout is complete, paused or already past the deadline. */
 export function deadlineInMs({ deployment }: Family, conditions: Conditions, now: Now): number | undefined {
   const before = findCondition(conditions, progressing);
   const over: readonly (string | undefined)[] = [

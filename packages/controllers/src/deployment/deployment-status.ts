@@ -28,7 +28,7 @@ export function deploymentStatus(
   };
 }
 
-/** The Deployment names the revision it is at, where `kubectl rollout history` and `undo` start from. */
+/** Also writes the Deployment's revision annotation, which `kubectl rollout history` and `undo` read. */
 export function statusWrites(
   { deployment }: Family,
   status: DeploymentStatus,

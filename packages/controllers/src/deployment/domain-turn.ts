@@ -7,22 +7,23 @@ import { ofFirstDomain, upgradeDomains } from '../upgrade-domains.ts';
 import { allSets, type Family, specSize, surelyAvailable, total, wantedReplicas } from './family.ts';
 
 /**
- * How many copies of each old set may go now, where a Deployment is updated domain by domain: those of the first domain that has any, and none while a new copy
- * is not well. Undefined: the bounds alone count.
+ * For a Deployment that is updated one upgrade domain at a time: how many replicas each old ReplicaSet may lose now.
+ * These are the replicas in the first domain that has any, and none while a new replica is unavailable. Undefined if
+ * only the rollout bounds apply.
  */
 export function domainTurn(family: Family, view: View): ReadonlyMap<string, number> | undefined {
   const { current, deployment, old } = family;
   const domainOf = upgradeDomains(deployment, view);
   if (domainOf === undefined) return undefined;
-  // Pods of a lost node belong to no turn: nobody knows when they will be ready or gone.
+  // Ignore pods on a lost node: it is unknown when they will be ready or deleted.
   const copiesOf = (uid: string) =>
     view
       .of(resources.pods)
       .ownedBy(uid)
       .filter((pod) => isActive(pod) && disconnection(pod) === undefined);
-  // What has gone is to be replaced first.
+  // Replace the deleted replicas first.
   if (total(allSets(family), specSize) < wantedReplicas(deployment)) return new Map();
-  // One that fits nowhere may be waiting for the room of an old one.
+  // An unschedulable pod may be waiting for the capacity that an old pod uses.
   const started = copiesOf(current?.metadata.uid ?? '').filter((pod) => !fitsNowhere(pod));
   if (started.length > surelyAvailable(current)) return new Map();
   const copies = old.flatMap(({ metadata: { name, uid } }) =>

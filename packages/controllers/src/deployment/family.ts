@@ -10,7 +10,7 @@ export const templateHashLabel = 'pod-template-hash';
 /** A Deployment and its ReplicaSets. */
 export interface Family {
   readonly deployment: Stored<Deployment>;
-  /** With the template that the Deployment has now; undefined before it is made. */
+  /** The ReplicaSet with the Deployment's current template. Undefined until it is created. */
   readonly current: Stored<ReplicaSet> | undefined;
   /** All others, oldest first. */
   readonly old: readonly Stored<ReplicaSet>[];
@@ -51,7 +51,10 @@ export function wantedReplicas(deployment: Stored<Deployment>): number {
   return deployment.spec.replicas ?? 1;
 }
 
-/** How long a copy has to be ready before it counts. A release that may be undone proves itself first, while the old copies are still there. */
+/**
+ * How long a replica must be ready to count as available. With automatic rollback this includes the monitoring period,
+ * during which the old replicas are kept.
+ */
 export function readySeconds(deployment: Stored<Deployment>): number {
   return copyLimits(deployment).minReadySeconds;
 }
@@ -60,17 +63,19 @@ export function specSize(replicaSet: Stored<ReplicaSet> | undefined): number {
   return replicaSet?.spec.replicas ?? 0;
 }
 
-/** Its loop has seen the size it was given last; all pods made for an earlier size are in its status. */
+/**
+ * The ReplicaSet controller has observed the latest spec, so the status includes all pods created for an earlier size.
+ */
 export function isObserved({ metadata, status }: Stored<ReplicaSet>): boolean {
   return (status?.observedGeneration ?? 0) >= (metadata.generation ?? 0);
 }
 
-/** What certainly stays available: pods beyond the wanted size are already promised to be deleted. */
+/** The replicas that will stay available. Pods beyond the desired size are about to be deleted. */
 export function surelyAvailable(replicaSet: Stored<ReplicaSet> | undefined): number {
   return Math.min(replicaSet?.status?.availableReplicas ?? 0, specSize(replicaSet));
 }
 
-/** Pods that may exist: those wanted, or those still there of a larger size before. */
+/** The maximum number of pods that can exist: the desired size, or more if a scale-down is not finished. */
 export function possibleSize(replicaSet: Stored<ReplicaSet> | undefined): number {
   return Math.max(specSize(replicaSet), replicaSet?.status?.replicas ?? 0);
 }

@@ -14,8 +14,8 @@ export function isScalingEvent(family: Family): boolean {
 }
 
 /**
- * Sizes after `kubectl scale`. With one living ReplicaSet it takes all; in the middle of a rollout each takes its share, so
- * that the risk stays where it was; the largest takes what rounding leaves.
+ * The sizes after `kubectl scale`. A single active ReplicaSet gets all replicas. During a rollout, each ReplicaSet is
+ * scaled proportionally, so that the risk stays the same. The largest one gets the rounding remainder.
  */
 export function proportionalSizes(family: Family): Sizing {
   const wanted = wantedReplicas(family.deployment);
@@ -65,14 +65,14 @@ function living(replicaSets: readonly Stored<ReplicaSet>[]): readonly Stored<Rep
   return replicaSets.filter((replicaSet) => specSize(replicaSet) > 0);
 }
 
-/** The one set that has pods; if none has, the one that would get them. */
+/** The only ReplicaSet with replicas or, if none has any, the one that would get them. */
 function onlyLiving(family: Family): Stored<ReplicaSet> | undefined {
   const sets = living(allSets(family));
   if (sets.length === 0) return family.current ?? family.old.at(-1);
   return sets.length === 1 ? sets[0] : undefined;
 }
 
-/** The rollout is through but for the deletion of what is old. */
+/** The rollout is complete except for the deletion of old pods. */
 function isSaturated({ current, deployment }: Family): boolean {
   const wanted = wantedReplicas(deployment);
   return (

@@ -14,8 +14,9 @@ export interface RolloutStep {
 }
 
 /**
- * `Recreate`: all old pods end before a new one starts. Pods of a lost node are not waited for, just as their ReplicaSet replaces them. While a
- * disconnected pod is still waited for, the others keep running: once stopped, they could not be replaced until that wait is over.
+ * The `Recreate` strategy: all old pods terminate before a new one starts. Pods on a lost node are not waited for, just
+ * as their ReplicaSet replaces them. While a disconnected pod is still waited for, the others keep running, because
+ * they could not be replaced until that wait is over.
  */
 export function recreationStep(family: Family, view: View, now: Now, settings: NodeLossSettings): RolloutStep {
   const presences = unfinishedOldPods(family, view).map((pod) => presenceOf(pod, view, now, settings));

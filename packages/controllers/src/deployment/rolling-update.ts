@@ -18,9 +18,10 @@ export interface Sizing {
 }
 
 /**
- * One step of a rolling update. The current set grows as far as `maxSurge` allows; when it cannot, the old ones shrink as
- * far as `maxUnavailable` allows, their unhealthy pods first. Nothing moves while a ReplicaSet has not taken note of its last
- * size: its status may then speak of pods that are promised to be deleted, or not of those about to be created. `turn`: see `domainTurn`.
+ * One step of a rolling update. The current ReplicaSet grows as far as `maxSurge` allows. When it cannot grow, the old
+ * ones shrink as far as `maxUnavailable` allows, unhealthy pods first. Nothing changes while a ReplicaSet has not
+ * observed its latest size, because its status may include pods that are about to be deleted, or omit pods that are
+ * about to be created. For `turn`, see `domainTurn`.
  */
 export function rollingSizes(family: Family, turn?: ReadonlyMap<string, number>): Sizing {
   const size = specSize(family.current);
@@ -54,7 +55,7 @@ function shrinkOld(
   return sizes;
 }
 
-/** Pods that are not available serve nobody: they go whatever `minAvailable` says. */
+/** Unavailable pods serve no traffic, so they are deleted regardless of `minAvailable`. */
 function takeUnhealthy(old: readonly Stored<ReplicaSet>[], spare: number, sizes: Map<string, number>): void {
   let left = spare;
   for (const replicaSet of old) {

@@ -36,16 +36,19 @@ import { waitForDependencies } from './rollout-start.ts';
 
 type Conditions = readonly DeploymentCondition[];
 
-/** Refused pods already cause the event `FailedCreate` of the ReplicaSet, and the condition `ReplicaFailure`. */
+/** Rejected pods already cause the ReplicaSet's `FailedCreate` event and the `ReplicaFailure` condition. */
 const briefWaits: ReadonlySet<string> = new Set(['CopiesStarting', 'CopiesReplaced', 'Paused', 'PodsRefused']);
 const plainWaits: ReadonlySet<string> = new Set([...briefWaits, 'CopiesProving']);
 
-/** Waits that are worth no event. That copies prove themselves is worth one where the release may be undone. */
+/** The wait reasons that cause no event. The monitoring period causes one only if automatic rollback is enabled. */
 export function inPassing({ metadata }: Deployment): ReadonlySet<string> {
   return monitorSeconds(metadata) === undefined ? plainWaits : briefWaits;
 }
 
-/** Says what a rollout waits for, since when, until when, and what happens then; nothing once it is at its end. */
+/**
+ * Sets the condition that reports what a rollout waits for, its deadline and what happens then. Removes it when the
+ * rollout is complete.
+ */
 export function noteWait(
   family: Family,
   conditions: Conditions,
@@ -80,7 +83,7 @@ function waitOf(family: Family, view: View, now: Now): Wait | undefined {
   if (specSize(current) < wanted || total(old, possibleSize) > 0) return waitForOldPods(family, view);
   return replicas === wanted
     ? undefined
-    : { reason: 'CopiesStarting', what: `for ${copies(wanted - replicas, 'new')} to be made` };
+    : { reason: 'CopiesStarting', what: `for ${copies(wanted - replicas, 'new')} to be created` };
 }
 
 function waitForOldPods(family: Family, view: View): Wait {
@@ -88,10 +91,10 @@ function waitForOldPods(family: Family, view: View): Wait {
   const ending = pods.filter((pod) => isDeleting(pod) && disconnection(pod) === undefined).length;
   const count = Math.max(ending, total(family.old, possibleSize));
   const lost = ending === 0 ? waitForLostNode(pods) : undefined;
-  return lost ?? { reason: 'CopiesReplaced', what: `for ${copies(count, 'old')} to end` };
+  return lost ?? { reason: 'CopiesReplaced', what: `for ${copies(count, 'old')} to terminate` };
 }
 
-/** Whether what this pod tells may be what a rollout waits for: none of it befalls pods that just start. */
+/** Whether the pod's status shows a problem that can block a rollout. A normally starting pod shows none. */
 export function holdsUp(pod: Stored<Pod>): boolean {
   return looksTroubled(pod) || fitsNowhere(pod) || waitsForWorkloads(pod);
 }
@@ -101,7 +104,10 @@ export function isWaiting({ status }: Deployment): boolean {
   return findCondition(status?.conditions, waiting) !== undefined;
 }
 
-/** When the patience ends, counted from the last progress. A rollout that had come to its end has no deadline for copies that fail later. */
+/**
+ * Describes the deadline, counted from the last progress. A completed rollout has no deadline for replicas that fail
+ * later.
+ */
 function outlook(family: Family, conditions: Conditions, now: Now): string {
   const { metadata, spec } = family.deployment;
   if (findCondition(conditions, rolledBack) !== undefined) return outlooks.undone;

@@ -14,17 +14,18 @@ import { currentAnnotations, highestRevision, revisionOf, withRevision } from '.
 import { type Family, specSize, surelyAvailable } from './family.ts';
 import type { Sizing } from './rolling-update.ts';
 
-/** Which revision the pods are to be of. */
+/** The revision that the pods should run. */
 export interface Course {
-  /** As if the template were that of the revision that is returned to. The family itself when nothing was undone. */
+  /** The state with the rollback target as the current ReplicaSet. Without a rollback, this is the unchanged state. */
   readonly family: Family;
-  /** The release that the Deployment asks for was given up. */
+  /** Set if the revision in the Deployment's spec was rolled back. */
   readonly undone: Undone | undefined;
 }
 
 /**
- * A release that was undone stays in the Deployment, so that nobody who applies it again by habit starts it anew: its ReplicaSet counts as an old one, and the
- * last good one as the present. Another template, or the annotation taken away, ends that.
+ * After an automatic rollback, the failed template stays in the Deployment, so that applying it again does not restart
+ * the rollout. Its ReplicaSet is treated as old, and the last good one as current. This lasts until the template
+ * changes or the annotation is removed.
  */
 export function courseOf(family: Family): Course {
   const { current, deployment, old } = family;
@@ -38,7 +39,9 @@ export function courseOf(family: Family): Course {
   };
 }
 
-/** Rolled out to its end at some time, or else the one that serves most. */
+/**
+ * The newest revision that was rolled out completely or, if there is none, the one with the most available replicas.
+ */
 export function lastGood({ old }: Family): Stored<ReplicaSet> | undefined {
   const living = old.filter((set) => !isDeleting(set));
   const proven = living.filter(isProven).toSorted((left, right) => (revisionOf(left) < revisionOf(right) ? 1 : -1));
@@ -48,7 +51,9 @@ export function lastGood({ old }: Family): Stored<ReplicaSet> | undefined {
   return proven[0] ?? serving[0];
 }
 
-/** Sizes that were found for the course, told of the Deployment's own family. */
+/**
+ * Converts sizes that were calculated for the rollout target to the Deployment's actual current and old ReplicaSets.
+ */
 export function sizesOf(own: Family, { family, undone }: Course, sizing: Sizing): Sizing {
   const { current } = own;
   if (undone === undefined || current === undefined || family.current === undefined) return sizing;
@@ -60,8 +65,8 @@ export function sizesOf(own: Family, { family, undone }: Course, sizing: Sizing)
 }
 
 /**
- * `kubectl rollout undo` goes to the second highest revision. After several failed releases in a row that would be a failed one, so the last good
- * revision is numbered anew, and then the current one above it.
+ * `kubectl rollout undo` selects the second highest revision. After several failed rollouts in a row, that would be a
+ * failed one. So the last good revision is renumbered, and then the current one above it.
  */
 export function renumberingWrites(family: Family): readonly Write[] {
   const { current, deployment, old } = family;
@@ -73,7 +78,7 @@ export function renumberingWrites(family: Family): readonly Write[] {
   return [annotated(current, currentAnnotations(current.metadata.annotations, deployment.metadata, highest + 1n))];
 }
 
-/** The release is given up; the next look at the Deployment leads its pods back. */
+/** Marks the current revision as rolled back. The next reconciliation starts to restore the last good revision. */
 export function undoWrites(family: Family, failure: Failure): readonly Write[] {
   const { current, deployment } = family;
   const good = lastGood(family);
@@ -82,7 +87,10 @@ export function undoWrites(family: Family, failure: Failure): readonly Write[] {
   return [{ ...annotated(current, { ...current.metadata.annotations, [undoneAnnotation]: event.message }), event }];
 }
 
-/** Notes that a release came to its end, and forgets about those that failed once another one is wanted: they may be tried again. */
+/**
+ * Marks a completed rollout as proven. Clears the rollback mark of revisions that are no longer current, so that they
+ * can be tried again.
+ */
 export function markWrites({ current, deployment, old }: Family, isComplete: boolean): readonly Write[] {
   const isMonitored = monitorSeconds(deployment.metadata) !== undefined;
   const forgotten = [...old, ...(isMonitored || current === undefined ? [] : [current])].flatMap((set) => {

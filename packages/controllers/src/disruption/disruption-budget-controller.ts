@@ -22,10 +22,13 @@ import { remainingDelayMs } from '../stored-time.ts';
 
 const { podDisruptionBudgets, pods } = resources;
 
-/** An eviction that was allowed and did not come about counts no longer after this. */
+/** An allowed eviction that has not deleted its pod after this time is no longer counted. */
 const evictionTimeoutMs = 120_000;
 
-/** Says of each budget how many pods may be evicted now. Evictions take from that number until it is reckoned anew. */
+/**
+ * Calculates how many disruptions each PodDisruptionBudget allows. Evictions decrement that number until it is
+ * recalculated.
+ */
 export const disruptionBudgetController: Controller = {
   name: 'disruption-budget',
   watches: [
@@ -124,14 +127,15 @@ function statusOf(
   };
 }
 
-/** A share is one of the pods that there are to be, not of those that happen to be there. */
+/** Percentages refer to the desired number of pods, not to the number that currently exists. */
 function expectedCount(budget: PodDisruptionBudget, chosen: readonly Stored<Pod>[], view: View): number {
   if (!dependsOnScale(budget)) return chosen.length;
   const workloads = new Map<string, number>();
   let without = 0;
   for (const pod of chosen) {
     const owner = scaledOwner(pod, view);
-    // Nobody replaces a pod without a controller: counted, each eviction would lower the expectation and allow the next.
+    // A pod without a controller is not replaced. If it were counted, each eviction would lower the expected count and
+    // allow the next one.
     if (owner === undefined) continue;
     const wanted = replicasOf(owner, pod.metadata.namespace, view);
     if (wanted === undefined) without += 1;
@@ -140,7 +144,7 @@ function expectedCount(budget: PodDisruptionBudget, chosen: readonly Stored<Pod>
   return without + [...workloads.values()].reduce((sum, count) => sum + count, 0);
 }
 
-/** During a rollout the ReplicaSets of a Deployment want more or fewer pods than it does. */
+/** Resolves a ReplicaSet to its Deployment, because their replica counts differ during a rollout. */
 function scaledOwner(pod: Stored<Pod>, view: View): OwnerReference | undefined {
   const owner = controllerOf(pod);
   if (owner?.kind !== 'ReplicaSet') return owner;

@@ -7,7 +7,7 @@ import type { ControllerSettings } from '../settings.ts';
 const namespace = 'kube-system';
 const name = 'kube-dns';
 const key = keyOf(namespace, name);
-/** In a longer prefix the tenth address is missing or too scarce to be set aside. */
+/** With a longer prefix, the range has no tenth address or is too small to reserve it. */
 const prefixMax = 27;
 
 /**

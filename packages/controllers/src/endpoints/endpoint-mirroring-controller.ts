@@ -18,7 +18,10 @@ import { groupByPorts, type SliceGroup, sliceResource, sliceWrites } from './sli
 const skipMirrorLabel = 'endpointslice.kubernetes.io/skip-mirror';
 const lastAppliedAnnotation = 'kubectl.kubernetes.io/last-applied-configuration';
 
-/** Gives the Endpoints of services without a selector, also of those that once had one, the form that nodes and newer clients read. */
+/**
+ * Mirrors the Endpoints of Services without a selector (including those that once had one) to EndpointSlices, which
+ * nodes and newer clients read.
+ */
 export const endpointMirroringController: Controller = {
   name: 'endpoint-mirroring',
   watches: [

@@ -77,7 +77,10 @@ function sliceLabels({ metadata, spec }: Stored<Service>): Readonly<Record<strin
   };
 }
 
-/** At least one group, so that a service without endpoints is told from one that nobody has looked at yet. */
+/**
+ * Returns at least one group, so that a Service without endpoints can be distinguished from one that has not been
+ * reconciled.
+ */
 function groupsOf(service: Stored<Service>, view: View): readonly SliceGroup[] {
   const pods = podsBehind(service, view);
   const isServing = servingTest(pods);
@@ -138,7 +141,9 @@ interface Place {
   readonly zone: string | undefined;
 }
 
-/** Whose clients an endpoint is for, where the service prefers near ones: those of its zone, and before them those of its node. */
+/**
+ * Topology hints for a Service with `trafficDistribution`: the endpoint's zone and, with `PreferSameNode`, its node.
+ */
 function hintsOf({ spec }: Stored<Service>, { nodeName, zone }: Place): EndpointHints | undefined {
   if (spec.trafficDistribution === undefined) return undefined;
   const forNode = spec.trafficDistribution === 'PreferSameNode' ? nodeName : undefined;

@@ -19,15 +19,15 @@ const endpointsManagedBy = 'endpoints.kubernetes.io/managed-by';
 const endpointsController = 'endpoint-controller';
 const overCapacity = 'endpoints.kubernetes.io/over-capacity';
 
-/** The old form cannot be split: Kubernetes cuts it here and says so in an annotation. */
+/** An Endpoints object cannot be split. Like Kubernetes, Berth truncates it at this size and sets an annotation. */
 const addressesMax = 1_000;
 
-/** Made by the controller below, not by a user's hand. */
+/** Whether this controller, and not a user, created the object. */
 function isManagedEndpoints({ metadata }: Stored<Endpoints>): boolean {
   return metadata.labels?.[endpointsManagedBy] === endpointsController;
 }
 
-/** Keeps the old form of endpoints, one object of the service's name, for clients that still read it. */
+/** Maintains the legacy Endpoints object of each Service, for clients that still read it. */
 export const endpointsObjectController: Controller = {
   name: 'endpoints',
   watches: [

@@ -11,12 +11,12 @@ const namespace = 'default';
 const name = 'kubernetes';
 const key = keyOf(namespace, name);
 const portName = 'https';
-/** How often the list of servers is looked at, as in Kubernetes. */
+/** How often the list of servers is checked, as in Kubernetes. */
 const serverCheckMs = 10_000;
 /** The servers' own slices carry no manager label in Kubernetes either; the mirroring controller must leave them alone. */
 const skipMirror = { 'endpointslice.kubernetes.io/skip-mirror': 'true' };
 
-/** How programs inside the cluster find the API: the service `kubernetes` and the addresses of all servers. */
+/** Maintains the Service `kubernetes` and its endpoints, through which pods reach the API servers. */
 export function kubernetesServiceController(settings: Pick<ControllerSettings, 'kubernetesServiceIp'>): Controller {
   const own = (object: {
     readonly metadata: { readonly name?: string; readonly namespace?: string };
@@ -52,7 +52,7 @@ interface PortGroup {
   readonly ips: readonly string[];
 }
 
-/** A loopback address means nothing inside a pod, and the API refuses it in endpoints. */
+/** Omits loopback addresses: they are useless inside a pod, and the API rejects them in endpoints. */
 function groupByPort(servers: readonly ApiServerAddress[]): readonly PortGroup[] {
   const reachable = servers.filter(({ ip }) => !ip.startsWith('127.') && ip !== '::1');
   const ports = [...new Set(reachable.map(({ port }) => port))].sort((left, right) => left - right);

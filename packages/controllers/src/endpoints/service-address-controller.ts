@@ -11,8 +11,8 @@ const managedBy = 'ipaddress.kubernetes.io/managed-by';
 const manager = 'ipallocator.k8s.io';
 
 /**
- * Shows the addresses of services as objects: the range that the cluster began with as the ServiceCIDR `kubernetes`, and each address that
- * a service has as an IPAddress, which goes with the service. Who has which address is decided with the write of the service.
+ * Publishes the initial service range as the ServiceCIDR `kubernetes`, and each cluster IP as an IPAddress that is
+ * deleted with its Service. Addresses are allocated when the Service is written, not here.
  */
 export function serviceAddressController({ serviceCidr }: Pick<ControllerSettings, 'serviceCidr'>): Controller {
   return {
@@ -40,7 +40,7 @@ function addressesOf(service: AnyObject | undefined): readonly string[] {
   return (clusterIPs ?? [clusterIP]).filter((ip) => ip !== undefined && ip !== '' && ip !== 'None') as string[];
 }
 
-/** A service whose address was deleted gets it back. */
+/** Includes the Service's key, so that a deleted IPAddress is created again. */
 function keysOfAddress(address: AnyObject): readonly string[] {
   const holder = holderOf(address as Stored<IPAddress>);
   const own = `address ${address.metadata.name}`;
@@ -70,7 +70,7 @@ function rangeWrites(view: View, cidr: string, wallMs: number): readonly Write[]
     status: 'True',
     lastTransitionTime: formatTime(wallMs),
     reason: 'InUse',
-    message: 'services get their addresses of this range',
+    message: 'Services are allocated addresses from this range',
   };
   const object: Stored<ServiceCIDR> = { ...range, status: { conditions: [ready] } };
   return [{ kind: 'updateStatus', resource: serviceCidrs.resource, object }];
@@ -95,7 +95,7 @@ function missingAddresses(view: View, key: string): readonly Write[] {
     });
 }
 
-/** What others made stays: somebody else knows what it is for. */
+/** Deletes an IPAddress that its Service no longer uses. Objects with a different manager are left alone. */
 function staleAddress(view: View, ip: string): readonly Write[] {
   const address = view.of(ipAddresses).get(ip);
   if (address === undefined || address.metadata.labels?.[managedBy] !== manager) return [];

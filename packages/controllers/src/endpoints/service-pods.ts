@@ -13,12 +13,12 @@ import { objectKey } from '../object-key.ts';
 import { wasReadyWhenDisconnected } from '../pod-disconnection.ts';
 import { isFinished, isReady } from '../pod-state.ts';
 
-/** Whether the endpoints of a service follow from its selector; otherwise its user makes them by hand. */
+/** Whether the endpoints of a Service are derived from its selector. Otherwise the user manages them. */
 export function hasSelector({ spec }: Stored<Service>): boolean {
   return spec.type !== 'ExternalName' && Object.keys(spec.selector ?? {}).length > 0;
 }
 
-/** The pods behind a service that have an address, by name; also those that are on their way out. */
+/** The selected pods that have an IP address, sorted by name, including terminating pods. */
 export function podsBehind(service: Stored<Service>, view: View): readonly Stored<Pod>[] {
   return view
     .of(resources.pods)
@@ -27,14 +27,14 @@ export function podsBehind(service: Stored<Service>, view: View): readonly Store
 }
 
 /**
- * Which of the pods behind a service serve it: the ready ones. Without any, those serve whose nodes have only lost contact with the servers, because
- * trying them is better than refusing every request.
+ * Returns the test for whether a pod serves traffic: normally, whether it is ready. If no pod is ready, pods whose
+ * nodes have only lost contact with the servers are used, because trying them is better than rejecting every request.
  */
 export function servingTest(pods: readonly Stored<Pod>[]): (pod: Stored<Pod>) => boolean {
   return pods.some(isReady) ? isReady : wasReadyWhenDisconnected;
 }
 
-/** One pod with an address that no endpoint may have would keep all others of its service out. */
+/** A single invalid address would make the API reject the endpoints of the whole Service. */
 function isReachable(ip: string): boolean {
   return isIpAddress(ip) && checkEndpointAddress(ip) === undefined;
 }
@@ -58,7 +58,7 @@ export function servicesOnNode(node: AnyObject, view: View): readonly ObjectKey[
   return [...new Set(keys)];
 }
 
-/** A port as this pod serves it; undefined when the pod has no container port of the name asked for. */
+/** Resolves the target port for a pod. Undefined if the pod has no container port with that name. */
 export function targetPort(pod: Stored<Pod>, port: ServicePort): number | undefined {
   const target = port.targetPort ?? port.port;
   if (typeof target === 'number') return target;

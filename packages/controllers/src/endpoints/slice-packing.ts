@@ -3,7 +3,7 @@ import { compareText } from '../object-key.ts';
 import { sameValue } from '../sameness.ts';
 
 export interface Packing {
-  /** Endpoints of a new slice each. */
+  /** The endpoints for each new slice. */
   readonly create: readonly (readonly Endpoint[])[];
   readonly update: readonly { readonly slice: Stored<EndpointSlice>; readonly endpoints: readonly Endpoint[] }[];
   readonly remove: readonly Stored<EndpointSlice>[];
@@ -19,9 +19,10 @@ interface Draft {
 }
 
 /**
- * Spreads endpoints over slices so that churn touches few of them, as Kubernetes does: what stays, stays where it is;
- * what is new goes into slices that change anyway, then into one that has room for all the rest, then into new ones.
- * Without endpoints one empty slice remains. `isStale` tells of slices that must be written whatever they hold.
+ * Distributes endpoints over slices so that a change touches few slices, as Kubernetes does. Existing endpoints stay in
+ * their slice. New ones go into slices that change anyway, then into one that has capacity for all the rest, then into
+ * new slices. Without endpoints, one empty slice remains. `isStale` identifies slices that must be written even if
+ * their endpoints are unchanged.
  */
 export function packSlices(
   endpoints: readonly Endpoint[],
@@ -77,7 +78,9 @@ function fullestFirst(drafts: readonly Draft[]): readonly Draft[] {
   return [...drafts].sort((left, right) => right.endpoints.length - left.endpoints.length);
 }
 
-/** A pod stays the same endpoint whatever its readiness; hand-made addresses are their own identity. */
+/**
+ * A pod is the same endpoint regardless of its readiness. An endpoint without a target is identified by its addresses.
+ */
 function identityOf({ targetRef, addresses }: Endpoint): string {
   return targetRef?.uid ?? addresses.join(',');
 }

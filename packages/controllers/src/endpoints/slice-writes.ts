@@ -22,8 +22,8 @@ export interface SliceFrame {
 }
 
 /**
- * Makes the slices of one owner hold these groups. A slice whose ports nobody needs any more is turned into one that is
- * needed rather than deleted, so that a service whose port changes is never without endpoints.
+ * Updates the slices of one owner to contain these groups. A slice whose ports are no longer needed is reused instead
+ * of deleted, so that a Service always has endpoints while its port changes.
  */
 export function sliceWrites(
   groups: readonly SliceGroup[],

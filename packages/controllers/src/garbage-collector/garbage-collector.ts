@@ -28,7 +28,10 @@ import { holdsOwner, ownersAreOver } from './premises.ts';
 /** Dependents changed in one plan. */
 const batch = 500;
 
-/** Deletes what no owner keeps alive any more: in the background, in the foreground, or not at all (`Orphan`). */
+/**
+ * Deletes objects whose owners no longer exist. Implements the `Background`, `Foreground` and `Orphan` propagation
+ * policies.
+ */
 export const garbageCollector: Controller = {
   name: 'garbage-collector',
   seesExtensions: true,
@@ -47,7 +50,7 @@ export const garbageCollector: Controller = {
 
 const directories = new WeakMap<readonly OwnerKind[], OwnerDirectory>();
 
-/** Made once for each state of the kinds. */
+/** Cached until the set of kinds changes. */
 function ownersIn(view: View): OwnerDirectory {
   const kinds = view.ownerKinds?.() ?? view.kinds();
   const owners = directories.get(kinds) ?? ownerDirectory(kinds, view.kinds());
@@ -67,7 +70,10 @@ function itemOf(key: ReconcileKey, view: View): Dependent | undefined {
   return object === undefined ? undefined : { resource, object };
 }
 
-/** Most changes concern nobody: an object whose owners all live and that is not being deleted has no keys. */
+/**
+ * The keys that a change affects. Usually none: an object has no keys if all its owners exist and it is not being
+ * deleted.
+ */
 function concerned(item: Dependent, view: View, owners: OwnerDirectory): readonly ReconcileKey[] {
   const { resource, object } = item;
   const isPresent = view.of(resource).get(objectKey(object))?.metadata.uid === object.metadata.uid;
@@ -81,7 +87,7 @@ function concerned(item: Dependent, view: View, owners: OwnerDirectory): readonl
   return [...self, ...below, ...above];
 }
 
-/** Being deleted, and waiting for this loop. */
+/** The object is being deleted and has a finalizer of the garbage collector. */
 function isHeld(object: AnyObject): boolean {
   return waitsForDependents(object) || waitsForOrphaning(object);
 }
@@ -96,7 +102,7 @@ function collect(item: Dependent, view: View, owners: OwnerDirectory): Plan {
   return { writes: judge(item, view, classes), premises: ownersAreOver(over, item, owners) };
 }
 
-/** One living owner is enough to stay; the references to all others are struck out. */
+/** An object with at least one existing owner is kept, and its references to the other owners are removed. */
 function judge(item: Dependent, view: View, { solid, absent, waiting }: OwnerClasses): readonly Write[] {
   if (solid.length > 0) {
     const over = new Set([...absent, ...waiting].map(({ uid }) => uid));
@@ -104,7 +110,8 @@ function judge(item: Dependent, view: View, { solid, absent, waiting }: OwnerCla
   }
   const below = view.dependents(item.object.metadata.uid);
   if (waiting.length === 0 || below.length === 0) return [deletion(item, policyOf(item.object))];
-  // A circle: what waits for us is what we wait for. Whoever comes first stops blocking the other.
+  // An ownership cycle: a dependent is waiting for its own dependents. The first one reconciled stops blocking its
+  // owners.
   const isCircle = below.some(({ object }) => waitsForDependents(object));
   return [
     ...(isCircle && blocks(item.object) ? [update(item, unblocking(item.object))] : []),
@@ -112,7 +119,7 @@ function judge(item: Dependent, view: View, { solid, absent, waiting }: OwnerCla
   ];
 }
 
-/** Its dependents are deleted by their own keys; when the last that blocks it is gone, it may go. */
+/** The dependents are deleted under their own keys. The finalizer is removed when the last blocking one is gone. */
 function awaitDependents(item: Dependent, view: View): Plan {
   const premise: NobodyHolds = { kind: 'nobodyHolds', owner: item, propagation: 'Foreground' };
   if (view.dependents(item.object.metadata.uid).some(({ object }) => holdsOwner(premise, object)))
@@ -120,7 +127,10 @@ function awaitDependents(item: Dependent, view: View): Plan {
   return { writes: [update(item, withoutFinalizer(item.object, foregroundFinalizer))], premises: [premise] };
 }
 
-/** The owner goes in a plan of its own: written side by side with a dependent that meets a conflict, it would take that one along. */
+/**
+ * The finalizer is removed in a separate plan. Otherwise a dependent whose update conflicts would be deleted with the
+ * owner.
+ */
 function orphan(item: Dependent, view: View): Plan {
   const { uid } = item.object.metadata;
   const freed = view
@@ -134,7 +144,7 @@ function orphan(item: Dependent, view: View): Plan {
   };
 }
 
-/** A deletion that somebody began with a finalizer goes on as he wanted. */
+/** Uses the propagation policy that an existing finalizer requests. */
 function policyOf({ metadata }: AnyObject): 'Orphan' | 'Foreground' | 'Background' {
   if (metadata.finalizers?.includes(orphanFinalizer)) return 'Orphan';
   return metadata.finalizers?.includes(foregroundFinalizer) ? 'Foreground' : 'Background';

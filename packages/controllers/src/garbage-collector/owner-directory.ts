@@ -6,21 +6,21 @@ import { isDeleting } from '../ownership.ts';
 export const foregroundFinalizer = 'foregroundDeletion';
 export const orphanFinalizer = 'orphan';
 
-/** The owners of an object, by what they mean for its life. */
+/** The owners of an object, classified by their effect on its lifetime. */
 export interface OwnerClasses {
-  /** Keep it alive. */
+  /** Existing owners, which keep the object alive. */
   readonly solid: readonly OwnerReference[];
-  /** Are gone. */
+  /** Owners that no longer exist. */
   readonly absent: readonly OwnerReference[];
-  /** Are being deleted and wait until their dependents are gone. */
+  /** Owners that are being deleted in the foreground. */
   readonly waiting: readonly OwnerReference[];
 }
 
-/** Finds owners by their coordinates: the kind, the name, the dependent's own namespace; the uid must be the one named. */
+/** Looks up owners by kind, name and the dependent's namespace. The uid must match the reference. */
 export interface OwnerDirectory {
   find(owner: OwnerReference, dependent: AnyObject, view: View): Dependent | undefined;
   classify(dependent: AnyObject, view: View): OwnerClasses;
-  /** Undefined for an owner that cannot be looked for. */
+  /** Undefined for an owner that cannot be looked up. */
   kindOf(owner: OwnerReference, dependent: AnyObject): OwnerKind | undefined;
 }
 
@@ -30,7 +30,9 @@ export function ownerDirectory(kinds: readonly OwnerKind[], ownKinds: readonly O
   const isServed = (owner: OwnerReference): boolean =>
     versions.get(kindId(owner))?.some(({ apiVersion }) => apiVersion === owner.apiVersion) ?? true;
   const byKind = new Map(kinds.map((kind) => [kindId(kind), kind]));
-  /** Nothing is deleted on ignorance: kinds not served here, and owners that a cluster-scoped object cannot have. */
+  /**
+   * An unresolvable owner never causes a deletion: an unknown kind, or a namespaced owner of a cluster-scoped object.
+   */
   const resolvable = (owner: OwnerReference, dependent: AnyObject): OwnerKind | undefined => {
     const kind = byKind.get(kindId(owner));
     return kind?.namespaced === true && dependent.metadata.namespace === undefined ? undefined : kind;
@@ -59,12 +61,12 @@ export function ownerDirectory(kinds: readonly OwnerKind[], ownKinds: readonly O
   };
 }
 
-/** Deleted in the foreground: it goes when the dependents that block it are gone. */
+/** The object is being deleted in the foreground, and is removed when its blocking dependents are gone. */
 export function waitsForDependents(object: AnyObject): boolean {
   return isDeleting(object) && object.metadata.finalizers?.includes(foregroundFinalizer) === true;
 }
 
-/** Deleted with propagation `Orphan`: it goes when its dependents no longer name it. */
+/** The object is being deleted with the `Orphan` policy, and is removed when no dependent refers to it. */
 export function waitsForOrphaning(object: AnyObject): boolean {
   return isDeleting(object) && object.metadata.finalizers?.includes(orphanFinalizer) === true;
 }

@@ -17,7 +17,7 @@ export function ownersAreOver(
   });
 }
 
-/** `found` is what has the owner's name now. */
+/** `found` is the object that currently has the owner's name. */
 export function isOwnerOver({ uid }: OwnerIsOver, found: AnyObject | undefined): boolean {
   return found?.metadata.uid !== uid || waitsForDependents(found);
 }

@@ -1,4 +1,4 @@
-/** Numbers of an indexed Job as its status holds them: `0-2,5`. */
+/** Completion indexes in the format of a Job's status: `0-2,5`. */
 
 export function parseIndexes(text: string | undefined): ReadonlySet<number> {
   const indexes = new Set<number>();

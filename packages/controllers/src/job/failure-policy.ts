@@ -5,7 +5,7 @@ export type FailureAction =
   | { readonly kind: 'count' | 'ignore' | 'fail-index' }
   | { readonly kind: 'fail-job'; readonly message: string };
 
-/** The first rule that fits decides; without one, a failure counts. */
+/** The first matching rule decides. If none matches, the failure is counted. */
 export function failureAction({ spec }: Job, pod: Stored<Pod>): FailureAction {
   for (const [index, rule] of (spec.podFailurePolicy?.rules ?? []).entries()) {
     const why = reasonFor(rule, pod);
@@ -24,7 +24,7 @@ export function failureAction({ spec }: Job, pod: Stored<Pod>): FailureAction {
   return { kind: 'count' };
 }
 
-/** Undefined when the rule does not fit. */
+/** Undefined if the rule does not match. */
 function reasonFor({ onExitCodes, onPodConditions = [] }: PodFailurePolicyRule, pod: Stored<Pod>): string | undefined {
   const { name, namespace } = pod.metadata;
   const place = `pod ${namespace}/${name}`;

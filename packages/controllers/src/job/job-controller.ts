@@ -26,13 +26,13 @@ const { jobs, pods } = resources;
 
 /** Creations or deletions in one plan; the rest follows in the next. */
 const burst = 500;
-/** After a failure the next pod waits; twice as long after each further one. */
+/** The backoff before the next pod after a failure. It doubles with each further failure. */
 const firstPauseMs = 10_000;
 const longestPauseMs = 600_000;
-/** In `managedBy`: the same as naming nobody. */
+/** This value of `managedBy` is the same as leaving it unset. */
 const ownName = 'kubernetes.io/job-controller';
 
-/** Makes pods until a Job has succeeded, or has failed for good. */
+/** Creates pods until a Job completes or fails. */
 export const jobController: Controller = {
   name: 'job',
   watches: [
@@ -71,10 +71,13 @@ export const jobController: Controller = {
   refused: (view, key, _now, refusal) => ({ writes: failedCreateEvents(view.of(jobs).get(key), refusal) }),
 };
 
-/** Before the key of a pod that carries the finalizer and belongs to no Job any more. */
+/** The prefix of the key of a pod that has the tracking finalizer but no longer belongs to a Job. */
 const podMark = 'pod ';
 
-/** Pods that nobody is going to count: they would stay for ever. `key` is that of a Job that is gone, or of a pod without one. */
+/**
+ * Pods that no Job will count, whose finalizer would otherwise stay forever. `key` is that of a deleted Job or of a pod
+ * without a Job.
+ */
 function abandoned(key: ReconcileKey, view: View): readonly Stored<Pod>[] {
   if (key.startsWith(podMark)) {
     const pod = view.of(pods).get(key.slice(podMark.length));
@@ -92,7 +95,7 @@ function abandoned(key: ReconcileKey, view: View): readonly Stored<Pod>[] {
     });
 }
 
-/** Its Job is gone, and another one has the name. */
+/** The pod's Job was deleted, and a new Job has the same name. */
 function isOfEarlierJob(pod: AnyObject, view: View): boolean {
   const controller = controllerOf(pod);
   if (controller?.kind !== 'Job') return false;
@@ -100,7 +103,7 @@ function isOfEarlierJob(pod: AnyObject, view: View): boolean {
   return job !== undefined && job.metadata.uid !== controller.uid;
 }
 
-/** The Job that controls a pod, or all that would like to adopt it. */
+/** The Job that controls a pod, or all Jobs that could adopt it. */
 function jobsOfPod(pod: AnyObject, view: View): readonly ReconcileKey[] {
   const { labels, namespace } = pod.metadata;
   if (isOfEarlierJob(pod, view)) return [`${podMark}${objectKey(pod)}`];
@@ -118,7 +121,7 @@ function isOver(job: Job): boolean {
   return endCondition(job) !== undefined;
 }
 
-/** A Job that is over lets its last pods go, and goes itself when its time has come. */
+/** For a finished Job: removes the remaining pod finalizers, and deletes the Job when its TTL expires. */
 function afterwards(job: Stored<Job>, view: View, now: Now): Plan {
   const held = view.of(pods).ownedBy(job.metadata.uid).filter(isTracked).map(untracked);
   const { ttlSecondsAfterFinished } = job.spec;
@@ -136,8 +139,8 @@ function afterwards(job: Stored<Job>, view: View, now: Now): Plan {
 }
 
 /**
- * First the status names the pods that have ended, then they lose their finalizer, then the numbers follow. Whatever comes between, a
- * pod is counted once.
+ * Counts each pod exactly once, even if the plan is interrupted: first the status lists the finished pods as uncounted,
+ * then their finalizers are removed, then the counters are updated.
  */
 function counting(job: Stored<Job>, { ended, ...tally }: JobTally): readonly Write[] {
   const tracked = ended.filter(isTracked);
@@ -147,7 +150,7 @@ function counting(job: Stored<Job>, { ended, ...tally }: JobTally): readonly Wri
 
 interface Steps {
   readonly writes: readonly Write[];
-  /** Until there is more to do by the mere passing of time. */
+  /** The time until a backoff expires. */
   readonly waitMs?: number;
 }
 
@@ -178,16 +181,16 @@ function nextSteps(job: Stored<Job>, tally: JobTally, now: Now): Steps {
   };
 }
 
-/** Pods that the Job itself sends away have not failed: they lose their finalizer first, and are not counted. */
+/** Pods that the Job deletes itself do not count as failed, so their finalizer is removed first. */
 function dismissal(job: Stored<Job>, surplus: readonly Stored<Pod>[]): Steps {
   const going = surplus.slice(0, burst);
   return { writes: [...going.filter(isTracked).map(untracked), ...going.map((pod) => deletion(job, pod))] };
 }
 
-/** Pods that are to work now. */
+/** The number of pods that should be active now. */
 function wantedCount({ spec }: Job, { active, completedIndexes, failedIndexes, succeeded }: JobTally): number {
   const parallelism = spec.parallelism ?? 1;
-  // Without a number of completions, the first success says that there is no more work to take.
+  // Without `completions`, the first success means that no work is left.
   if (spec.completions === undefined) return succeeded > 0 ? Math.min(active.length, parallelism) : parallelism;
   const done = spec.completionMode === 'Indexed' ? completedIndexes.size + failedIndexes.size : succeeded;
   return Math.min(parallelism, Math.max(0, spec.completions - done));
@@ -208,12 +211,15 @@ function pauseOf({ count, lastMs }: Failures, now: Now): number {
   return remainingDelayMs(lastMs, pauseMs, now);
 }
 
-/** Nobody works for a Job whose end is decided. Pods that a failure ends have failed with it. */
+/** Stops the active pods of a Job whose outcome is decided. If the Job failed, they count as failed. */
 function endOf(job: Stored<Job>, { active }: JobTally, { kind }: Verdict): readonly Write[] {
   return kind === 'complete' ? dismissal(job, active).writes : active.slice(0, burst).map((pod) => deletion(job, pod));
 }
 
-/** Only now is a Job `Complete` or `Failed`: whoever waits for that, as a CronJob does, starts the next one. Nobody waits for a lost node. */
+/**
+ * A Job becomes `Complete` or `Failed` only when its pods have stopped, because clients such as a CronJob then start
+ * the next Job. Pods on a lost node are not waited for.
+ */
 function isAtRest({ active, terminating }: JobTally): boolean {
   return active.length === 0 && terminating.every((pod) => disconnection(pod) !== undefined);
 }

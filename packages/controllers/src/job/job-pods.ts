@@ -11,7 +11,7 @@ import type { AnyObject, NewObject, Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { controllerReference, withFinalizers } from '../ownership.ts';
 
-/** On every pod of a Job until it is in the Job's numbers: none is lost that is deleted in between. */
+/** Stays on each pod of a Job until it is counted, so that a deleted pod is not missed. */
 const trackingFinalizer = 'batch.kubernetes.io/job-tracking';
 
 const indexAnnotation = 'batch.kubernetes.io/job-completion-index';
@@ -21,20 +21,20 @@ export function isIndexed({ spec }: Job): boolean {
   return spec.completionMode === 'Indexed';
 }
 
-/** How a Job ended: `Complete` or `Failed`; undefined while it goes on. */
+/** The `Complete` or `Failed` condition. Undefined while the Job is running. */
 export function endCondition({ status }: Job): JobCondition | undefined {
   return status?.conditions?.find(
     ({ status: is, type }) => is === 'True' && (type === 'Complete' || type === 'Failed'),
   );
 }
 
-/** Undefined for pods without a number. */
+/** The pod's completion index, if it has one. */
 export function indexOf({ metadata }: Stored<Pod>): number | undefined {
   const index = Number(metadata.annotations?.[indexAnnotation] ?? Number.NaN);
   return Number.isSafeInteger(index) ? index : undefined;
 }
 
-/** Of an indexed Job that was made smaller: such an index counts for nothing any more. */
+/** Whether the index is out of range after an indexed Job was scaled down. Such an index is ignored. */
 export function isBeyondEnd(job: Job, index: number | undefined): boolean {
   return isIndexed(job) && index !== undefined && index >= (job.spec.completions ?? 0);
 }
@@ -83,7 +83,7 @@ export function creation(job: Stored<Job>, index: number | undefined, failures: 
   };
 }
 
-/** The containers find their number in JOB_COMPLETION_INDEX, and each pod has a host name of its own. */
+/** Sets JOB_COMPLETION_INDEX in the containers, and gives each pod its own host name. */
 function withIndex(spec: PodSpec, hostname: string): PodSpec {
   const variable = {
     name: 'JOB_COMPLETION_INDEX',

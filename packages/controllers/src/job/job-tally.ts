@@ -5,10 +5,10 @@ import { formatIndexes, parseIndexes } from './completion-indexes.ts';
 import { type FailureAction, failureAction } from './failure-policy.ts';
 import { earlierFailures, indexOf, isBeyondEnd, isIndexed, isTracked } from './job-pods.ts';
 
-/** What a Job has come to, all pods that have ended included. */
+/** The counts of a Job, including all finished pods. */
 export interface JobTally {
   readonly active: readonly Stored<Pod>[];
-  /** Have ended and still carry the finalizer: in the numbers from now on. */
+  /** Finished pods that still have the finalizer. They are included in the counts. */
   readonly ended: readonly Stored<Pod>[];
   readonly readyCount: number;
   readonly terminating: readonly Stored<Pod>[];
@@ -16,26 +16,29 @@ export interface JobTally {
   readonly failed: number;
   readonly completedIndexes: ReadonlySet<number>;
   readonly failedIndexes: ReadonlySet<number>;
-  /** Of indexes that may be tried again. */
+  /** The failures of indexes that can be retried. */
   readonly failuresOfIndex: ReadonlyMap<number, IndexFailures>;
-  /** A failure that ends the Job by its policy. */
+  /** The message of a failure that fails the Job under its pod failure policy. */
   readonly fatal: string | undefined;
-  /** Since a pod last succeeded, as far as pods are still there. */
+  /** The failures since the last success, among the pods that still exist. */
   readonly failures: Failures;
 }
 
-/** Failures in a row: the more there are, the longer the next pod waits. */
+/** Consecutive failures, which determine the backoff. */
 export interface Failures {
   readonly count: number;
   readonly lastMs: number;
 }
 
 interface IndexFailures extends Failures {
-  /** The pod that says how many there were. */
+  /** The pod whose annotation holds the failure count. */
   readonly pod: Stored<Pod>;
 }
 
-/** Uids that the status names as ended were counted by nobody yet: the numbers follow when their pods have let go. */
+/**
+ * Pods in `uncountedTerminatedPods` are not in the status counters yet. They are added once their finalizers are
+ * removed.
+ */
 export function tallyOf(job: Stored<Job>, pods: readonly Stored<Pod>[]): JobTally {
   const { status = {} } = job;
   const completedIndexes = indexesIn(job, status.completedIndexes);
@@ -83,8 +86,8 @@ export function tallyOf(job: Stored<Job>, pods: readonly Stored<Pod>[]): JobTall
 }
 
 /**
- * For a Job that goes on. How often an index has failed stands on its last pod alone: that one keeps its finalizer, and so stays out of the
- * numbers, until the next has taken the count over.
+ * For a running Job. The failure count of an index is stored only on its last pod, so that pod keeps its finalizer and
+ * stays uncounted until its replacement has taken over the count.
  */
 export function withLastFailuresHeld(job: Stored<Job>, tally: JobTally): JobTally {
   if (job.spec.backoffLimitPerIndex === undefined) return tally;
@@ -104,7 +107,10 @@ function indexesIn(job: Job, text: string | undefined): Set<number> {
   );
 }
 
-/** A deleted pod that has lost its finalizer was counted before, or sent away by the Job: how it ends says nothing. */
+/**
+ * Excludes deleted pods without the finalizer: they were counted earlier or deleted by the Job, so their exit status is
+ * irrelevant.
+ */
 function failedPods(pods: readonly Stored<Pod>[], ended: readonly Stored<Pod>[]): ReadonlySet<Stored<Pod>> {
   return new Set([
     ...pods.filter((pod) => pod.status?.phase === 'Failed' && !isDeleting(pod)),
@@ -120,7 +126,10 @@ function failuresInRow(pods: readonly Stored<Pod>[]): Failures {
   return { count: failed.length, lastMs: Math.max(...failed) };
 }
 
-/** A pod that is deleted before its end has failed, at once or, where the Job says so, when it has ended. */
+/**
+ * A pod that is deleted before it finishes counts as failed: immediately or, with `podReplacementPolicy: Failed`, once
+ * it has terminated.
+ */
 function hasEnded({ spec }: Job, pod: Stored<Pod>): boolean {
   return isFinished(pod) || (isDeleting(pod) && spec.podReplacementPolicy !== 'Failed');
 }
@@ -145,11 +154,14 @@ function endTimeMs({ metadata, status }: Stored<Pod>): number {
     const ms = parseTime(state?.terminated?.finishedAt ?? '');
     return ms === undefined ? [] : [ms];
   });
-  // One that never had a container was refused as soon as it was made.
+  // A pod that never had a container was rejected right after its creation.
   return times.length === 0 ? (parseTime(metadata.creationTimestamp) ?? 0) : Math.max(...times);
 }
 
-/** The status before its pods let go: what has ended is named, so that it is counted whatever comes between. */
+/**
+ * The status to write before finalizers are removed. It lists the finished pods, so that they are counted even if the
+ * plan is interrupted.
+ */
 export function notedStatus(job: Job, tally: JobTally): JobStatus {
   const { status = {} } = job;
   const uids = (phase: string): readonly string[] =>
@@ -172,7 +184,7 @@ export function notedStatus(job: Job, tally: JobTally): JobStatus {
   };
 }
 
-/** The numbers of the status, with nothing left uncounted. */
+/** The status counters, with no pod left uncounted. */
 export function countsOf(job: Job, tally: JobTally): JobStatus {
   const { active, failed, readyCount, succeeded, terminating } = tally;
   const completedIndexes = formatIndexes(tally.completedIndexes);

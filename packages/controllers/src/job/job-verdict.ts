@@ -5,7 +5,7 @@ import { parseIndexes } from './completion-indexes.ts';
 import { isIndexed } from './job-pods.ts';
 import type { JobTally } from './job-tally.ts';
 
-/** Whether a Job is over, and why. */
+/** Whether a Job is finished, and why. */
 export type Verdict =
   | { readonly kind: 'goes-on' }
   | { readonly kind: 'complete' | 'failed'; readonly reason: string; readonly message: string };
@@ -31,7 +31,7 @@ export function verdictOn(job: Stored<Job>, tally: JobTally, now: Now): Verdict 
   return { kind: 'complete', reason: 'CompletionsReached', message: 'Reached expected number of succeeded pods' };
 }
 
-/** What was decided holds while the last pods end, whatever becomes of its reasons. */
+/** A decided outcome stays fixed while the last pods terminate, even if its cause disappears. */
 function decidedVerdict({ status }: Job): Verdict | undefined {
   for (const [type, kind] of [
     ['FailureTarget', 'failed'],
@@ -43,14 +43,14 @@ function decidedVerdict({ status }: Job): Verdict | undefined {
   return undefined;
 }
 
-/** Milliseconds until the Job may no longer work; undefined: there is no limit, or it does not work. */
+/** Milliseconds until `activeDeadlineSeconds` expires. Undefined if there is no deadline or the Job is not running. */
 export function deadlineOf({ spec, status }: Job, now: Now): number | undefined {
   const startMs = parseTime(status?.startTime ?? '');
   if (spec.activeDeadlineSeconds === undefined || startMs === undefined) return undefined;
   return startMs + secondsToMs(spec.activeDeadlineSeconds) - now.wallMs;
 }
 
-/** Containers that are started again in their pod fail without the pod failing. */
+/** With `restartPolicy: OnFailure`, containers fail and restart without the pod failing. */
 function restartsOf({ spec }: Job, { active }: JobTally): number {
   if (spec.template.spec?.restartPolicy !== 'OnFailure') return 0;
   const restarts = active.flatMap(({ status }) => [

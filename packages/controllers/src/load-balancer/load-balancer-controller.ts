@@ -9,18 +9,18 @@ import { sameValue } from '../sameness.ts';
 import { answeringAddresses, type NodeAddresses, nodeAddresses } from './node-addresses.ts';
 import { type ClaimedPorts, isBalanced, nodePortsOf, portClaims } from './port-claims.ts';
 
-/** Services share the ports of the nodes, so they are looked at together. */
+/** Services share the ports of the nodes, so they are reconciled together. */
 const allBalancers = '*load-balancers';
 /** Kubernetes' name for a service that a load balancer cannot serve as it is. */
 const portsError = 'LoadBalancerPortsError';
-/** Named in an event; the status has all. */
+/** The maximum number of addresses in an event. The status lists all of them. */
 const addressesShownMax = 5;
 
 type ServiceStatus = NonNullable<Service['status']>;
 
 /**
- * Gives services of type `LoadBalancer` the addresses of the nodes, where the agents then answer at the services' own ports. One with a
- * `loadBalancerClass` belongs to somebody else.
+ * Assigns the node addresses to Services of type `LoadBalancer`. The agents then accept traffic on the Service ports. A
+ * Service with a `loadBalancerClass` is left to another controller.
  */
 export const loadBalancerController: Controller = {
   name: 'load-balancer',
@@ -43,16 +43,16 @@ function usesNodePorts(service: Stored<Service>): boolean {
   return isConcerned(service) || nodePortsOf(service).length > 0;
 }
 
-/** One that was a load balancer before still has its addresses. */
+/** Includes former load balancers that still have addresses in their status. */
 function isConcerned(service: Stored<Service>): boolean {
   if (service.spec.loadBalancerClass !== undefined || isDeleting(service)) return false;
   const ingress = service.status?.loadBalancer?.ingress ?? [];
-  // We always name the ports. An address without them was given by a load balancer that somebody runs beside ours.
+  // This controller always lists the ports. An address without ports was assigned by another load balancer.
   if (ingress.some(({ ports = [] }) => ports.length === 0)) return false;
   return isBalanced(service) || ingress.length > 0;
 }
 
-/** Where the endpoints are matters only to a service that is answered by their nodes alone. */
+/** The location of endpoints matters only with `externalTrafficPolicy: Local`. */
 function keysOfSlice(slice: AnyObject, view: View): readonly ReconcileKey[] {
   const service = view.of(resources.services).get(keyOf(slice.metadata.namespace, serviceOf(slice) ?? ''));
   return service !== undefined && isBalanced(service) && isLocal(service) ? [allBalancers] : [];
@@ -103,16 +103,16 @@ function conditionsOf(service: Stored<Service>, now: Now, { taken }: ClaimedPort
 /** Readers of one namespace must not learn the names of another. */
 function takenMessage({ metadata }: Service, { place, holder }: NonNullable<ClaimedPorts['taken']>): string {
   const owner = holder.startsWith(`${metadata.namespace}/`) ? `service ${holder}` : 'a service in another namespace';
-  return `port ${place} of the nodes belongs to ${owner}`;
+  return `node port ${place} is already used by ${owner}`;
 }
 
 function eventOf(about: Stored<Service>, ips: readonly string[], { taken }: ClaimedPorts): EventDraft {
   if (taken !== undefined) return { about, type: 'Warning', reason: 'PortInUse', message: takenMessage(about, taken) };
   if (!isBalanced(about))
-    return { about, type: 'Normal', reason: 'DeletedLoadBalancer', message: 'No node answers any more' };
+    return { about, type: 'Normal', reason: 'DeletedLoadBalancer', message: 'The nodes no longer serve this load balancer' };
   if (ips.length === 0) return { about, type: 'Warning', reason: 'NoNodeAnswers', message: noNode(about) };
   const more = ips.length > addressesShownMax ? ` and ${ips.length - addressesShownMax} more` : '';
-  const message = `Nodes answer at ${ips.slice(0, addressesShownMax).join(', ')}${more}`;
+  const message = `Load balancer is available at ${ips.slice(0, addressesShownMax).join(', ')}${more}`;
   return { about, type: 'Normal', reason: 'EnsuredLoadBalancer', message };
 }
 

@@ -9,7 +9,7 @@ const excludedLabel = 'node.kubernetes.io/exclude-from-external-load-balancers';
 /** By name of the node. */
 export type NodeAddresses = ReadonlyMap<string, string>;
 
-/** Of each node whose agent can answer for a load balancer now. */
+/** The addresses of the nodes that can currently serve a load balancer. */
 export function nodeAddresses(nodes: readonly Stored<Node>[]): NodeAddresses {
   return new Map(
     nodes.flatMap((node): [string, string][] => {
@@ -21,7 +21,7 @@ export function nodeAddresses(nodes: readonly Stored<Node>[]): NodeAddresses {
   );
 }
 
-/** `localTo`: the slices of a service that is answered only by nodes which have an endpoint of it. */
+/** `localTo` holds the slices of a Service that is served only by nodes with one of its endpoints. */
 export function answeringAddresses(
   { spec }: Service,
   nodes: NodeAddresses,

@@ -2,11 +2,11 @@ import type { Service, Stored } from '@berth/api';
 import type { ObjectKey } from '../controller.ts';
 import { compareAge, objectKey } from '../object-key.ts';
 
-/** One port of a service, as the status of each of its addresses says it. */
+/** One port of a Service, as listed in the status of each ingress address. */
 export interface PortClaim {
   readonly port: number;
   readonly protocol: string;
-  /** Why nobody answers at it. */
+  /** Why the port is not served. */
   readonly error?: string;
 }
 
@@ -16,7 +16,7 @@ export interface ClaimedPorts {
   readonly taken?: { readonly place: string; readonly holder: ObjectKey };
 }
 
-/** In the form of Kubernetes for errors that it does not know itself. */
+/** The format that Kubernetes requires for provider-specific errors. */
 const inUse = 'berth.dev/PortInUse';
 
 export function isBalanced({ spec }: Service): boolean {
@@ -24,8 +24,8 @@ export function isBalanced({ spec }: Service): boolean {
 }
 
 /**
- * Which service has which port of the nodes. Node ports always belong to their service. Of load balancers, the one that has a port keeps it, and
- * a free port goes to the oldest that asks for it.
+ * Assigns the ports of the nodes to Services. A NodePort always belongs to its Service. A load balancer keeps the ports
+ * that it has, and a free port goes to the oldest Service that requests it.
  */
 export function portClaims(
   services: readonly Stored<Service>[],

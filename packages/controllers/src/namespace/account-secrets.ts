@@ -9,12 +9,15 @@ const { secrets, serviceAccounts } = resources;
 const tokenType = 'kubernetes.io/service-account-token';
 const nameAnnotation = 'kubernetes.io/service-account.name';
 const uidAnnotation = 'kubernetes.io/service-account.uid';
-/** A manifest may list the Secret before its account. One that stayed longer would get the token of whoever creates that account later. */
+/**
+ * A manifest may list the Secret before its account. If the Secret were kept longer, it would receive the token of an
+ * account that another user creates later.
+ */
 const accountWaitMs = 3_000;
 
 /**
- * Looks after Secrets that hold a token of a service account: they go with their account, and are written anew when it comes after them, or when other
- * authorities are trusted. The token itself is made by whoever writes the Secret.
+ * Manages service account token Secrets. A Secret is deleted with its account, and is updated when the account is
+ * created after it or the CA bundle changes. The token itself is generated when the Secret is written.
  */
 export function accountSecretsController({ rootCaPem }: Pick<ControllerSettings, 'rootCaPem'>): Controller {
   const authorities = base64Encode(new TextEncoder().encode(rootCaPem));

@@ -10,7 +10,10 @@ const namespace = 'kube-system';
 const name = 'extension-apiserver-authentication';
 const readerName = `${name}-reader`;
 
-/** Whoever serves another API finds here by what it knows the cluster's servers and clients, and a role that allows to read it. */
+/**
+ * Publishes the ConfigMap that extension API servers use to authenticate the cluster's servers and clients, and a Role
+ * that can read it.
+ */
 export function extensionAuthenticationController({ rootCaPem }: Pick<ControllerSettings, 'rootCaPem'>): Controller {
   const data = {
     'client-ca-file': rootCaPem,

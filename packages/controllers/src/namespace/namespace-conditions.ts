@@ -47,7 +47,7 @@ function discovery(unavailable: readonly string[]): NamespaceCondition {
   if (unavailable.length === 0)
     return { type, status: 'False', reason: 'ResourcesDiscovered', message: 'All resources successfully discovered' };
   const failing = `Discovery failed for some groups, ${unavailable.length} failing: ${unavailable.join(', ')}`;
-  const message = `${failing}; bring the server back, or delete its APIService`;
+  const message = `${failing}; restore the extension API server, or delete its APIService`;
   return { type, status: 'True', reason: 'DiscoveryFailed', message };
 }
 

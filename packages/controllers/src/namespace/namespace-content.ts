@@ -17,7 +17,7 @@ export function contentOf(namespace: string, view: View): readonly Remainder[] {
     .filter(({ objects }) => objects.length > 0);
 }
 
-/** Pods go before everything else, so that what runs never outlives its configuration, secrets and policies. */
+/** Pods are deleted first, so that a running pod never outlives its configuration, Secrets and policies. */
 export function deletable(content: readonly Remainder[]): readonly Remainder[] {
   const pods = content.filter(({ kind }) => kind.resource === 'pods');
   return (pods.length > 0 ? pods : content)

@@ -16,16 +16,16 @@ import { statusWrites } from '../status-write.ts';
 import { deletionConditions } from './namespace-conditions.ts';
 import { contentOf, deletable, type Remainder } from './namespace-content.ts';
 
-/** In `spec.finalizers` of every namespace: its content goes first. */
+/** The finalizer in `spec.finalizers` of every namespace. It keeps the namespace until its content is deleted. */
 const finalizer = 'kubernetes';
 
 /** Deletions in one plan. */
 const batch = 500;
 
-/** While servers of other APIs are waited for. */
+/** The polling interval while waiting for extension API servers. */
 const lookElsewhereMs = 500;
 
-/** Empties namespaces that are being deleted, then lets them go. */
+/** Deletes the content of terminating namespaces, then finalizes them. */
 export const namespaceController: Controller = {
   name: 'namespace',
   watches: [
@@ -63,7 +63,7 @@ function terminatingNamespace({ metadata }: AnyObject, view: View): readonly Rec
   return namespace !== undefined && isDeleting(namespace) ? [namespace.metadata.name] : [];
 }
 
-/** `isPutOff`: some pods run on for those that depend on them. */
+/** `isPutOff` is true if some pods are kept running for their dependents. */
 function deletions(
   remaining: readonly Remainder[],
   view: View,
@@ -85,7 +85,7 @@ function deletion(resource: string, object: AnyObject): Write {
   return { kind: 'delete', resource, key: objectKey(object), uid: object.metadata.uid };
 }
 
-/** The last finalizer gone, the registry removes the namespace. */
+/** The registry removes the namespace when its last finalizer is gone. */
 function finalization(namespace: Stored<Namespace>): readonly Write[] {
   const finalizers = namespace.spec.finalizers ?? [];
   if (!finalizers.includes(finalizer)) return [];

@@ -23,7 +23,7 @@ const rootCaDescription =
   'Contains a CA bundle that can be used to verify the kube-apiserver when using internal endpoints such as the internal ' +
   'service IP or kubernetes.default.svc. No other usage is guaranteed across distributions of Kubernetes clusters.';
 
-/** Gives each namespace the certificate that pods verify the API server with, and repairs it when somebody changes it. */
+/** Publishes the root CA certificate in each namespace, and restores it if it is modified. */
 export function rootCaController(settings: Pick<ControllerSettings, 'rootCaPem'>): Controller {
   const data = { 'ca.crt': settings.rootCaPem };
   return {
@@ -48,7 +48,7 @@ export function rootCaController(settings: Pick<ControllerSettings, 'rootCaPem'>
   };
 }
 
-/** Keys are names of namespaces; woken by the namespaces and by the one object in each that is looked after. */
+/** Keys are namespace names. Watches the namespaces and the one managed object in each. */
 function watchesFor(resource: Resource, name: string): Controller['watches'] {
   const namespaceOf = ({ metadata }: AnyObject): readonly ReconcileKey[] =>
     metadata.name === name && metadata.namespace !== undefined ? [metadata.namespace] : [];

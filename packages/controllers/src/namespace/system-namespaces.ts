@@ -4,7 +4,7 @@ import type { Controller, Plan } from '../controller.ts';
 /** Those that Kubernetes has from the start. */
 const systemNamespaces: readonly string[] = ['default', 'kube-node-lease', 'kube-public', 'kube-system'];
 
-/** Makes the namespaces that every client expects, and makes them again should one go. */
+/** Creates the namespaces that every client expects, and creates them again if they are deleted. */
 export const systemNamespacesController: Controller = {
   name: 'system-namespaces',
   watches: [

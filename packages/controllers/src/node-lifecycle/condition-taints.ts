@@ -5,7 +5,7 @@ import { notReadyTaint, unreachableTaint } from '../toleration.ts';
 
 type Effects = readonly ('NoSchedule' | 'NoExecute')[];
 
-/** Kubernetes' table of what each condition keeps off a node. */
+/** The taints for each node condition, as in Kubernetes. */
 const conditionTaints: readonly {
   readonly condition: string;
   readonly status: string;
@@ -34,8 +34,8 @@ export function isManagedTaint({ key }: Taint): boolean {
 }
 
 /**
- * The taints a node should have: those of its user, then those that follow from its conditions and from `kubectl cordon`.
- * Every `NoExecute` taint says since when, because tolerations may be limited in time.
+ * The taints that a node should have: the user's, then those derived from its conditions and from `kubectl cordon`.
+ * Every `NoExecute` taint has a `timeAdded`, because tolerations can have a time limit.
  */
 export function wantedTaints(node: Stored<Node>, now: Now): readonly Taint[] {
   const before = node.spec.taints ?? [];

@@ -20,8 +20,9 @@ interface NodeHealth {
 }
 
 /**
- * How long the pods of a failing node may stay if they tolerate the failure for `toleratedMs`; 0 or less: they may be deleted now. The failing nodes of a
- * zone take turns, and a toleration runs from the turn of its node. Turns follow from the state of the nodes alone, so nothing has to be stored.
+ * How long the pods of a failing node may stay if they tolerate the failure for `toleratedMs`. Zero or less means that
+ * they can be deleted now. The failing nodes of a zone are evicted one after another, and a toleration starts at the
+ * turn of its node. The order is derived from node state alone, so nothing is stored.
  */
 export function evictionDelayMs(nodeName: string, toleratedMs: number, view: View, now: Now): number {
   const all = view

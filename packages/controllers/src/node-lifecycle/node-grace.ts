@@ -3,14 +3,14 @@ import type { NodeLossSettings } from '../settings.ts';
 
 /** The grace period of a flapping node grows up to this. */
 const flappingGraceMaxMs = 30_000;
-/** Absences count for so long after their end. */
+/** How long an absence counts after it is over. */
 const flappingWindowMs = 600_000;
-/** So many restarts of an agent or its machine within the window are maintenance, not flapping. */
+/** Up to this many restarts of an agent or its machine within the window count as maintenance, not flapping. */
 const ordinaryRestarts = 3;
 
 /**
- * How long a node may be without a session before it is lost. The period doubles each time that the node was taken for lost and returned soon
- * afterwards, because every such false alarm replaces its pods for nothing.
+ * How long a node can be without a session before it is considered lost. The period doubles each time the node was
+ * considered lost and returned soon afterwards, because each false alarm replaces its pods unnecessarily.
  */
 export function nodeGraceMs(session: NodeSession, { nodeLossAfterMs }: NodeLossSettings): number {
   const maxMs = Math.max(flappingGraceMaxMs, nodeLossAfterMs);

@@ -10,7 +10,7 @@ import { type Liveness, livenessOf, lostConditions, returnCheckInMs, returnedCon
 import { markDisconnected, markingDelayMs, unmarkReported } from './pod-marking.ts';
 import { evictions } from './taint-eviction.ts';
 
-/** Judges by the agents' sessions which nodes are there, and writes down what follows for the node and its pods. */
+/** Determines node health from the agents' sessions, and updates each node and its pods accordingly. */
 export function nodeLifecycleController(settings: NodeLossSettings): Controller {
   return {
     name: 'node-lifecycle',
@@ -28,8 +28,9 @@ export function nodeLifecycleController(settings: NodeLossSettings): Controller 
 }
 
 /**
- * Only a pod that is marked, or whose node is in trouble: a look goes over all pods of the node, so one for each change of each pod would cost the
- * more the fuller the node is. Once the node itself has changed, all its pods are looked at in any case.
+ * A pod change triggers reconciliation only if the pod is marked as disconnected or its node is unhealthy.
+ * Reconciliation visits every pod on the node, so running it for each pod change would be expensive on full nodes. A
+ * change of the node itself always triggers it.
  */
 function nodeConcernedBy(object: AnyObject, view: View): readonly string[] {
   const pod = object as Stored<Pod>;

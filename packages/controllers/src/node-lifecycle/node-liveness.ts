@@ -4,17 +4,19 @@ import type { Now, View } from '../controller.ts';
 import type { NodeLossSettings } from '../settings.ts';
 import { nodeGraceMs } from './node-grace.ts';
 
-/** What the servers' sessions say of a node. */
+/** The state of a node according to its agent's sessions. */
 export type Liveness =
   | { readonly kind: 'connected'; readonly connectedForMs: number }
-  /** Silent, but not for long enough to be judged. */
+  /** Disconnected, but still within its grace period. */
   | { readonly kind: 'silent'; readonly judgedInMs: number }
   | { readonly kind: 'lost'; readonly silentForMs: number; readonly sinceMonotonicMs: number };
 
 /** How long the gateway has to write `Ready` itself after a session begins. */
 const gatewayWritesWithinMs = 1_000;
 
-/** A leader that is new, or stood still, has heard of nobody yet: every node has `newLeaderGraceMs` to report to it. */
+/**
+ * A leader that is new or was stalled has no session information yet, so every node gets `newLeaderGraceMs` to report.
+ */
 export function livenessOf(nodeName: string, view: View, now: Now, settings: NodeLossSettings): Liveness {
   const session = view.nodeSession(nodeName);
   if (session?.connected === true) {
@@ -30,7 +32,7 @@ export function livenessOf(nodeName: string, view: View, now: Now, settings: Nod
   return { kind: 'lost', silentForMs, sinceMonotonicMs: judgedAtMs };
 }
 
-/** The node's conditions once it is lost; the same ones when that is written down already. */
+/** The conditions of a lost node. Returns them unchanged if the loss is already recorded. */
 export function lostConditions(node: Stored<Node>, silentForMs: number, now: Now): readonly NodeCondition[] {
   const conditions = node.status?.conditions ?? [];
   const ready = findCondition(conditions, 'Ready');
@@ -42,20 +44,20 @@ export function lostConditions(node: Stored<Node>, silentForMs: number, now: Now
     type: 'Ready',
     status: 'Unknown',
     reason: never ? 'NodeStatusNeverUpdated' : 'NodeStatusUnknown',
-    message: never ? "the node's agent never reported" : `the node's agent has not been heard of since ${since}`,
+    message: never ? "the node's agent never reported" : `the node's agent has not reported since ${since}`,
     lastTransitionTime: formatTime(now.wallMs),
   });
 }
 
-/** A connected node that still counts as lost: when to look whether the gateway has written what the agent says. */
+/** For a connected node that is still `Unknown`: when to check whether the gateway has written the agent's status. */
 export function returnCheckInMs(node: Stored<Node>, connectedForMs: number): number | undefined {
   if (findCondition(node.status?.conditions, 'Ready')?.status !== 'Unknown') return undefined;
   return Math.max(0, gatewayWritesWithinMs - connectedForMs);
 }
 
 /**
- * The gateway writes `Ready` when an agent opens a session. Should that write have come before the loss was written
- * down (two servers, one node), nobody else would take the loss back.
+ * The gateway writes `Ready` when an agent opens a session. If another server records the loss after that write, only
+ * this function sets the node back to ready.
  */
 export function returnedConditions(node: Stored<Node>, connectedForMs: number, now: Now): readonly NodeCondition[] {
   const conditions = node.status?.conditions ?? [];

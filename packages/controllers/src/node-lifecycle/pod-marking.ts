@@ -9,8 +9,8 @@ import type { NodeLossSettings } from '../settings.ts';
 const outageRecoveryMs = 30_000;
 
 /**
- * How long the pods of a lost node are left as they are. When all nodes are unreachable at once the fault is probably the control plane's, and the pods
- * still serve. `lostSinceMs` is on the monotonic clock.
+ * How long to wait before marking the pods of a lost node. If all nodes are unreachable at once, the control plane is
+ * the likely cause and the pods are still serving. `lostSinceMs` is on the monotonic clock.
  */
 export function markingDelayMs(
   nodeName: string,
@@ -29,7 +29,7 @@ export function markingDelayMs(
   return Math.max(0, unreportedMs, isCommonOutage ? commonSilenceMs(view, now, outageRecoveryMs) : 0);
 }
 
-/** Writes on every unfinished pod of a lost node that nobody knows how it is. */
+/** Marks every unfinished pod of a lost node as disconnected, meaning that its state is unknown. */
 export function markDisconnected(node: Stored<Node>, pods: readonly Stored<Pod>[], now: Now): readonly Write[] {
   return pods
     .filter((pod) => !isFinished(pod) && (disconnection(pod) === undefined || isReported(pod)))
@@ -46,8 +46,8 @@ export function markDisconnected(node: Stored<Node>, pods: readonly Stored<Pod>[
 }
 
 /**
- * Takes the mark back from pods of a node that is connected again, but only once the agent has reported on them: until then
- * they would look like unready pods, and a ReplicaSet with replacements running would delete just these.
+ * Removes the mark from the pods of a reconnected node, but only after the agent has reported their status. Until then
+ * they would look unready, and a ReplicaSet with running replacements would delete them.
  */
 export function unmarkReported(pods: readonly Stored<Pod>[]): readonly Write[] {
   return pods
@@ -55,13 +55,13 @@ export function unmarkReported(pods: readonly Stored<Pod>[]): readonly Write[] {
     .map((pod) => statusWrite(pod, reconnectedStatus(pod)));
 }
 
-/** Whether its agent has spoken since it was marked. */
+/** Whether the agent has reported the pod's status since it was marked. */
 function isReported(pod: Stored<Pod>): boolean {
   return readyCondition(pod)?.reason !== nodeLostReason;
 }
 
 function disconnectedStatus(node: Stored<Node>, pod: Stored<Pod>, now: Now): PodStatus {
-  const message = `node ${node.metadata.name} has not been heard of; its containers may still be running`;
+  const message = `node ${node.metadata.name} is unreachable; its containers may still be running`;
   const because = { reason: nodeLostReason, message, lastTransitionTime: formatTime(now.wallMs) };
   const notReady = withCondition<PodCondition>(pod.status?.conditions, { type: 'Ready', status: 'False', ...because });
   return {

@@ -6,13 +6,16 @@ import { remainingDelayMs } from '../stored-time.ts';
 import { toleratedMs } from '../toleration.ts';
 import { isManagedTaint } from './condition-taints.ts';
 
-/** For a pod that tolerates the failure of its node for so long: how long its eviction still has to wait for other reasons. */
+/**
+ * Given how long a pod tolerates the failure of its node, returns how much longer its eviction must wait for other
+ * reasons.
+ */
 export type EvictionDelay = (toleratedMs: number) => number;
 
 /**
- * Deletes pods that do not tolerate the `NoExecute` taints of their node, or no longer do. The taints that say that the node
- * itself is failing evict only pods that set themselves a limit with `tolerationSeconds`, and only after `delay`: all others are
- * replaced elsewhere without being deleted, and kept if the node comes back.
+ * Deletes pods that do not tolerate the `NoExecute` taints of their node, or whose toleration has expired. Taints for
+ * node failure evict only pods that set `tolerationSeconds`, and only after `delay`. Other pods are replaced elsewhere
+ * without being deleted, and are kept if the node returns.
  */
 export function evictions(
   pods: readonly Stored<Pod>[],

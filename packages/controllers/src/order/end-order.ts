@@ -17,19 +17,21 @@ import { findWorkload, workloadOf } from './pod-workload.ts';
 
 const { namespaces, pods } = resources;
 
-/** On a pod that runs on for the sake of others; its time is the start of the wait. */
+/** The condition on a pod that keeps running for its dependents. Its transition time is the start of the wait. */
 const dependentsEnded = 'berth.dev/DependentsEnded';
 
-/** `kubectl delete -f` and Helm delete one workload after the other: for so long dependents may yet follow. */
+/**
+ * `kubectl delete -f` and Helm delete workloads one at a time, so dependents may still be deleted within this period.
+ */
 const followMs = 5_000;
-/** After this a pod is deleted whoever still needs it. */
+/** After this time, a pod is deleted even if dependents are still running. */
 const endWaitMsMax = 600_000;
-/** To be woken by the dependents, every change of every pod would have to be looked at. */
+/** The wait is polled, because a watch on dependents would have to inspect every change of every pod. */
 export const endLookAgainMs = 1_000;
 
 /**
- * A pod whose workload or namespace is deleted runs on until those pods have ended that depend on it and go as well. Answers what to write instead of its
- * deletion; undefined when it may be deleted now.
+ * A pod whose workload or namespace is deleted keeps running until the dependents that are also being deleted have
+ * terminated. Returns the writes to make instead of the deletion, or undefined if the pod can be deleted now.
  */
 export function postponedEnd(pod: Stored<Pod>, view: View, now: Now): Plan['writes'] | undefined {
   const { namespace = '' } = pod.metadata;
@@ -46,7 +48,7 @@ export function postponedEnd(pod: Stored<Pod>, view: View, now: Now): Plan['writ
   );
   if (!isNeeded) return undefined;
   if (sinceMs !== undefined) return [];
-  const message = `ends after the pods that depend on ${dependencyName(workload)} and are deleted too, at ${formatTime(now.wallMs + endWaitMsMax)} at the latest`;
+  const message = `will be terminated after the pods that depend on ${dependencyName(workload)} and are also being deleted, at ${formatTime(now.wallMs + endWaitMsMax)} at the latest`;
   const conditions = withCondition(pod.status?.conditions, {
     type: dependentsEnded,
     status: 'False',
@@ -63,13 +65,16 @@ function dependentsOf(workload: PodDependency, namespace: string, view: View): r
   return view.of(pods).by('dependent', keyOf(namespace, dependencyName(workload)));
 }
 
-/** Nobody waits for a pod on a lost node, or for one that only a finalizer keeps. */
+/** Pods on a lost node, and pods that only a finalizer keeps, are not waited for. */
 function runs(pod: Stored<Pod>): boolean {
   const isOver = isFinished(pod) || pod.metadata.deletionGracePeriodSeconds === 0;
   return !isOver && (pod.spec.nodeName ?? '') !== '' && disconnection(pod) === undefined;
 }
 
-/** A workload that was made anew under its name does not go: it may need the names of the old pods. */
+/**
+ * A workload that was created again with the same name does not count as deleted: it may need the names of the old
+ * pods.
+ */
 function goes(pod: Stored<Pod>, view: View): boolean {
   const { namespace = '' } = pod.metadata;
   if (isDeleting(pod) || isDeleting(view.of(namespaces).get(namespace) ?? pod)) return true;
@@ -79,7 +84,7 @@ function goes(pod: Stored<Pod>, view: View): boolean {
   return found === undefined || isDeleting(found);
 }
 
-/** Whether a dependent of `first` would in turn wait for `first`: those of a circle end together. */
+/** Whether a dependent of `first` would in turn wait for `first`. Workloads in a cycle terminate together. */
 function circleTest(first: PodDependency, namespace: string, view: View): (dependent: Stored<Pod>) => boolean {
   const known = new Map<string, boolean>();
   return (dependent) => {

@@ -24,12 +24,12 @@ import { copiesToReplace, isUpgrade } from './upgrade-order.ts';
 
 const { pods } = resources;
 
-/** On a pod that waits: what for. */
+/** The condition on a gated pod that names the dependencies it waits for. */
 export const dependenciesReady = 'berth.dev/DependenciesReady';
 
-const circleMark = 'a circle';
+const circleMark = 'dependency cycle';
 
-/** Lets pods to a node as soon as the workloads work that they depend on. */
+/** Removes the scheduling gate of a pod as soon as the workloads that it depends on are available. */
 export const podDependencyController: Controller = {
   name: 'pod-dependency',
   watches: [
@@ -53,8 +53,9 @@ export const podDependencyController: Controller = {
 };
 
 /**
- * What a pod with this metadata would wait for, one sentence each. `replaced` answers its workload if pods of an earlier revision serve in its place: then it
- * also waits for the rollouts of its dependencies.
+ * One message for each dependency that a pod with this metadata would wait for. `replaced` returns the pod's workload
+ * if pods of an earlier revision are still serving. In that case the pod also waits for the rollouts of its
+ * dependencies.
  */
 export function unmetDependencies(
   pod: Pick<PodTemplateSpec, 'metadata'>,
@@ -69,7 +70,7 @@ export function unmetDependencies(
   });
 }
 
-/** That a pod has started, or keeps failing, does not show in the status of its workload. */
+/** The status of a workload does not show that a pod has started or keeps failing, so pod changes are watched too. */
 function podsWaitingForStart(pod: Stored<Pod>, view: View): readonly string[] {
   const waiting = view.of(pods).by('dependent', pod.metadata.namespace ?? '');
   const own = waiting.length === 0 ? undefined : workloadOf(pod, view);
@@ -92,7 +93,7 @@ function podsOf({ kind, metadata }: Counted, view: View): readonly Stored<Pod>[]
   return sets.flatMap((set) => view.of(pods).ownedBy(set.metadata.uid)).filter((pod) => !isDeleting(pod));
 }
 
-/** Pods of the namespace that wait: there are few, and what they wait for may be this. */
+/** All gated pods in the namespace. There are few, and any of them may be waiting for this workload. */
 function waitingPods({ metadata }: AnyObject, view: View): readonly string[] {
   return view
     .of(pods)
@@ -112,14 +113,14 @@ interface Counted extends Stored<ApiObject> {
   };
 }
 
-/** Why a workload does not work yet, and whether it ever can; empty when it does. */
+/** Why a dependency is not satisfied, including any cycle that blocks it. Empty if it is satisfied. */
 function missingOf(dependency: StartDependency, namespace: string | undefined, view: View): readonly string[] {
   const circle = circleFrom(dependency, namespace, view);
-  const why = circle.length === 0 ? '' : ` (${circleMark}: ${circle.join(' > ')}; take one of them out)`;
+  const why = circle.length === 0 ? '' : ` (${circleMark}: ${circle.join(' > ')}; remove one of these dependencies)`;
   return faultOf(dependency, namespace, view).map((fault) => `${fault}${why}`);
 }
 
-/** Through workloads that do not work, back to the first: none of them can start before the others. Empty when there is no such way. */
+/** A path through unsatisfied dependencies back to `first`, in which no workload can start. Empty if there is none. */
 function circleFrom(first: StartDependency, namespace: string | undefined, view: View): readonly string[] {
   const seen = new Set<string>();
   const wayBack = (at: StartDependency): readonly string[] => {
@@ -136,7 +137,7 @@ function circleFrom(first: StartDependency, namespace: string | undefined, view:
   return wayBack(first);
 }
 
-/** Of two rollouts that of the dependency comes first, unless it depends on the other in turn. */
+/** A dependency is rolled out before its dependent, unless they depend on each other. */
 function upgradeAhead(
   dependency: PodDependency,
   namespace: string | undefined,
@@ -152,14 +153,14 @@ function upgradeAhead(
       needed.set(dependencyName(next), next);
   return needed.has(dependencyName(own))
     ? []
-    : [`${dependencyName(dependency)} has not rolled out its present template`];
+    : [`${dependencyName(dependency)} has not rolled out its current template`];
 }
 
 function find(dependency: PodDependency, namespace: string | undefined, view: View): Counted | undefined {
   return findWorkload(dependency, namespace, view) as Counted | undefined;
 }
 
-/** One copy may be missing: a node that is lost shall not keep others from starting. */
+/** One replica may be unavailable, so that a lost node does not prevent other workloads from starting. */
 function faultOf(dependency: StartDependency, namespace: string | undefined, view: View): readonly string[] {
   const { kind, until } = dependency;
   const called = dependencyName(dependency);
@@ -174,17 +175,17 @@ function faultOf(dependency: StartDependency, namespace: string | undefined, vie
     if (until === 'ready') return (status.ready ?? 0) > 0 ? [] : [`${called} has no ready pod`];
     return [`${called} is not complete`];
   }
-  if ((status.observedGeneration ?? 0) < (metadata.generation ?? 0)) return [`${called} has just been changed`];
+  if ((status.observedGeneration ?? 0) < (metadata.generation ?? 0)) return [`${called} has a change that its controller has not processed yet`];
   const wanted = kind === 'DaemonSet' ? (status.desiredNumberScheduled ?? 0) : (spec?.replicas ?? 1);
   if (until === 'started') return wanted === 0 ? [] : unstarted();
   const available = (kind === 'DaemonSet' ? status.numberAvailable : status.availableReplicas) ?? 0;
   return available >= Math.min(wanted, Math.max(1, wanted - 1))
     ? []
-    : [`${called} has ${available} of ${wanted} copies`];
+    : [`${called} has ${available} of ${wanted} replicas available`];
 }
 
 function waitWrites(pod: Stored<Pod>, what: string): Plan['writes'] {
-  const message = `waits for what it depends on: ${what}`;
+  const message = `waiting for dependencies: ${what}`;
   if (findCondition(pod.status?.conditions, dependenciesReady)?.message === message) return [];
   const next: PodCondition = { type: dependenciesReady, status: 'False', reason: 'Waiting', message };
   const status = { ...pod.status, conditions: withCondition(pod.status?.conditions, next) };

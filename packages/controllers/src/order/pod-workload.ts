@@ -19,7 +19,7 @@ export function findWorkload(
   return view.of(workloadResources[kind]).get(keyOf(namespace, name));
 }
 
-/** The workload that a pod is a copy of, as others would name it; it may be gone. */
+/** The workload that a pod belongs to, as a dependency would name it. The workload may no longer exist. */
 export function workloadOf(pod: Stored<Pod>, view: View): PodDependency | undefined {
   const { kind, name = '' } = controllerOf(pod) ?? {};
   if (kind === 'DaemonSet' || kind === 'Job' || kind === 'StatefulSet') return { kind, name };

@@ -16,7 +16,7 @@ import { labelOf, revisionOfPod } from '../revision-history.ts';
 
 const { controllerRevisions, pods, replicaSets } = resources;
 
-/** Copies that the rollout of a workload has still to replace; none where its owner holds it back. */
+/** The number of replicas that a workload's rollout still has to replace. Excludes those that the user holds back. */
 export function copiesToReplace(workload: AnyObject): number {
   if (workload.kind === 'Deployment') {
     const { spec, status } = workload as Stored<Deployment>;
@@ -33,7 +33,10 @@ export function copiesToReplace(workload: AnyObject): number {
   return spec.updateStrategy?.type === 'OnDelete' ? 0 : old;
 }
 
-/** Whether copies of an earlier revision serve in the place of this pod. Only then can it wait for the rollout of another workload without harm. */
+/**
+ * Whether replicas of an earlier revision are serving in place of this pod. Only then can it safely wait for another
+ * workload's rollout.
+ */
 export function isUpgrade(pod: Stored<Pod>, view: View): boolean {
   const owner = controllerOf(pod);
   if (owner === undefined) return false;

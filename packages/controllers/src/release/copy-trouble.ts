@@ -5,34 +5,34 @@ import type { Now, View } from '../controller.ts';
 import { disconnection } from '../pod-disconnection.ts';
 import { availableInMs, isActive, readyCondition } from '../pod-state.ts';
 
-/** What is wrong with a copy, by which a release can be told to be bad. */
+/** The kinds of replica failure that can fail a rollout. */
 export type Signal = 'ImagePull' | 'Configuration' | 'Crash' | 'LostReadiness' | 'NeverReady' | 'ProbeLatency';
 
 export interface Trouble {
   readonly signal: Signal;
-  /** What its node says, e.g. `web-1: ImagePullBackOff: …`. */
+  /** The details that the node reports, for example `web-1: ImagePullBackOff: …`. */
   readonly detail: string;
 }
 
 export type CopyState =
   | { readonly kind: 'fine' }
-  /** It says nothing about its release: it ends, has no node yet, or its node is lost. */
+  /** The replica says nothing about its revision: it is terminating, is not scheduled yet, or its node is lost. */
   | { readonly kind: 'aside' }
-  /** Not in order, but not for long enough. */
+  /** Unhealthy, but not yet for long enough to count as failing. */
   | { readonly kind: 'doubtful'; readonly trouble: Trouble; readonly remainingMs: number }
   | { readonly kind: 'troubled'; readonly trouble: Trouble };
 
 export interface CopyLimits {
-  /** What is wrong for so long does not mend itself. */
+  /** A problem that lasts this long is considered permanent. */
   readonly monitorMs: number;
-  /** A copy has so long to become available. */
+  /** The time that a replica has to become available. */
   readonly deadlineMs: number;
   readonly minReadySeconds: number;
-  /** Containers that have been left in peace since this time are not held to have crashed, however often they ended before. */
+  /** A container that has been stable since this time does not count as crashing, however often it restarted before. */
   readonly endsSinceMs?: number;
 }
 
-/** Also that of the kinds that have no `progressDeadlineSeconds`. */
+/** Also applies to kinds without `progressDeadlineSeconds`. */
 const deadlineSecondsDefault = 600;
 
 interface Workload {
@@ -44,7 +44,7 @@ export function copyLimits({ metadata, spec }: Workload): CopyLimits {
   const monitor = monitorSeconds(metadata) ?? 0;
   const minReadySeconds = Math.max(spec.minReadySeconds ?? 0, monitor);
   const deadline = spec.progressDeadlineSeconds ?? deadlineSecondsDefault;
-  // No copy could keep a deadline that ends before it has proven itself.
+  // Extend a deadline that would expire before a replica can become available.
   const deadlineMs = (minReadySeconds < deadline ? deadline : deadline + minReadySeconds) * 1_000;
   return { monitorMs: monitor * 1_000, deadlineMs, minReadySeconds };
 }
@@ -61,10 +61,10 @@ const signalByReason: Readonly<Record<string, Signal>> = {
   RunContainerError: 'Configuration',
 };
 
-/** One end may be chance, e.g. since something was not there yet that the program needs. */
+/** A single restart may be harmless, for example because something that the program needs was not ready yet. */
 const endsMax = 1;
 
-/** Whether a change of this pod may say something about its release. */
+/** Whether this pod shows a problem that can affect its rollout. */
 export function looksTroubled({ status }: Stored<Pod>): boolean {
   return statusesOf(status).some(
     ({ restartCount, state }) => restartCount > endsMax || signalByReason[state?.waiting?.reason ?? ''] !== undefined,
@@ -78,7 +78,7 @@ export function copyState(pod: Stored<Pod>, limits: CopyLimits, view: View, now:
   const startedMs = parseTime(status?.startTime ?? '');
   if (isDisrupted || disconnection(pod) !== undefined) return { kind: 'aside' };
   if (status?.phase === 'Failed')
-    return troubled('Crash', `${name}: ${status.reason ?? status.message ?? 'it has failed'}`);
+    return troubled('Crash', `${name}: ${status.reason ?? status.message ?? 'the pod failed'}`);
   if (!isActive(pod) || startedMs === undefined) return { kind: 'aside' };
   const ageMs = now.wallMs - startedMs;
   const seenMs = watchedMs(pod, view, now);
@@ -96,31 +96,33 @@ export function copyState(pod: Stored<Pod>, limits: CopyLimits, view: View, now:
   if (availableInMs(pod, limits.minReadySeconds, now) === 0) return { kind: 'fine' };
   const ready = readyCondition(pod);
   const changedMs = parseTime(ready?.lastTransitionTime ?? '') ?? startedMs;
-  // It became ready in time, and only has to stay so.
+  // The pod became ready in time and only has to stay ready.
   if (ready?.status === 'True' && changedMs - startedMs < limits.deadlineMs) return { kind: 'fine' };
-  // The condition is as old as the pod until that is ready for the first time; times have whole seconds.
+  // The condition is as old as the pod until the pod is first ready. Timestamps have a resolution of one second.
   if (ready?.status === 'False' && changedMs - startedMs > 1_000) {
-    // Whoever was ready once needs less patience, unless it has to start all over.
+    // A pod that was ready before gets the shorter timeout, unless its containers have restarted.
     const startsAnew = statuses.some((each) => !isSettledBefore(each, changedMs));
     const patienceMs = startsAnew ? limits.deadlineMs : limits.monitorMs;
-    const detail = `${name}: it was ready, and is not any more`;
+    const detail = `${name}: the pod was ready but is no longer ready`;
     return after(patienceMs - Math.min(now.wallMs - changedMs, seenMs), 'LostReadiness', detail);
   }
   return after(
     limits.deadlineMs - Math.min(ageMs, seenMs),
     'NeverReady',
-    `${name}: ${ready?.message ?? 'it does not stay ready'}`,
+    `${name}: ${ready?.message ?? 'the pod does not stay ready'}`,
   );
 }
 
-/** The time in which its node was lost, or the cluster off, is not held against a copy. */
+/**
+ * The time for which the pod has been observed. Time in which its node was lost or the cluster was down does not count.
+ */
 function watchedMs({ spec }: Stored<Pod>, view: View, now: Now): number {
   const session = view.nodeSession(spec.nodeName ?? '');
   if (session?.connected === false) return 0;
   return now.monotonicMs - (session?.sinceMonotonicMs ?? now.hearingSinceMonotonicMs);
 }
 
-/** It has been running since before that time, or had done its work by then. */
+/** The container has been running since before that time, or had completed by then. */
 function isSettledBefore({ state }: ContainerStatus, timeMs: number): boolean {
   const since = state?.terminated?.exitCode === 0 ? state.terminated.finishedAt : state?.running?.startedAt;
   return (parseTime(since ?? '') ?? timeMs) < timeMs;
@@ -132,8 +134,8 @@ function statusesOf(status: Pod['status']): readonly ContainerStatus[] {
 
 function lastEnd({ lastState, name, restartCount }: ContainerStatus): string {
   const ended = lastState?.terminated;
-  const how = ended === undefined ? '' : `, last with exit code ${ended.exitCode}`;
-  return `container ${name} has ended ${restartCount} times${how}`;
+  const how = ended === undefined ? '' : `, last exit code ${ended.exitCode}`;
+  return `container ${name} has restarted ${restartCount} times${how}`;
 }
 
 function troubled(signal: Signal, detail: string): CopyState {

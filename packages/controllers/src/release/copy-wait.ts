@@ -5,7 +5,7 @@ import { dependenciesReady } from '../order/pod-dependency.ts';
 import { disconnection } from '../pod-disconnection.ts';
 import { type CopyLimits, copyState } from './copy-trouble.ts';
 
-/** The condition of a workload whose rollout is not at its end. */
+/** The condition of a workload whose rollout is not complete. */
 export const waiting = 'Waiting';
 
 export interface Wait {
@@ -22,23 +22,23 @@ export interface WorkloadCondition {
   readonly lastTransitionTime?: string;
 }
 
-/** How a wait may end. */
+/** Message suffixes that describe what happens next. */
 export const outlooks = {
-  undone: '; the rollback to the last good revision goes on',
-  overdue: '; the deadline has passed, it goes on trying',
+  undone: '; the rollback to the last good revision is in progress',
+  overdue: '; the deadline has passed, but the rollout keeps trying',
   endless: '; there is no deadline',
 } as const;
 
 export function deadlineOutlook(inMs: number, { mayBeUndone }: { readonly mayBeUndone: boolean }, now: Now): string {
   if (inMs <= 0) return outlooks.overdue;
-  const then = mayBeUndone ? 'is undone if its copies are to blame' : 'counts as failed';
-  return `; if nothing moves until ${formatTime(now.wallMs + inMs)}, the rollout ${then}`;
+  const then = mayBeUndone ? 'is rolled back if the new replicas are the cause' : 'counts as failed';
+  return `; if there is no progress by ${formatTime(now.wallMs + inMs)}, the rollout ${then}`;
 }
 
-/** Without figures: they change with every probe, and each change would be a write. */
+/** Contains no measurements: they change with every probe, and each change would cause a write. */
 export const waitForProbes: Wait = {
   reason: 'ProbeLatency',
-  what: 'for more probes: new copies answer much later than old ones, and are undone if that lasts',
+  what: 'for more probes: new replicas respond much more slowly than old ones, and are rolled back if this continues',
 };
 
 export function waitForProof(count: number): Wait {
@@ -46,17 +46,17 @@ export function waitForProof(count: number): Wait {
 }
 
 export function waitForAdmission(refusal: string | undefined): Wait {
-  return { reason: 'PodsRefused', what: `for pods that may be made: ${refusal}` };
+  return { reason: 'PodsRefused', what: `for pod creation to be allowed: ${refusal}` };
 }
 
-/** Undefined while the nodes of all these pods are there. */
+/** Undefined if none of these pods is on a lost node. */
 export function waitForLostNode(pods: readonly Stored<Pod>[]): Wait | undefined {
   const lost = pods.find((pod) => disconnection(pod) !== undefined);
   if (lost === undefined) return undefined;
-  return { reason: 'NodeLost', what: `for node ${lost.spec.nodeName}, which was lost with ${lost.metadata.name}` };
+  return { reason: 'NodeLost', what: `for node ${lost.spec.nodeName}, which is unreachable and runs ${lost.metadata.name}` };
 }
 
-/** Names the copy that is worst off. */
+/** Names the replica with the most severe problem. */
 export function waitForReadiness(unready: readonly Stored<Pod>[], limits: CopyLimits, view: View, now: Now): Wait {
   const states = unready.map((pod) => copyState(pod, limits, view, now));
   const trouble = states.find(({ kind }) => kind === 'troubled') ?? states.find(({ kind }) => kind === 'doubtful');
@@ -74,7 +74,7 @@ export function waitForReadiness(unready: readonly Stored<Pod>[], limits: CopyLi
     ? { reason: 'CopiesStarting', what }
     : {
         reason: 'NoNode',
-        what: `for a node for ${copies(refused, 'new')}: \`berth explain\` tells what is in the way`,
+        what: `for a node for ${copies(refused, 'new')}: \`berth explain\` shows why no node fits`,
       };
 }
 
@@ -82,7 +82,7 @@ export function fitsNowhere({ status }: Pod): boolean {
   return findCondition(status?.conditions, 'PodScheduled')?.reason === 'Unschedulable';
 }
 
-/** A wait lasts as long as its reason does. */
+/** The start time of a wait is kept as long as its reason stays the same. */
 export function waitCondition(
   { reason, what }: Wait,
   outlook: string,
@@ -100,7 +100,10 @@ export function waitCondition(
   };
 }
 
-/** `kubectl describe` shows no messages of conditions. What every rollout waits for `inPassing` is not told. */
+/**
+ * `kubectl describe` does not show condition messages, so a new wait also causes an event, unless its reason is in
+ * `inPassing`.
+ */
 export function waitEvents(
   about: AnyObject & { readonly status?: { readonly conditions?: readonly WorkloadCondition[] } },
   conditions: readonly WorkloadCondition[],
@@ -109,10 +112,10 @@ export function waitEvents(
   const wait = findCondition(conditions, waiting);
   const before = findCondition(about.status?.conditions, waiting);
   if (wait?.reason === undefined || inPassing.has(wait.reason) || wait.reason === before?.reason) return [];
-  const message = `The rollout waits ${wait.message}`;
+  const message = `The rollout is waiting ${wait.message}`;
   return [{ kind: 'event', about, type: 'Normal', reason: 'RolloutWaiting', message }];
 }
 
 export function copies(count: number, age: 'new' | 'old'): string {
-  return `${count} ${age} ${count === 1 ? 'copy' : 'copies'}`;
+  return `${count} ${age} ${count === 1 ? 'replica' : 'replicas'}`;
 }

@@ -3,17 +3,23 @@ import type { Now, ProbeTimes, View } from '../controller.ts';
 import { availableInMs, isReady } from '../pod-state.ts';
 import { sameValue } from '../sameness.ts';
 
-/** A new copy is slow when its fastest answer takes so many times the slowest one of an old copy, and so much longer. */
+/**
+ * A new replica is slow if its fastest probe exceeds the slowest probe of an old replica by both this factor and this
+ * margin.
+ */
 const slowFactor = 3;
 const slowMarginMs = 100;
-/** Fewer slow answers may be chance. */
+/** Fewer slow probes may be a coincidence. */
 const answersMin = 3;
-/** One late answer of an old copy would clear a slow release: for so long beyond the proving time it may yet be forgotten. */
+/**
+ * A single slow probe of an old replica would hide a slow revision. Wait this long beyond the monitoring period for it
+ * to leave the window.
+ */
 const doubtMs = 60_000;
 
-/** Most new copies answer their probes much later than the old ones. */
+/** Most new replicas respond to their probes much more slowly than the old ones. */
 export interface Slowness {
-  /** False while they may be warming up, have answered too few times, or old copies were late too. */
+  /** False while they may be warming up or have too few probes, or if old replicas were slow too. */
   readonly isSure: boolean;
   readonly why: string;
 }
@@ -21,11 +27,13 @@ export interface Slowness {
 interface Timed extends ProbeTimes {
   readonly container: string;
   readonly nodeName: string | undefined;
-  /** What the probe asks: the times of different questions say nothing. */
+  /** The probe's action. The latencies of different actions are not comparable. */
   readonly question: unknown;
 }
 
-/** Undefined too where nothing can be compared: without probes, without old copies, or with agents that tell no times. */
+/**
+ * Also undefined if nothing can be compared: there are no probes, no old replicas, or the agents report no latencies.
+ */
 export function slownessOf(
   { fresh, old }: { readonly fresh: readonly Stored<Pod>[]; readonly old: readonly Stored<Pod>[] },
   monitorMs: number,
@@ -55,10 +63,10 @@ export function slownessOf(
       answers >= answersMin && isReadyFor(pod, monitorMs) && isSlower(fastestMs, usual.slowestMs),
   );
   const { answers, container, fastestMs, pod, usual } = sure[0] ?? first;
-  const figures = `container ${container} took ${fastestMs} ms or more for each of its last ${answers} probes, old copies up to ${usual.slowestMs} ms`;
+  const figures = `container ${container} took ${fastestMs} ms or more for each of its last ${answers} probes, old replicas up to ${usual.slowestMs} ms`;
   return {
     isSure: sure.length * 2 > compared.length,
-    why: `${slow.length} of ${compared.length} new copies are slow; ${pod.metadata.name}: ${figures}`,
+    why: `${slow.length} of ${compared.length} new replicas are slow; ${pod.metadata.name}: ${figures}`,
   };
 }
 
@@ -66,7 +74,10 @@ function isSlower(freshMs: number, oldMs: number): boolean {
   return freshMs >= Math.max(oldMs * slowFactor, oldMs + slowMarginMs);
 }
 
-/** What old copies take, given the fastest first: those on the same node, which suffer alike; else, unless that node is busy, the middle one of all. */
+/**
+ * Finds the baseline among old replicas, which are sorted fastest first. It is a replica on the same node, which has
+ * the same load. Otherwise, unless the node is busy, it is the median of all.
+ */
 function yardstick(old: readonly Timed[]): (fresh: Timed) => Timed | undefined {
   const byNode = Map.groupBy(old, ({ nodeName }) => nodeName);
   const byContainer = new Map<string, readonly Timed[]>();

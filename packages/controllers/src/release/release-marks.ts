@@ -2,12 +2,12 @@ import { followsConfig } from '../config-following.ts';
 import type { AnyObject, EventDraft } from '../controller.ts';
 import type { Failure } from './release-verdict.ts';
 
-/** On the ReplicaSet or ControllerRevision of a release that was undone: `SIGNAL: why`. */
+/** On the ReplicaSet or ControllerRevision of a revision that was rolled back: `SIGNAL: why`. */
 export const undoneAnnotation = 'berth.dev/undone';
-/** On that of a release that was rolled out to its end. */
+/** On a revision that was rolled out completely. */
 export const provenAnnotation = 'berth.dev/proven';
 
-/** The condition of a workload whose release was undone, and the reason of the event. */
+/** The condition type and event reason of an automatic rollback. */
 export const rolledBack = 'RolledBack';
 
 export interface Undone {
@@ -16,7 +16,7 @@ export interface Undone {
   readonly why: string;
 }
 
-/** What has been rolled out to its end once is good: whatever befalls it later is no fault of the release. */
+/** A revision that was rolled out completely is considered good. Later failures do not cause a rollback. */
 export function isProven({ metadata }: AnyObject): boolean {
   return metadata.annotations?.[provenAnnotation] !== undefined;
 }
@@ -26,10 +26,13 @@ export function undoneOf(revision: AnyObject | undefined): Undone | undefined {
   if (text === undefined) return undefined;
   const [signal = '', ...why] = text.split(': ');
   // Earlier releases wrote that the revision "goes on", whether or not it ran.
-  return { signal, why: why.join(': ').replace(/; revision (\d+) goes on$/, '; the rollback goes to revision $1') };
+  return { signal, why: why.join(': ').replace(/; revision (\d+) goes on$/, '; rolling back to revision $1') };
 }
 
-/** The message of the condition `RolledBack`. `isDown`: the workload wants pods, and none of the earlier revision is ready. */
+/**
+ * The message of the `RolledBack` condition. `isDown` means that the workload wants pods, but none of the earlier
+ * revision is ready.
+ */
 export function rollbackMessage(
   workload: AnyObject,
   { signal, why }: Undone,
@@ -46,6 +49,6 @@ export function undoneEvent(
   { signal, why }: Failure,
   revisions: { readonly failed: bigint | number; readonly good: bigint | number },
 ): EventDraft {
-  const message = `${signal}: revision ${revisions.failed} is undone: ${why}; the rollback goes to revision ${revisions.good}`;
+  const message = `${signal}: revision ${revisions.failed} failed: ${why}; rolling back to revision ${revisions.good}`;
   return { about, type: 'Warning', reason: rolledBack, message };
 }

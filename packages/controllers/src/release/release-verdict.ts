@@ -3,9 +3,9 @@ import type { Now, View } from '../controller.ts';
 import { type CopyLimits, copyState, type Signal, type Trouble } from './copy-trouble.ts';
 import { slownessOf } from './probe-latency.ts';
 
-/** What the new copies, compared with the old ones beside them, say about a release. */
+/** The result of comparing the new replicas of a rollout with the old ones. */
 export type Verdict =
-  /** `suspect`: they seem slow, and no old copy that serves may go until that is settled. */
+  /** `suspect`: the new replicas seem slow. No serving old replica is deleted until that is resolved. */
   | { readonly kind: 'open' | 'suspect'; readonly lookAgainMs: number | undefined }
   | ({ readonly kind: 'failed' } & Failure);
 
@@ -14,34 +14,35 @@ export interface Failure {
   readonly why: string;
 }
 
-/** A release on its way. */
+/** A rollout in progress. */
 export interface Trial {
   readonly fresh: readonly Stored<Pod>[];
   readonly old: readonly Stored<Pod>[];
   readonly limits: CopyLimits;
-  /** The rollout has not moved until its deadline. */
+  /** The rollout made no progress before its deadline. */
   readonly isOverdue: boolean;
 }
 
 export const notJudged: Verdict = { kind: 'open', lookAgainMs: undefined };
 
-/** The times of probes come outside the log, and wake nobody. */
+/** Probe latencies do not pass through the store and trigger no watch, so they are polled. */
 const suspectAgainMs = 2_000;
 
 interface Copies {
-  /** Those that say something. */
+  /** The replicas whose health is meaningful. */
   readonly judged: readonly Stored<Pod>[];
   readonly troubles: readonly Trouble[];
   readonly lookAgainMs: number | undefined;
 }
 
 /**
- * A release has failed when half of its copies are in trouble and the old ones are better off: what both suffer from is no fault of the release. After
- * the deadline of the rollout one copy in trouble is enough, since it keeps the rollout from ending. It has failed as well when most copies stay slow.
+ * A rollout has failed if at least half of its new replicas are failing and the old ones are healthier. A problem that
+ * affects both is not caused by the new revision. After the deadline, one failing replica is enough, because it blocks
+ * the rollout. A rollout also fails if most new replicas stay slow.
  */
 export function judge(trial: Trial, view: View, now: Now): Verdict {
   const fresh = lookAt(trial.fresh, trial.limits, view, now);
-  // Old copies may be months old: only what befalls them beside the new ones excuses those.
+  // Old replicas may be months old. Only their restarts since the new ones were created count.
   const endsSinceMs = trial.fresh.reduce(
     (first, { metadata }) => Math.min(first, parseTime(metadata.creationTimestamp) ?? first),
     now.wallMs,
@@ -53,7 +54,7 @@ export function judge(trial: Trial, view: View, now: Now): Verdict {
   const isWorse = fresh.troubles.length * Math.max(1, oldCount) > old.troubles.length * freshCount;
   if (trouble !== undefined && isWorse && (isMany || trial.isOverdue)) {
     const beside = oldCount === 0 ? '' : `, ${old.troubles.length} of ${oldCount} old ones`;
-    const counts = `${fresh.troubles.length} of ${freshCount} new copies are in trouble${beside}`;
+    const counts = `${fresh.troubles.length} of ${freshCount} new replicas are failing${beside}`;
     return { kind: 'failed', signal: trouble.signal, why: `${counts}; ${trouble.detail}` };
   }
   const slowness = slownessOf({ fresh: fresh.judged, old: old.judged }, trial.limits.monitorMs, view, now);

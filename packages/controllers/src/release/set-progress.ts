@@ -22,13 +22,16 @@ import {
 import { rollbackMessage, rolledBack } from './release-marks.ts';
 import { type RevisedSet, readySecondsOf, type SetRelease } from './set-release.ts';
 
-/** `kubectl describe` shows no conditions of these kinds at all, but it shows the creations and deletions that these waits follow. */
+/**
+ * These waits need no event. `kubectl describe` shows no conditions for these kinds, but it shows the pod creations and
+ * deletions that cause them.
+ */
 const inPassing: ReadonlySet<string> = new Set(['CopiesStarting', 'CopiesReplaced']);
-/** Worth no event: the user has asked for the last two. */
+/** These need no event either: the user has requested the last two. */
 const quietWaits: ReadonlySet<string> = new Set([...inPassing, 'OnDelete', 'Partition']);
-/** Once all pods have the wanted revision, one that is not ready holds up no rollout. */
+/** Once all pods have the desired revision, an unready pod does not block a rollout. */
 const quietAfterRollout: ReadonlySet<string> = new Set([...quietWaits, 'NotReady']);
-/** A copy that is not ready after so long is worth an event. */
+/** A replica that is not ready after this time causes an event. */
 const startMs = 10_000;
 
 export interface SetRollout {
@@ -36,11 +39,11 @@ export interface SetRollout {
   readonly release: SetRelease;
   readonly pods: readonly Stored<Pod>[];
   readonly wanted: number;
-  /** Just the wanted copies are there, available, and of the release. */
+  /** Exactly the desired number of replicas exists, and all are available and updated. */
   readonly isComplete: boolean;
-  /** Old copies that the strategy leaves to their owner. */
+  /** The number of old replicas that the update strategy leaves for the user to replace. */
   readonly spared: number;
-  /** Why a pod could not be made just now. */
+  /** Why the creation of a pod was just rejected. */
   readonly refusal: string | undefined;
 }
 
@@ -48,11 +51,11 @@ export interface SetProgress {
   /** Part of the status. */
   readonly status: { readonly conditions?: readonly WorkloadCondition[] };
   readonly events: readonly Write[];
-  /** Part of the plan: when time alone changes something. */
+  /** Part of the plan: when the result changes without any object changing. */
   readonly requeue: Pick<Plan, 'requeueAfterMs'>;
 }
 
-/** What the rollout of a StatefulSet or DaemonSet waits for, and whether it was undone. */
+/** Reports what the rollout of a StatefulSet or DaemonSet waits for, and whether it was rolled back. */
 export function progressOf(rollout: SetRollout, view: View, now: Now): SetProgress {
   const { isComplete, pods, release, set } = rollout;
   const { state } = release;
@@ -90,7 +93,7 @@ function noteUndone(conditions: Conditions, { pods, release, set, wanted }: SetR
 function noteWait(conditions: Conditions, wait: Wait | undefined, { state }: SetRelease, now: Now): Conditions {
   const others = withoutCondition(conditions, waiting);
   if (wait === undefined) return others;
-  // Each refusal may name another pod, and each write would bring on the next try at once.
+  // Each rejection may name a different pod, and each status write would trigger an immediate retry.
   if (wait.reason === 'PodsRefused' && findCondition(conditions, waiting)?.reason === wait.reason) return conditions;
   const outlook =
     'deadlineInMs' in state
@@ -99,7 +102,7 @@ function noteWait(conditions: Conditions, wait: Wait | undefined, { state }: Set
   return [...others, waitCondition(wait, outlook, conditions, now)];
 }
 
-/** With the time after which it is called otherwise. */
+/** `lastsMs` is the time after which the wait gets a different reason. */
 type TimedWait = Wait & { readonly lastsMs?: number };
 
 function waitOf({ pods, refusal, release, set, spared, wanted }: SetRollout, view: View, now: Now): TimedWait {
@@ -114,12 +117,12 @@ function waitOf({ pods, refusal, release, set, spared, wanted }: SetRollout, vie
   if (proving > 0) return waitForProof(proving);
   const ending = pods.filter(isDeleting).length;
   if (ending === 0 && active.length < wanted)
-    return { reason: 'CopiesStarting', what: `for ${copies(wanted - active.length, 'new')} to be made` };
+    return { reason: 'CopiesStarting', what: `for ${copies(wanted - active.length, 'new')} to be created` };
   const old = active.filter((pod) => revisionOfPod(pod) !== release.label).length;
   const going = ending + Math.max(old - spared, active.length - wanted);
-  if (going > 0 || spared === 0) return { reason: 'CopiesReplaced', what: `for ${copies(going, 'old')} to end` };
+  if (going > 0 || spared === 0) return { reason: 'CopiesReplaced', what: `for ${copies(going, 'old')} to terminate` };
   return set.spec.updateStrategy?.type === 'OnDelete'
-    ? { reason: 'OnDelete', what: `for somebody to delete ${copies(spared, 'old')}: the strategy is OnDelete` }
+    ? { reason: 'OnDelete', what: `for the user to delete ${copies(spared, 'old')}: the strategy is OnDelete` }
     : { reason: 'Partition', what: `for a lower partition: it keeps ${copies(spared, 'old')}` };
 }
 

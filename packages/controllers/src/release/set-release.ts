@@ -21,20 +21,20 @@ import { judge } from './release-verdict.ts';
 
 const { controllerRevisions } = resources;
 
-/** A workload that makes its pods itself, and keeps its templates in ControllerRevisions. */
+/** A workload that creates its pods directly and stores its templates in ControllerRevisions. */
 export type RevisedSet = Stored<StatefulSet> | Stored<DaemonSet>;
 type Revision = Stored<ControllerRevision>;
 
 export type ReleaseState =
-  /** Nothing is undone: nobody asks for it, the release is proven, or there is none to go back to. */
+  /** No automatic rollback: it is disabled, the revision is proven, or there is no revision to return to. */
   | { readonly kind: 'unjudged' }
-  /** `suspect`: no old copy that serves may go for now. */
+  /** `suspect`: no serving old replica may be deleted for now. */
   | { readonly kind: 'open' | 'suspect'; readonly deadlineInMs: number; readonly lookAgainMs: number | undefined }
-  /** To be written down before anything else is done: the failure, or the new revision numbers that come before it. */
+  /** A write that must come before anything else: the failure mark, or the renumbering that precedes it. */
   | { readonly kind: 'failed'; readonly write: Write }
   | ({ readonly kind: 'undone' } & Undone);
 
-/** Which revision the pods of a set are to be of: that of its template, or the last good one once that was undone. */
+/** The revision that the pods of a set should run: that of its template or, after a rollback, the last good one. */
 export interface SetRelease {
   readonly history: RevisionHistory;
   readonly state: ReleaseState;
@@ -44,7 +44,7 @@ export interface SetRelease {
   readonly good: Revision | undefined;
 }
 
-/** `kept`: the label of a revision that stays though no pod is of it. */
+/** `kept` is the label of a revision to keep even if no pod uses it. */
 export function releaseOf(set: RevisedSet, pods: readonly Stored<Pod>[], view: View, now: Now, kept = ''): SetRelease {
   const good = isMonitored(set) ? lastGood(view.of(controllerRevisions).ownedBy(set.metadata.uid), pods) : undefined;
   const live = new Set([...pods.map(revisionOfPod), kept, good === undefined ? '' : labelOf(good)]);
@@ -65,7 +65,7 @@ export function releaseOf(set: RevisedSet, pods: readonly Stored<Pod>[], view: V
   const deadlineInMs = movedMs + limits.deadlineMs - now.wallMs;
   const verdict = judge({ fresh, old, limits, isOverdue: deadlineInMs <= 0 }, view, now);
   if (verdict.kind !== 'failed') return { ...asked, state: { ...verdict, deadlineInMs } };
-  // Somebody has deleted the revision: it is made anew first.
+  // The ControllerRevision was deleted. It has to be created again first.
   if (present === undefined) return { ...asked, state: { kind: 'suspect', deadlineInMs, lookAgainMs: 1_000 } };
   if (renumbering !== undefined) return { ...asked, state: { kind: 'failed', write: renumbering } };
   const event = undoneEvent(set, verdict, { failed: present.revision, good: good.revision });
@@ -76,7 +76,10 @@ export function releaseOf(set: RevisedSet, pods: readonly Stored<Pod>[], view: V
   return { ...asked, state: { kind: 'failed', write } };
 }
 
-/** `kubectl rollout undo` goes to the second highest revision: that has to be the last good one, and the highest the present one. */
+/**
+ * `kubectl rollout undo` selects the second highest revision. That must be the last good one, and the highest must be
+ * the current one.
+ */
 function renumberingWrite(known: readonly Revision[], present: Revision, good: Revision): Write | undefined {
   const revision = Math.max(...known.map((each) => Number(each.revision))) + 1;
   const next = known.findLast((each) => each !== present) === good ? present : good;
@@ -85,20 +88,25 @@ function renumberingWrite(known: readonly Revision[], present: Revision, good: R
   return { kind: 'update', resource: controllerRevisions.resource, object };
 }
 
-/** How long a copy has to be ready before it counts: one of a release on trial proves itself first. */
+/**
+ * How long a replica must be ready to count as available. For a monitored revision this includes the monitoring period.
+ */
 export function readySecondsOf({ spec }: RevisedSet, { label, limits, state }: SetRelease, pod: Stored<Pod>): number {
   const isOnTrial = (state.kind === 'open' || state.kind === 'suspect') && revisionOfPod(pod) === label;
   return isOnTrial ? limits.minReadySeconds : (spec.minReadySeconds ?? 0);
 }
 
-/** Keeps the history, notes which releases are good, and forgets that one failed once another is wanted: it may be tried again. */
+/**
+ * Maintains the history, marks good revisions, and clears the rollback mark of a revision that is no longer current, so
+ * that it can be tried again.
+ */
 export function revisionWrites(
   set: RevisedSet,
   { good, history, state }: SetRelease,
   { isComplete }: { readonly isComplete: boolean },
 ): readonly Write[] {
   const { known, present, writes } = history;
-  // Both write revisions whole, so one after the other.
+  // Both replace whole revisions, so they cannot be in the same plan.
   if (writes.some(({ kind }) => kind === 'update')) return writes;
   const marks = known.flatMap((revision) => {
     const { annotations = {} } = revision.metadata;
@@ -115,7 +123,7 @@ export function revisionWrites(
   return [...marks, ...writes];
 }
 
-/** A set goes on when what it has written on a revision is stored. */
+/** Reconciles a set again once its write to a revision is stored. */
 export function revisionWatch(kind: 'DaemonSet' | 'StatefulSet'): Controller['watches'][number] {
   return {
     resource: controllerRevisions.resource,
@@ -126,12 +134,12 @@ export function revisionWatch(kind: 'DaemonSet' | 'StatefulSet'): Controller['wa
   };
 }
 
-/** With `OnDelete` the owner alone replaces pods. */
+/** With `OnDelete`, only the user replaces pods. */
 function isMonitored({ metadata, spec }: RevisedSet): boolean {
   return monitorSeconds(metadata) !== undefined && spec.updateStrategy?.type !== 'OnDelete';
 }
 
-/** The latest that was rolled out to its end, or else the oldest that serves. */
+/** The latest revision that was rolled out completely or, if there is none, the oldest that has a ready pod. */
 function lastGood(revisions: readonly Revision[], pods: readonly Stored<Pod>[]): Revision | undefined {
   const inOrder = revisions.toSorted((left, right) => Number(BigInt(left.revision) - BigInt(right.revision)));
   const serves = (revision: Revision): boolean =>

@@ -7,10 +7,10 @@ import type { CountedPod } from './replica-set-census.ts';
 const deletionCostAnnotation = 'controller.kubernetes.io/pod-deletion-cost';
 
 /**
- * First the pods that are missed least. Kubernetes' order (unassigned, pending, not ready, deletion cost, doubled up on a
- * node, younger), with three rules of ours between: pods on a silent node go early, so do pods that are ready but
- * not yet available, and so does a replacement whose original came back, which is why a node that returns
- * keeps its containers. `domainOf`: where pods make room for new ones domain by domain.
+ * Sorts pods in the order in which they should be deleted. This is the order of Kubernetes (unassigned, pending, not
+ * ready, deletion cost, more pods on the same node, newer) with three additions. Pods on an unreachable node, pods that
+ * are ready but not yet available, and replacements whose original has returned are deleted early. The last rule lets a
+ * returning node keep its containers. `domainOf` is set for a rollout by upgrade domain.
  */
 export function rankForDeletion(pods: readonly CountedPod[], domainOf: DomainOf = () => ''): readonly CountedPod[] {
   const names = new Set(pods.map(({ pod }) => pod.metadata.name));
@@ -27,7 +27,7 @@ export function rankForDeletion(pods: readonly CountedPod[], domainOf: DomainOf 
   return criteria.map(({ counted }) => counted);
 }
 
-/** Smaller goes first, the leading number deciding. */
+/** Ranks are compared element by element. The smaller rank is deleted first. */
 function rankOf(
   { pod, ready, available, disconnected }: CountedPod,
   names: ReadonlySet<string>,

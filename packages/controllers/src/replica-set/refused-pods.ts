@@ -6,8 +6,8 @@ const firstRestMs = 1_000;
 const longestRestMs = 300_000;
 
 /**
- * Until missing pods may be made, where nodes refuse what the scheduler gives them: each time that all of them were refused doubles the rest. Without it
- * thousands of failed pods would tell of one mistake. 0: now.
+ * The backoff before missing pods are created again after nodes rejected them, or 0. It doubles each time all of them
+ * are rejected. Without it, one mistake would produce thousands of failed pods.
  */
 export function restAfterRefusalsMs(pods: readonly Stored<Pod>[], missing: number, now: Now): number {
   const refused = pods.filter(isRefused);
@@ -17,7 +17,7 @@ export function restAfterRefusalsMs(pods: readonly Stored<Pod>[], missing: numbe
   return remainingDelayMs(lastMs, Math.min(longestRestMs, firstRestMs * 2 ** (rounds - 1)), now);
 }
 
-/** Its node says why it has failed, and nothing of it ever ran. */
+/** The node gave a reason for the failure, and no container ever ran. */
 function isRefused({ status }: Stored<Pod>): boolean {
   if (status?.phase !== 'Failed' || status.reason === undefined) return false;
   return (status.containerStatuses ?? []).every(

@@ -1,13 +1,13 @@
 import type { ObjectMeta, Pod, Stored } from '@berth/api';
 
-/** On a pod made because another one was lost: the name of that pod. */
+/** On a pod that replaces a lost pod: the name of the lost pod. */
 const replacesAnnotation = 'berth.dev/replaces';
 
 export function replacedPod({ metadata }: { readonly metadata: ObjectMeta }): string | undefined {
   return metadata.annotations?.[replacesAnnotation];
 }
 
-/** Names of lost pods that none of the living replaces yet, in order. */
+/** The names of lost pods that have no active replacement yet, in order. */
 export function unreplaced(lost: readonly Stored<Pod>[], living: readonly Stored<Pod>[]): readonly string[] {
   const replaced = new Set(living.map(replacedPod));
   return lost.map(({ metadata }) => metadata.name).filter((name) => !replaced.has(name));

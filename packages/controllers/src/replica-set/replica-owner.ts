@@ -3,9 +3,9 @@ import type { AnyObject, ObjectKey, View } from '../controller.ts';
 
 const { replicaSets, replicationControllers } = resources;
 
-/** A kind that keeps a number of equal pods, read and written as a ReplicaSet. */
+/** A kind that maintains a number of identical pods, accessed as if it were a ReplicaSet. */
 export interface ReplicaOwner {
-  /** Of the control loop. */
+  /** The name of the controller. */
   readonly name: string;
   readonly resource: string;
   readonly kind: string;
@@ -23,7 +23,7 @@ export const replicaSetOwner: ReplicaOwner = {
   toStored: (replicaSet) => replicaSet,
 };
 
-/** The elder form of a ReplicaSet: the same but for its selector, which is a plain map. */
+/** The predecessor of ReplicaSet. It differs only in its selector, which is a plain map. */
 export const replicationControllerOwner: ReplicaOwner = {
   name: 'replication-controller',
   resource: replicationControllers.resource,

@@ -5,7 +5,7 @@ import { availableInMs, isActive, isReady } from '../pod-state.ts';
 import type { NodeLossSettings } from '../settings.ts';
 import { replacedPod } from './replacement.ts';
 
-/** A pod that counts, with what ranks it for deletion. */
+/** A pod that counts as a replica, with the properties that rank it for deletion. */
 export interface CountedPod {
   readonly pod: Stored<Pod>;
   readonly ready: boolean;
@@ -13,16 +13,22 @@ export interface CountedPod {
   readonly disconnected: boolean;
 }
 
-/** The pods of a ReplicaSet, sorted by what they mean for its count. */
+/** The pods of a ReplicaSet, classified by whether they count as replicas. */
 export interface Census {
   readonly counted: readonly CountedPod[];
-  /** On nodes that are lost, or starting again after that: not counted, replaced, and kept in case they come back. */
+  /**
+   * Pods on lost nodes, or restarting after their node returned. They are replaced and not counted, but kept in case
+   * they recover.
+   */
   readonly lost: readonly Stored<Pod>[];
-  /** When the next pod changes its class by the mere passing of time; undefined: none does. */
+  /** The time until a timeout changes the classification of a pod, if any. */
   readonly changesInMs: number | undefined;
 }
 
-/** How long a pod has to become ready again after its node has returned, for example from a reboot, before its replacement stays for good. */
+/**
+ * How long a pod has to become ready again after its node returns, for example from a reboot, before its replacement
+ * becomes permanent.
+ */
 const restartGraceMs = 120_000;
 
 export function takeCensus(
@@ -33,7 +39,7 @@ export function takeCensus(
   settings: NodeLossSettings,
 ): Census {
   const minReadySeconds = replicaSet.spec.minReadySeconds ?? 0;
-  // A pod that has been replaced stays lost until its mark is taken away, however its node's sessions come and go.
+  // A replaced pod stays lost until its mark is removed, even if its node's session flaps.
   const replaced = new Set(pods.filter(isActive).map(replacedPod));
   const counted: CountedPod[] = [];
   const lost: Stored<Pod>[] = [];
@@ -65,8 +71,8 @@ export function takeCensus(
 }
 
 /**
- * Replaced pods that start again on their returned node, with the time that they have left. Counted now, they would be deleted as the unready surplus, and
- * every reboot would move the pods of a node elsewhere for good.
+ * Replaced pods that are restarting on their returned node, with their remaining grace period. If they were counted
+ * now, they would be deleted as the unready surplus, and every reboot would move a node's pods permanently.
  */
 function restartingOriginals(
   { spec }: Stored<ReplicaSet>,

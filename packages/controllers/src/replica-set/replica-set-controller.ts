@@ -17,7 +17,7 @@ import { remainingConditions, replicaSetStatus, statusWrites, withFailure } from
 /** Creations or deletions in one plan; the rest follows in the next. */
 const burst = 500;
 
-/** Keeps as many pods of a template alive as `spec.replicas` says. */
+/** Maintains `spec.replicas` active pods of a template. */
 export function replicaSetController(settings: NodeLossSettings, owner: ReplicaOwner = replicaSetOwner): Controller {
   const censusOf = (
     view: View,
@@ -70,7 +70,7 @@ export function replicaSetController(settings: NodeLossSettings, owner: ReplicaO
   };
 }
 
-/** The one that controls a pod, or all that would like to adopt it. */
+/** The owner that controls a pod, or all owners that could adopt it. */
 function ownersOfPod(owner: ReplicaOwner, pod: AnyObject, view: View): readonly ObjectKey[] {
   const { namespace } = pod.metadata;
   const controller = controllerOf(pod);
@@ -81,7 +81,7 @@ function ownersOfPod(owner: ReplicaOwner, pod: AnyObject, view: View): readonly 
     .map(objectKey);
 }
 
-/** Of a set whose pods make room for those of another one, where its Deployment is updated domain by domain. */
+/** The upgrade domains, if this ReplicaSet is being replaced in a Deployment that is updated one domain at a time. */
 function domainsLeft(replicaSet: Stored<ReplicaSet>, view: View): DomainOf | undefined {
   const owner = controllerOf(replicaSet);
   const isReplaced = (replicaSet.spec.replicas ?? 1) < (desiredReplicas(replicaSet) ?? 0);
@@ -108,7 +108,7 @@ function scalingWrites(
   return [...surplus, ...hopeless].slice(0, burst).map(({ pod }) => deletion(replicaSet, pod));
 }
 
-/** The `count` pods that are missed least. */
+/** The first `count` pods in deletion order. */
 function leastMissed(pods: readonly CountedPod[], count: number, domainOf?: DomainOf): readonly CountedPod[] {
   return count <= 0 ? [] : rankForDeletion(pods, domainOf).slice(0, count);
 }
@@ -140,7 +140,10 @@ function creation(replicaSet: Stored<ReplicaSet>, original: string | undefined):
   };
 }
 
-/** Conditional on the very state it was ranked by: a pod that has just become ready is not deleted by mistake. */
+/**
+ * The deletion is conditional on the version that was ranked, so a pod that has just become ready is not deleted by
+ * mistake.
+ */
 function deletion(replicaSet: Stored<ReplicaSet>, { metadata }: Stored<Pod>): Write {
   return {
     kind: 'delete',

@@ -27,8 +27,8 @@ const defaults = [
 ];
 
 /**
- * Makes the roles and bindings that every cluster has, and gives back what somebody took from them. What was added to them stays. An annotation
- * keeps the cluster's hands off one: `rbac.authorization.kubernetes.io/autoupdate: "false"`.
+ * Creates the default roles and bindings, and restores rules and subjects that were removed from them. Additions are
+ * kept. The annotation `rbac.authorization.kubernetes.io/autoupdate: "false"` opts an object out.
  */
 export const defaultRolesController: Controller = {
   name: 'default-roles',
@@ -72,7 +72,7 @@ function writes<T extends ApiObject>(
   const { annotations, deletionTimestamp, labels, uid } = found.metadata;
   if (deletionTimestamp !== undefined || annotations?.[autoupdateAnnotation] === 'false') return [];
   const next = completed(found, wanted);
-  // The role of a binding cannot be changed: it is made anew.
+  // The `roleRef` of a binding is immutable, so the binding is deleted and created again.
   if (next === undefined) return [{ kind: 'delete', resource, key: objectKey(found), uid }];
   const metadata = {
     ...found.metadata,

@@ -5,7 +5,10 @@ import { sameValue } from '../sameness.ts';
 
 const { clusterRoles } = resources;
 
-/** Writes the rules of cluster roles that are made of others: `admin`, `edit` and `view` have what any role adds to them by its labels. */
+/**
+ * Fills in the rules of aggregated ClusterRoles, such as `admin`, `edit` and `view`, from the roles that their
+ * selectors match.
+ */
 export const roleAggregationController: Controller = {
   name: 'role-aggregation',
   watches: [

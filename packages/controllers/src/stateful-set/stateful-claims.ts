@@ -19,12 +19,12 @@ const { persistentVolumeClaims } = resources;
 
 type NewClaim = NewObject & Pick<PersistentVolumeClaim, 'spec'>;
 
-/** The claim of a pod by its template: it keeps it over all its lives. */
+/** The name of a pod's claim for a template. It stays the same when the pod is created again. */
 export function claimName({ metadata }: { readonly metadata: ObjectMeta }, pod: string): string {
   return `${metadata.name}-${pod}`;
 }
 
-/** Makes those claims of a pod that are not there, or not any more. */
+/** Creates the claims of a pod that do not exist. */
 export function missingClaims(
   statefulSet: Stored<StatefulSet>,
   pod: string,

@@ -11,12 +11,12 @@ function podName({ metadata }: Stored<StatefulSet>, ordinal: number): string {
   return `${metadata.name}-${ordinal}`;
 }
 
-/** The number at the end of the name; undefined for pods of another making. */
+/** The ordinal in the pod's name. Undefined if the name does not follow the StatefulSet's pattern. */
 export function ordinalOf({ metadata: { name } }: Stored<StatefulSet>, pod: Stored<Pod>): number | undefined {
   return ordinalAfter(name, pod.metadata.name);
 }
 
-/** The claims of a pod that are not there yet, then the pod: it keeps them over all its lives. */
+/** Creates the pod's missing claims, then the pod. */
 export function podCreation(
   statefulSet: Stored<StatefulSet>,
   ordinal: number,

@@ -18,7 +18,7 @@ const { persistentVolumeClaims, pods, statefulSets } = resources;
 /** Creations or deletions in one plan; the rest follows in the next. */
 const burst = 500;
 
-/** A numbered pod as it is. */
+/** The state of the pod with one ordinal. */
 interface Replica {
   readonly ordinal: number;
   readonly pod: Stored<Pod>;
@@ -26,11 +26,11 @@ interface Replica {
   readonly isServing: boolean;
   readonly isAvailable: boolean;
   readonly isUpdated: boolean;
-  /** Of one that has ended: until it may be replaced. */
+  /** For a finished pod: the time until it can be replaced. */
   readonly restMs: number;
 }
 
-/** Keeps pods that each have a name, in their order: `web-0` first, the last one ends first. */
+/** Maintains pods with stable names. They start in ascending order of ordinals and terminate in descending order. */
 export const statefulSetController: Controller = {
   name: 'stateful-set',
   watches: [
@@ -92,7 +92,7 @@ function statefulSetOfPod(pod: AnyObject): readonly ObjectKey[] {
   return controller?.kind === 'StatefulSet' ? [keyOf(pod.metadata.namespace, controller.name)] : [];
 }
 
-/** `data-db-0` is of the pod `db-0`, whoever owns it. */
+/** The claim `data-db-0` belongs to the pod `db-0`, regardless of its owner references. */
 function statefulSetOfClaim({ metadata: { name, namespace } }: AnyObject, view: View): readonly ObjectKey[] {
   return view
     .of(statefulSets)
@@ -126,7 +126,7 @@ function wantedOrdinals({ spec }: StatefulSet): { readonly first: number; readon
   return { first, end: first + (spec.replicas ?? 1) };
 }
 
-/** Before any pod goes its claims know whether they go too; a pod that waits for a claim that is gone gets a new one. */
+/** Updates the owners of claims before any pod is deleted, and creates the missing claims of pending pods. */
 function claimWrites(statefulSet: Stored<StatefulSet>, replicas: readonly Replica[], view: View): readonly Write[] {
   if ((statefulSet.spec.volumeClaimTemplates ?? []).length === 0) return [];
   const { end, first } = wantedOrdinals(statefulSet);
@@ -145,7 +145,9 @@ function claimWrites(statefulSet: Stored<StatefulSet>, replicas: readonly Replic
   ];
 }
 
-/** In order, each step waits until what comes before it is well; `Parallel` waits for nothing but in updates. */
+/**
+ * With `OrderedReady`, each step waits until the preceding pods are available. `Parallel` waits only during updates.
+ */
 function nextSteps(
   statefulSet: Stored<StatefulSet>,
   replicas: readonly Replica[],
@@ -164,7 +166,7 @@ function nextSteps(
       steps.push(...(replica.restMs > 0 ? [] : [podDeletion(statefulSet, replica.pod)]));
     else if (replica.isAvailable || !isOrdered) continue;
     else if (wasReadyWhenDisconnected(replica.pod)) {
-      // It has started in its turn, so missing pods after it may be created. Nothing is deleted until it is back.
+      // This pod has already started, so later pods may be created. Nothing is deleted until it is back.
       waitsForNode = true;
       continue;
     } else if (isStuckInOldRevision(statefulSet, replica, replicas)) steps.push(podDeletion(statefulSet, replica.pod));
@@ -172,7 +174,7 @@ function nextSteps(
   }
   if (waitsForNode) return steps;
   const condemned = replicas.filter(({ ordinal }) => ordinal < first || ordinal >= end).toReversed();
-  // Those that have ended by themselves wait for nobody.
+  // Pods that have already finished are deleted without waiting.
   const over = condemned.filter(({ pod }) => isFinished(pod) && !isDeleting(pod));
   if (over.length > 0) return [...steps, ...over.map(({ pod }) => podDeletion(statefulSet, pod))];
   const ending = isOrdered ? condemned.slice(0, 1).filter((last) => mayEnd(last, replicas)) : condemned;
@@ -188,12 +190,15 @@ function nextSteps(
   ];
 }
 
-/** Fewer pods are no cure for one that is not well: scaling down waits for it, unless it is the only hindrance itself. */
+/**
+ * Scaling down does not fix an unhealthy pod. An unavailable last pod is deleted only if it is the only unavailable
+ * one.
+ */
 function mayEnd(last: Replica, replicas: readonly Replica[]): boolean {
   return isDeleting(last.pod) || replicas.every((other) => other === last || other.isAvailable) || last.isAvailable;
 }
 
-/** Pods below the partition come back in the state that they had. */
+/** Pods below the partition are created again with their previous revision. */
 function missingPod(
   statefulSet: Stored<StatefulSet>,
   ordinal: number,
@@ -213,7 +218,10 @@ function partitionOf({ spec }: StatefulSet): number {
   return (spec.ordinals?.start ?? 0) + (spec.updateStrategy?.rollingUpdate?.partition ?? 0);
 }
 
-/** A pod that does not become ready holds up all others; when the template was corrected since, there is nothing to wait for. */
+/**
+ * A pod that never becomes ready blocks all others. If the template has been corrected since, the pod is not waited
+ * for.
+ */
 function isStuckInOldRevision(
   statefulSet: Stored<StatefulSet>,
   replica: Replica,
@@ -224,7 +232,7 @@ function isStuckInOldRevision(
   const isStuck = isRolling && !isUpdated && !isDeleting(pod) && !isReady(pod) && ordinal >= partitionOf(statefulSet);
   if (!isStuck || disconnection(pod) !== undefined) return false;
   const revision = revisionOfPod(pod);
-  // A later pod was only created after this one had been ready: the revision that serves is not what holds it up.
+  // A later pod was only created after this one had been ready, so the serving revision is not the cause.
   const hasServed =
     revision === statefulSet.status?.currentRevision &&
     replicas.some((other) => other.ordinal > ordinal && other.isAvailable && revisionOfPod(other.pod) === revision);
@@ -232,14 +240,15 @@ function isStuckInOldRevision(
 }
 
 /**
- * While a new copy is not well, those of the revision that served keep it, ready or not: one that fails a probe or has lost its node may recover, and would
- * not with a broken revision. That would be the second copy that a database misses.
+ * While a new replica is unhealthy, replicas of the previous revision are not updated, even if they are unready. One
+ * that fails a probe or has lost its node may recover, but not with a broken revision, and a database would then be
+ * missing two replicas.
  */
 function sparedRevision({ status }: Stored<StatefulSet>, replicas: readonly Replica[]): string | undefined {
   return replicas.some(({ isAvailable, isUpdated }) => isUpdated && !isAvailable) ? status?.currentRevision : undefined;
 }
 
-/** From the last to the first, and no more missing at a time than the strategy allows. */
+/** Updates pods from the highest ordinal to the lowest, within `maxUnavailable`. */
 function updates(
   statefulSet: Stored<StatefulSet>,
   replicas: readonly Replica[],
@@ -272,7 +281,7 @@ function updates(
   return steps;
 }
 
-/** A release that was undone stays the `updateRevision`, so that nobody takes it for rolled out. */
+/** A revision that was rolled back stays the `updateRevision`, so that clients do not consider the rollout complete. */
 function statusOf(
   { metadata, spec, status: before }: Stored<StatefulSet>,
   living: readonly Replica[],

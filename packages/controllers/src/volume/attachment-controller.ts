@@ -18,8 +18,9 @@ import { isDeleting } from '../ownership.ts';
 const { csiDrivers, persistentVolumeClaims, persistentVolumes, pods, volumeAttachments } = resources;
 
 /**
- * Orders the volumes of storage drivers to the nodes where pods use them, and away when the last of these has given them up. That is so when its
- * agent has said it, or an administrator that its node is gone: until then no other node gets the volume.
+ * Attaches CSI volumes to the nodes where pods use them, and detaches them when the last such pod has unmounted them.
+ * That is confirmed by the node's agent, or by an administrator who declares the node gone. Until then, no other node
+ * gets the volume.
  */
 export const attachmentController: Controller = {
   name: 'attach-detach',
@@ -49,14 +50,17 @@ export const attachmentController: Controller = {
   },
 };
 
-/** Whether somebody has to attach the volume to a node before it can be mounted there. */
+/** Whether the volume has to be attached to a node before it can be mounted. */
 function isAttached(volume: PersistentVolume, view: View): boolean {
   const driver = volume.spec?.csi?.driver;
   if (driver === undefined || volumeFolder(volume) !== undefined) return false;
   return view.of(csiDrivers).get(driver)?.spec.attachRequired !== false;
 }
 
-/** A volume for one node at a time has to be detached before the next gets it: not every driver refuses a second one. */
+/**
+ * A single-node volume must be detached before it is attached elsewhere, because not every driver rejects a second
+ * attachment.
+ */
 function isTaken({ metadata, spec }: Stored<PersistentVolume>, view: View): boolean {
   const isShared = spec?.accessModes?.some((mode) => mode.endsWith('Many')) === true;
   return !isShared && attachedNodes(metadata.name, view).length > 0;
@@ -90,7 +94,7 @@ function placesOfPod(object: AnyObject, view: View): readonly ReconcileKey[] {
   });
 }
 
-/** Its own, and those that may wait for it to go. */
+/** The attachment's own key, and the keys of attachments that may be waiting for its deletion. */
 function placesOfAttachment(object: AnyObject, view: View): readonly ReconcileKey[] {
   const { nodeName, source } = (object as Stored<VolumeAttachment>).spec;
   const { persistentVolumeName } = source;
@@ -100,7 +104,7 @@ function placesOfAttachment(object: AnyObject, view: View): readonly ReconcileKe
   return [keyOf(nodeName, persistentVolumeName), ...users.flatMap((pod) => placesOfPod(pod, view))];
 }
 
-/** Where pods use the claim, and where its volume still is. */
+/** The keys for nodes where pods use the claim, and for nodes where its volume is still attached. */
 function placesOfClaim(object: AnyObject, view: View): readonly ReconcileKey[] {
   const { metadata, spec } = object as Stored<PersistentVolumeClaim>;
   const { volumeName } = spec ?? {};

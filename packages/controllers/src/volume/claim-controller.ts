@@ -23,8 +23,8 @@ import { absenceOf, forProvisioner, waiting } from './waiting-claim.ts';
 const { nodes, persistentVolumeClaims, persistentVolumes, pods, storageClasses } = resources;
 
 /**
- * Gives claims their volumes, and keeps those that pods use. A claim whose class waits for the first pod gets its volume with that
- * pod's binding, in one transaction (see `volume-binding-step.ts` of the control plane).
+ * Binds claims to volumes, and protects claims that pods use from deletion. With `WaitForFirstConsumer`, a claim is
+ * bound in the same transaction as its first pod (see `volume-admission.ts` in the control plane).
  */
 export const claimController: Controller = {
   name: 'persistent-volume-claim',
@@ -69,7 +69,7 @@ function claimsOfPod(pod: Stored<Pod>): readonly ObjectKey[] {
   return podClaims(pod).map(({ name }) => keyOf(pod.metadata.namespace, name));
 }
 
-/** Claims that wait for the pod to go, or for it to have a node. */
+/** The pod's claims that are waiting for it to be deleted or scheduled. */
 function endingClaims(object: AnyObject, view: View): readonly ObjectKey[] {
   return claimsOfPod(object as Stored<Pod>).filter((key) => {
     const claim = view.of(persistentVolumeClaims).get(key);
@@ -88,13 +88,13 @@ function writesFor(claim: Stored<PersistentVolumeClaim>, view: View, now: Now): 
     const others = finalizers.filter((finalizer) => finalizer !== claimFinalizer);
     return [update(withFinalizers(claim, others))];
   }
-  // Claims of releases that did not protect them.
+  // Earlier releases created claims without the protection finalizer.
   if (!isProtected) return [update(withFinalizers(claim, [...finalizers, claimFinalizer]))];
   if (claim.spec?.volumeName === undefined) return seek(claim, view, now);
   return wasBound(claim) ? keep(claim, view, now) : bindNamed(claim, claim.spec.volumeName, view, now);
 }
 
-/** A pod that has no node yet will find the claim gone, and wait for another. */
+/** A scheduled pod that uses the claim. An unscheduled pod does not block deletion: it waits for a new claim. */
 function userOf({ metadata }: Stored<PersistentVolumeClaim>, view: View): Stored<Pod> | undefined {
   return view
     .of(pods)
@@ -105,7 +105,7 @@ function userOf({ metadata }: Stored<PersistentVolumeClaim>, view: View): Stored
 function seek(claim: Stored<PersistentVolumeClaim>, view: View, now: Now): readonly Write[] {
   const storageClass = view.of(storageClasses).get(classOf(claim));
   const isDelayed = storageClass?.volumeBindingMode === 'WaitForFirstConsumer';
-  // Until its first pod has a node, such a claim gets a volume only if that was kept for it.
+  // Until its first pod is scheduled, such a claim is bound only to a volume that is reserved for it.
   const found = findVolume(claim, view.of(persistentVolumes).list(), () => !isDelayed);
   if (found !== undefined) return binding(claim, found, now);
   const late = namedStorageClass(claim) === undefined ? defaultClass(view) : undefined;
@@ -114,7 +114,7 @@ function seek(claim: Stored<PersistentVolumeClaim>, view: View, now: Now): reado
   return [...(told === undefined ? [] : [update(told)]), ...waiting(claim, absenceOf(claim, storageClass), now)];
 }
 
-/** Somebody has chosen the volume. */
+/** Binds a claim that names its volume in `spec.volumeName`. */
 function bindNamed(claim: Stored<PersistentVolumeClaim>, volumeName: string, view: View, now: Now): readonly Write[] {
   const volume = view.of(persistentVolumes).get(volumeName);
   const refuse = (reason: string, message: string) => waiting(claim, { type: 'Warning', reason, message }, now);
@@ -127,7 +127,7 @@ function bindNamed(claim: Stored<PersistentVolumeClaim>, volumeName: string, vie
     : refuse('VolumeMismatch', `Cannot bind to requested volume "${volumeName}": ${mismatch}`);
 }
 
-/** The volume first: a claim that stands half way is found by it and goes on. */
+/** Updates the volume first. If the plan is interrupted, the volume's `claimRef` lets the binding resume. */
 function binding(
   claim: Stored<PersistentVolumeClaim>,
   volume: Stored<PersistentVolume>,
@@ -143,7 +143,7 @@ function binding(
   ];
 }
 
-/** A claim keeps its volume for good; without it the claim is lost, and nothing takes the volume's place. */
+/** A binding is permanent. If the volume disappears, the claim becomes `Lost` and is not bound again. */
 function keep(claim: Stored<PersistentVolumeClaim>, view: View, now: Now): readonly Write[] {
   const volume = view.of(persistentVolumes).get(claim.spec?.volumeName ?? '');
   if (volume === undefined)

@@ -12,7 +12,7 @@ import { statusWrites } from '../status-write.ts';
 
 const { persistentVolumeClaims, persistentVolumes } = resources;
 
-/** A folder is as large as its claim asks, at once; volumes of other drivers are made larger by these. */
+/** Expands a local volume to the requested size immediately. Other volumes are expanded by their drivers. */
 export function growth(claim: Stored<PersistentVolumeClaim>, volume: Stored<PersistentVolume>): readonly Write[] {
   if (volumeFolder(volume) === undefined) return [];
   const wanted = claim.spec?.resources?.requests?.['storage'] ?? '0';
@@ -21,7 +21,7 @@ export function growth(claim: Stored<PersistentVolumeClaim>, volume: Stored<Pers
   const grows = compareQuantities(parseQuantity(wanted), parseQuantity(size)) > 0;
   const next = grows ? { ...capacity, storage: wanted } : capacity;
   const object = { ...volume, spec: { ...volume.spec, ...(next === undefined ? {} : { capacity: next }) } };
-  const message = `the volume has ${wanted} now, it had ${size}`;
+  const message = `the volume was expanded from ${size} to ${wanted}`;
   const event = { about: claim, type: 'Normal', reason: 'VolumeResizeSuccessful', message } as const;
   return [
     ...(grows ? [{ kind: 'update', resource: persistentVolumes.resource, object, event } as const] : []),

@@ -2,7 +2,7 @@ import { type PersistentVolumeClaim, type Pod, podClaims, resources, type Stored
 import type { View } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 
-/** How many may use a claim at a time: pods on any nodes, those of one node, or a single pod. */
+/** Which pods may use a claim at the same time: pods on any node, pods on one node, or a single pod. */
 export type ClaimSharing = 'everywhere' | 'one-node' | 'one-pod';
 
 export function claimSharing({ spec }: PersistentVolumeClaim): ClaimSharing {
@@ -11,7 +11,7 @@ export function claimSharing({ spec }: PersistentVolumeClaim): ClaimSharing {
   return modes.includes('ReadWriteMany') || modes.includes('ReadOnlyMany') ? 'everywhere' : 'one-node';
 }
 
-/** Whether a pod may be writing where nobody else may write at the same time. */
+/** Whether a pod uses a claim that does not allow concurrent writers on other nodes. */
 export function writesAlone(pod: Stored<Pod>, view: View): boolean {
   return podClaims(pod).some(({ name }) => {
     const claim = view.of(resources.persistentVolumeClaims).get(keyOf(pod.metadata.namespace, name));

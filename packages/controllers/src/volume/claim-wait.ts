@@ -23,11 +23,11 @@ export interface Wait {
   readonly reason: string;
   /** What is waited for. */
   readonly what: string;
-  /** How long at most, and what happens then. */
+  /** The time limit, and what happens afterwards. */
   readonly outlook: string;
 }
 
-/** The claim's status, which says what a claim with a volume waits for, since when, until when, and what happens then. */
+/** The claim's status with a condition that reports what a bound claim waits for, since when, and what happens next. */
 export function withWait({ status }: Pick<Claim, 'status'>, wait: Wait | undefined, { wallMs }: Now): ClaimStatus {
   const { conditions, ...rest } = status ?? {};
   const before = findCondition(conditions, waiting);
@@ -39,7 +39,7 @@ export function withWait({ status }: Pick<Claim, 'status'>, wait: Wait | undefin
   return { ...rest, conditions: [...others, { type: waiting, status: 'True', reason, message, lastTransitionTime }] };
 }
 
-/** Of a claim that is to stay. */
+/** The wait of a claim that is not being deleted. */
 export function waitForNode(claim: Claim, volume: Stored<PersistentVolume>, view: View): Wait | undefined {
   const folder = volumeFolder(volume);
   if (folder !== undefined) return waitForHome(folder.nodeName, view);
@@ -49,7 +49,7 @@ export function waitForNode(claim: Claim, volume: Stored<PersistentVolume>, view
   return {
     reason: 'WriterSilent',
     what: `for node ${nodeName}, where pod ${writer.metadata.name} may still be writing`,
-    outlook: `without a time limit: if the node is lost for good, \`berth node remove ${nodeName}\` frees the claim`,
+    outlook: `there is no timeout: if the node is permanently lost, \`berth node remove ${nodeName}\` frees the claim`,
   };
 }
 
@@ -64,29 +64,29 @@ function isSilent(node: Node | undefined): boolean {
   return findCondition(node?.status?.conditions, 'Ready')?.status === 'Unknown';
 }
 
-/** Of a claim that is deleted while a pod has it. */
+/** The wait of a claim that is deleted while a pod uses it. */
 export function waitForEnd({ metadata }: Stored<Pod>, volume: Stored<PersistentVolume> | undefined): Wait {
   const isKept = volume?.spec?.persistentVolumeReclaimPolicy !== 'Delete';
   return {
     reason: 'InUse',
-    what: `for pod ${metadata.name} to end`,
-    outlook: `then the claim is deleted, ${isKept ? 'and its volume is kept' : 'and its data with it'}`,
+    what: `for pod ${metadata.name} to terminate`,
+    outlook: `then the claim is deleted, ${isKept ? 'and its volume is kept' : 'together with its data'}`,
   };
 }
 
 function waitForHome(nodeName: string, view: View): Wait | undefined {
   const node = view.of(resources.nodes).get(nodeName);
-  const what = `for node ${nodeName}, whose disk has its data`;
+  const what = `for node ${nodeName}, which stores the volume's data`;
   if (node === undefined)
     return {
       reason: 'NodeRemoved',
       what,
-      outlook: 'the node was removed: if its data is lost, delete the claim; a StatefulSet makes a new, empty one',
+      outlook: 'the node was removed: if its data is lost, delete the claim; a StatefulSet creates a new, empty one',
     };
   if (!isSilent(node)) return undefined;
   return {
     reason: 'NodeSilent',
     what,
-    outlook: `without a time limit: if the node is lost for good, \`berth node remove ${nodeName}\` and delete the claim`,
+    outlook: `there is no timeout: if the node is permanently lost, run \`berth node remove ${nodeName}\` and delete the claim`,
   };
 }

@@ -12,14 +12,14 @@ const { namespaces, storageClasses } = resources;
 
 const className = 'standard';
 const systemNamespace = 'kube-system';
-/** On the namespace of the system, once the class was made: whoever deletes the class wants it gone. */
+/** Set on `kube-system` once the class has been created, so that it is not created again after a user deletes it. */
 const madeAnnotation = 'berth.dev/default-storage-class';
 
 export function defaultClass(view: View): Stored<StorageClass> | undefined {
   return defaultAmong(view.of(storageClasses).list());
 }
 
-/** Makes a class for claims that name none, once in the life of a cluster. */
+/** Creates the default StorageClass, once in the lifetime of a cluster. */
 export const defaultClassController: Controller = {
   name: 'default-storage-class',
   watches: [
@@ -53,7 +53,7 @@ function folderClass({ isDefault }: { readonly isDefault: boolean }): NewObject 
       name: className,
       annotations: {
         [defaultClassAnnotation]: String(isDefault),
-        'kubernetes.io/description': 'Folders on the node where the first pod of a claim runs; they stay there.',
+        'kubernetes.io/description': 'Directories on the node where the first pod of a claim runs. The data stays on that node.',
       },
     },
     provisioner: folderDriver,

@@ -6,7 +6,7 @@ import { isFinished } from '../pod-state.ts';
 
 const { persistentVolumeClaims, pods } = resources;
 
-/** Makes the claims that pods bring along; they are owned by their pods, and go with them. */
+/** Creates the claims of generic ephemeral volumes. Each claim is owned by its pod and deleted with it. */
 export const ephemeralClaimController: Controller = {
   name: 'ephemeral-volume',
   watches: [

@@ -11,23 +11,23 @@ import {
 } from '@berth/api';
 import { classOf } from './volume-matching.ts';
 
-/** On volumes that were made for a claim: by whom. */
+/** On dynamically provisioned volumes: the name of the provisioner. */
 export const provisionedBy = 'pv.kubernetes.io/provisioned-by';
 
-/** Why no folder can be made for a claim of this class; undefined when one can. */
+/** Why a local volume cannot be provisioned for a claim of this class. Undefined if it can. */
 export function folderFault({ volumeBindingMode }: StorageClass, { spec }: PersistentVolumeClaim): string | undefined {
   if (volumeBindingMode !== 'WaitForFirstConsumer')
-    return `${folderDriver} makes a folder on the node of the first pod: volumeBindingMode of the class must be WaitForFirstConsumer, found ${volumeBindingMode}`;
-  if (spec?.volumeMode === 'Block') return `${folderDriver} makes folders: volumeMode must be Filesystem, found Block`;
+    return `${folderDriver} creates a directory on the node of the first pod: volumeBindingMode of the class must be WaitForFirstConsumer, found ${volumeBindingMode}`;
+  if (spec?.volumeMode === 'Block') return `${folderDriver} creates directories: volumeMode must be Filesystem, found Block`;
   const source = spec?.dataSourceRef ?? spec?.dataSource;
   return source === undefined
     ? undefined
-    : `${folderDriver} makes empty folders: dataSource must be absent, found ${source.kind} ${source.name}; clones and snapshots need a class of a storage driver`;
+    : `${folderDriver} creates empty directories: dataSource must be absent, found ${source.kind} ${source.name}; clones and snapshots need the StorageClass of a CSI driver`;
 }
 
 /**
- * A folder on the node as the claim's volume. The agent makes it when it is first mounted; no other node can reach it, so every later pod
- * of the claim goes there.
+ * A local volume for the claim: a directory that the agent creates on the first mount. No other node can reach it, so
+ * every later pod of the claim is scheduled to this node.
  */
 export function newFolderVolume(
   claim: Stored<PersistentVolumeClaim>,
@@ -37,7 +37,7 @@ export function newFolderVolume(
   const name = `pvc-${claim.metadata.uid}`;
   const { accessModes = [], resources, volumeMode = 'Filesystem' } = claim.spec ?? {};
   const host = node.labels?.[hostnameLabel];
-  // Every node has the label; should somebody have taken it away, its name says the same.
+  // Every node has this label. If it was removed, select the node by name instead.
   const term =
     host === undefined
       ? { matchFields: [{ key: 'metadata.name', operator: 'In', values: [node.name] }] }

@@ -1,14 +1,14 @@
 import { formatTime, type PersistentVolume, type PersistentVolumeClaim, type Stored } from '@berth/api';
 
-/** On both sides of a binding that nobody had asked for by name. */
+/** On both sides of a binding that the controller chose, as opposed to a pre-binding. */
 const boundByController = 'pv.kubernetes.io/bound-by-controller';
 /** On a claim that has, or once had, its volume. */
 const bindCompleted = 'pv.kubernetes.io/bind-completed';
 
-/** Says on a claim, while it has no volume, why that is so. */
+/** The condition that explains why a claim has no volume yet. */
 export const boundCondition = 'Bound';
 
-/** The volume as the claim's own. */
+/** The volume with its `claimRef` set to the claim. */
 export function withClaim<T extends PersistentVolume>(
   volume: T,
   { metadata: { name, namespace, uid } }: Stored<PersistentVolumeClaim>,
@@ -32,7 +32,7 @@ export function wasBound({ metadata }: PersistentVolumeClaim): boolean {
   return metadata.annotations?.[bindCompleted] !== undefined;
 }
 
-/** Whether claim and volume found each other without being told to. */
+/** Whether the controller chose the binding, as opposed to a user. */
 export function foundByItself({ metadata }: PersistentVolume): boolean {
   return metadata.annotations?.[boundByController] !== undefined;
 }

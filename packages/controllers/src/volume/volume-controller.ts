@@ -18,10 +18,13 @@ import { isKeptFor } from './volume-matching.ts';
 
 const { nodes, persistentVolumeClaims, persistentVolumes } = resources;
 
-/** A node that was deleted by mistake is back within seconds; so long after a volume's deletion its folder is taken for gone with the node. */
+/**
+ * A node that was deleted by mistake registers again within seconds. This long after a volume's deletion, its directory
+ * is considered lost with the node.
+ */
 const nodeReturnMs = 60_000;
 
-/** Follows what becomes of the claims of volumes: in use, released, and then kept or removed as their policy says. */
+/** Tracks the phase of each PersistentVolume, and applies its reclaim policy when it is released. */
 export const volumeController: Controller = {
   name: 'persistent-volume',
   watches: [
@@ -34,7 +37,7 @@ export const volumeController: Controller = {
     if (volume === undefined) return { writes: [] };
     if (isDeleting(volume)) return ending(volume, view, now);
     const finalizers = volume.metadata.finalizers ?? [];
-    // Volumes of releases that did not protect them.
+    // Earlier releases created volumes without the protection finalizer.
     if (!finalizers.includes(volumeFinalizer))
       return { writes: [update(withFinalizers(volume, [...finalizers, volumeFinalizer]))] };
     return { writes: following(volume, view, now) };
@@ -52,7 +55,7 @@ function volumesOfClaim(object: AnyObject, view: View): readonly ObjectKey[] {
     .map(({ metadata }) => metadata.name);
 }
 
-/** Deleted volumes may wait for it to remove their folders. */
+/** Deleted volumes may be waiting for this node to remove their directories. */
 function volumesOfRemovedNode({ metadata: { name } }: AnyObject, view: View): readonly ObjectKey[] {
   if (view.of(nodes).get(name) !== undefined) return [];
   return view
@@ -62,7 +65,7 @@ function volumesOfRemovedNode({ metadata: { name } }: AnyObject, view: View): re
     .map(({ metadata }) => metadata.name);
 }
 
-/** The claim for which the volume is kept, if it is there. */
+/** The claim that the volume is reserved for, if it exists. */
 function claimOf(volume: Stored<PersistentVolume>, view: View): Stored<PersistentVolumeClaim> | undefined {
   const { name = '', namespace } = volume.spec?.claimRef ?? {};
   const claim = view.of(persistentVolumeClaims).get(keyOf(namespace, name));
@@ -73,15 +76,15 @@ function following(volume: Stored<PersistentVolume>, view: View, { wallMs }: Now
   const status = (phase: 'Available' | 'Bound' | 'Released'): readonly Write[] =>
     statusWrites(persistentVolumes, volume, volumeStatus(volume, phase, wallMs));
   const { claimRef } = volume.spec ?? {};
-  // A name without a uid keeps the volume for a claim that may not be there yet.
+  // A `claimRef` without a uid reserves the volume for a claim that may not exist yet.
   if (claimRef?.uid === undefined || claimRef.uid === '') return status('Available');
   const claim = claimOf(volume, view);
   if (claim === undefined) return released(volume, wallMs);
   const { volumeName } = claim.spec ?? {};
   if (volumeName === volume.metadata.name) return status('Bound');
-  // The claim's own turn comes.
+  // The claim controller will complete the binding.
   if (volumeName === undefined) return [];
-  // It has found another one meanwhile.
+  // The claim has been bound to another volume in the meantime.
   if (!foundByItself(volume)) return status('Available');
   const { claimRef: _, ...spec } = volume.spec ?? {};
   return wasMade(volume) ? released(volume, wallMs) : [update({ ...volume, spec })];
@@ -94,16 +97,16 @@ function released(volume: Stored<PersistentVolume>, wallMs: number): readonly Wr
   const release = statusWrites(persistentVolumes, volume, volumeStatus(volume, 'Released', wallMs));
   switch (spec?.persistentVolumeReclaimPolicy) {
     case 'Delete':
-      // Whoever made it removes it. Of what people made by hand nothing is known but where it is.
+      // The provisioner deletes the volumes that it created. Berth cannot delete the data of a manually created volume.
       if (volumeFolder(volume) !== undefined)
         return wasBoundHere(volume)
           ? [...release, { kind: 'delete', resource, key, uid, resourceVersion }]
           : failed(volume, wallMs, neverBound);
       return wasMade(volume) || spec.csi !== undefined
         ? release
-        : failed(volume, wallMs, 'nobody knows how to delete a volume of this kind: remove its data, then the volume');
+        : failed(volume, wallMs, 'no provisioner can delete a volume of this type: remove its data, then delete the volume');
     case 'Recycle':
-      return failed(volume, wallMs, 'Recycle is not served: empty the volume, then remove its spec.claimRef');
+      return failed(volume, wallMs, 'the reclaim policy Recycle is not supported: empty the volume, then remove its spec.claimRef');
     default:
       return release;
   }
@@ -112,7 +115,7 @@ function released(volume: Stored<PersistentVolume>, wallMs: number): readonly Wr
 const neverBound =
   'its claim does not exist and was never bound to this object, so the data is kept: remove spec.claimRef.uid to bind it again, or delete the volume';
 
-/** A volume that is created again from a backup names the uid of a claim that nobody has deleted. */
+/** A volume restored from a backup refers to the uid of a claim that was never deleted in this cluster. */
 function wasBoundHere({ status }: PersistentVolume): boolean {
   return status?.phase === 'Bound' || status?.phase === 'Released';
 }
@@ -127,7 +130,10 @@ function wasMade({ metadata }: PersistentVolume): boolean {
   return metadata.annotations?.[provisionedBy] !== undefined;
 }
 
-/** While a claim has the volume it stays, whoever deletes it. Then its folder goes, if that is wanted, and then the object. */
+/**
+ * A deleted volume is kept while it is bound. Then its directory is removed, if the reclaim policy says so, and then
+ * the object.
+ */
 function ending(volume: Stored<PersistentVolume>, view: View, { wallMs }: Now): Plan {
   const { metadata, spec } = volume;
   const finalizers = metadata.finalizers ?? [];

@@ -14,7 +14,7 @@ export function classOf(object: PersistentVolume | PersistentVolumeClaim): strin
   return namedStorageClass(object) ?? '';
 }
 
-/** Whether the volume is kept for this claim, by a name alone or for this very object. */
+/** Whether the volume is reserved for this claim, by name alone or by name and uid. */
 export function isKeptFor({ spec }: PersistentVolume, { metadata }: Stored<PersistentVolumeClaim>): boolean {
   const { name, namespace, uid } = spec?.claimRef ?? {};
   return (
@@ -24,12 +24,12 @@ export function isKeptFor({ spec }: PersistentVolume, { metadata }: Stored<Persi
   );
 }
 
-/** What a claim asks for that the volume has not, in Kubernetes' words; undefined when it suits. */
+/** Why the volume does not satisfy the claim, as a Kubernetes message. Undefined if it does. */
 export function mismatchOf(volume: PersistentVolume, claim: Stored<PersistentVolumeClaim>): string | undefined {
   const [size, wanted] = [volume.spec?.capacity?.['storage'], claim.spec?.resources?.requests?.['storage']];
   if (compareQuantities(parseQuantity(size ?? '0'), parseQuantity(wanted ?? '0')) < 0)
     return 'requested PV is too small';
-  // A claim that names no class is given the default one: that must not part it from the volume that is kept for it.
+  // A claim without a class gets the default one. That must not prevent it from binding to its reserved volume.
   if (classOf(volume) !== classOf(claim) && !isKeptFor(volume, claim)) return 'storageClassName does not match';
   if ((volume.spec?.volumeMode ?? 'Filesystem') !== (claim.spec?.volumeMode ?? 'Filesystem'))
     return 'incompatible volumeMode';
@@ -39,7 +39,9 @@ export function mismatchOf(volume: PersistentVolume, claim: Stored<PersistentVol
     : undefined;
 }
 
-/** The volume that is kept for the claim, or else the smallest free one that suits; `isFree` can rule some out. */
+/**
+ * The volume reserved for the claim or, if there is none, the smallest matching free one. `isFree` can exclude volumes.
+ */
 export function findVolume(
   claim: Stored<PersistentVolumeClaim>,
   volumes: readonly Stored<PersistentVolume>[],

@@ -16,20 +16,20 @@ import { classOf } from './volume-matching.ts';
 
 const { persistentVolumeClaims } = resources;
 
-/** A class with this provisioner only has volumes that people make. */
+/** A class with this provisioner has only manually created volumes. */
 const noProvisioner = 'kubernetes.io/no-provisioner';
-/** Tells the provisioner that the claim is its business. */
+/** These annotations tell an external provisioner to handle the claim. */
 const provisionerAnnotations = [
   'volume.kubernetes.io/storage-provisioner',
   'volume.beta.kubernetes.io/storage-provisioner',
 ];
 
-/** The node for which a provisioner is to make the volume. */
+/** The node for which the provisioner should create the volume. */
 const nodeAnnotation = 'volume.kubernetes.io/selected-node';
 
 type Absence = Pick<EventDraft, 'type' | 'reason' | 'message'>;
 
-/** Why a claim that names no volume has none yet, and what would help. */
+/** Why a claim without `volumeName` is still pending, and what would help. */
 export function absenceOf(
   claim: Stored<PersistentVolumeClaim>,
   storageClass: Stored<StorageClass> | undefined,
@@ -47,14 +47,14 @@ export function absenceOf(
     return { type: 'Normal', reason: 'WaitForFirstConsumer', message };
   }
   if (provisioner === noProvisioner)
-    return { type: 'Normal', reason: 'FailedBinding', message: `${none}, and class ${name} makes none` };
+    return { type: 'Normal', reason: 'FailedBinding', message: `${none}, and storage class ${name} does not provision volumes` };
   const message =
     `Waiting for a volume to be created either by the external provisioner '${provisioner}' or manually by the system administrator. ` +
     'If volume creation is delayed, please verify that the provisioner is running and correctly registered.';
   return { type: 'Normal', reason: 'ExternalProvisioning', message };
 }
 
-/** Says so in the claim's status, and once as an event. */
+/** Records the reason in the claim's status, and once as an event. */
 export function waiting(claim: Stored<PersistentVolumeClaim>, absence: Absence, { wallMs }: Now): readonly Write[] {
   const { message, reason } = absence;
   const before = findCondition(claim.status?.conditions, boundCondition);
@@ -67,14 +67,14 @@ export function waiting(claim: Stored<PersistentVolumeClaim>, absence: Absence, 
   return [{ kind: 'updateStatus', resource, object, event: { about: claim, ...absence } }];
 }
 
-/** Whether volumes of the class are made by a program that is no part of Berth. */
+/** Whether an external provisioner creates the volumes of this class. */
 export function isProvisionedOutside({ provisioner }: StorageClass): boolean {
   return provisioner !== folderDriver && provisioner !== noProvisioner;
 }
 
 /**
- * The claim as a provisioner outside of Berth looks for it; undefined when there is nothing to tell one. Where the class waits for the first pod, the
- * volume is made for the node of `user`.
+ * The claim with the annotations that an external provisioner needs. Undefined if no update is needed. With
+ * `WaitForFirstConsumer`, the volume is provisioned for the node of `user`.
  */
 export function forProvisioner(
   claim: Stored<PersistentVolumeClaim>,

@@ -10,7 +10,7 @@ import { bestFilling, type Filler } from './device-filling.ts';
 export interface BatchParts {
   readonly cluster: Cluster;
   classOf(pod: PodId): PodClass;
-  /** Whether the pod is to be decided by itself, among those that may be combined. */
+  /** Whether the pod is scheduled independently (no gang, no pinned node), so that it can share a device. */
   isSingle(pod: PodId): boolean;
   /** Decides on one pod as usual. */
   decide(pod: PodId): void;
@@ -24,9 +24,9 @@ interface PodFiller extends Filler {
 }
 
 /**
- * Places a set of pods of one priority that is known as a whole: whole devices first, the widest demands before the narrow
- * ones; then devices are filled one by one with the parts that complement each other best within the node's CPU; then
- * everything else, the largest first.
+ * Places a batch of pods of one priority. First come requests for whole devices, largest first. Then devices are filled
+ * one at a time with the best combination of fractional requests that fits the node's CPU. All other pods follow,
+ * largest first.
  */
 export function placeBatch(pods: readonly PodId[], parts: BatchParts): void {
   const { cluster } = parts;
@@ -48,7 +48,7 @@ function asksForDevices(pod: PodId, { pods }: Cluster): boolean {
   return (pods.specs[pod] as SpecFacts).devices.length > 0;
 }
 
-/** Orders pods by device units, then by CPU, then by memory: numbers that compare as the lists of these would. */
+/** A sort key that orders pods by device units, then CPU, then memory. */
 function sizeOf(pod: PodId, { pods }: Cluster): number {
   const { devices, requests } = pods.specs[pod] as SpecFacts;
   const units = devices.reduce((sum, demand) => sum + demand.devices * demand.units, 0);
@@ -61,7 +61,7 @@ function amountOf({ columns, amounts }: SpecFacts['requests'], column: number): 
   return amounts[columns.indexOf(column)] ?? 0;
 }
 
-/** The demand of a pod for a part of one device, if that is all it asks of devices. */
+/** The pod's demand for a fraction of one device, if it has no other device demand. */
 function partOf(pod: PodId, parts: BatchParts): SpecFacts['devices'][number] | undefined {
   const { devices } = parts.cluster.pods.specs[pod] as SpecFacts;
   const [demand] = devices;
@@ -89,7 +89,7 @@ function fillersOf(pods: readonly PodId[], parts: BatchParts): readonly PodFille
   return fillers.sort((left, right) => right.units - left.units || right.cpu - left.cpu);
 }
 
-/** Node by node in their fixed order; each device of a node may use its even part of the CPU and memory that are left there. */
+/** Fills nodes in their fixed order. Each device may use an equal share of its node's remaining CPU and memory. */
 function fillDevices(filling: Filling): void {
   const { nodes } = filling.parts.cluster;
   const { ranks } = nodes.order;
@@ -113,7 +113,7 @@ function fillDevice({ parts, table, fillers, placed }: Filling, slot: number, de
   const room = { units: table.freeOf(slot, device), cpu: share(cpuColumn), memory: share(memoryColumn) };
   for (const index of bestFilling(suitable, room)) {
     const filler = suitable[index] as PodFiller;
-    // Another rule, such as spread, may refuse what still fitted a moment ago.
+    // Another rule, such as topology spread, may now reject a pod that fitted before the last placement.
     if (!filler.podClass.admits(slot)) continue;
     const pod = filler.pods.pop() as PodId;
     filler.count -= 1;

@@ -1,4 +1,4 @@
-/** Pods that are alike for the purpose of filling a device. */
+/** A group of pods that are equivalent for filling a device. */
 export interface Filler {
   /** Units of one device. */
   readonly units: number;
@@ -10,12 +10,12 @@ export interface Filler {
   count: number;
 }
 
-/** Combinations looked at for one device, at most. */
+/** The maximum number of combinations to try for one device. */
 const looksMax = 20_000;
 
 /**
- * The combination of fillers that uses most of a device, and of several such the one that uses most of the CPU it may.
- * Answers places in `fillers`, which must be sorted by falling units; with repetitions.
+ * Finds the combination of fillers that uses the most device units, and among those the most CPU. Returns indexes into
+ * `fillers`, possibly repeated. `fillers` must be sorted by descending units.
  */
 export function bestFilling(
   fillers: readonly Filler[],

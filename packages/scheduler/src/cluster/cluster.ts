@@ -19,7 +19,7 @@ import { DriverTable, type NodeDriver } from '../volume/driver-table.ts';
 
 export interface ClusterOptions {
   readonly nodeOrder?: (name: string) => number;
-  /** Resources whose units are devices with numbers. */
+  /** Resources that consist of individually numbered devices. */
   readonly deviceResources?: readonly string[];
 }
 
@@ -27,8 +27,8 @@ const nothingGiven: ReadonlyMap<string, number> = new Map();
 const noCounters: readonly Counter[] = [];
 
 /**
- * Everything known of nodes and pods, in the form in which rules read it. It answers no question by itself and decides
- * nothing; all changes go through here, so that columns, chains and counters agree at every moment.
+ * The state of all nodes and pods, in the form that rules read. It makes no decisions. All changes go through this
+ * class, so that columns, linked lists and counters are always consistent.
  */
 export class Cluster {
   readonly resources: ResourceTable = new ResourceTable();
@@ -42,10 +42,10 @@ export class Cluster {
   readonly specs: PodSpecs;
   readonly labelSets: LabelSets = new LabelSets();
   readonly topology: Topology;
-  /** Raised by every change that lasts: what was refused may be tried again then. */
+  /** Incremented by every lasting change. Unschedulable pods may be retried after it changes. */
   version = 0;
   readonly gangFocus: GangFocus = { domain: -1 };
-  /** No pod was ever placed that has a lower one. */
+  /** The lowest priority of any pod that was ever placed. */
   lowestPriority: number = Number.POSITIVE_INFINITY;
 
   constructor({ nodeOrder = hashOfName, deviceResources = standardDeviceResources }: ClusterOptions = {}) {
@@ -55,7 +55,7 @@ export class Cluster {
     this.topology = new Topology(this.nodes, this.pods, this.labelSets);
   }
 
-  /** Adds or renews a node; answers its slot. */
+  /** Adds or updates a node and returns its slot. */
   putNode(node: Node): number {
     const facts = nodeFacts(node);
     const allocatable = amountsOf(node.status?.allocatable ?? node.status?.capacity, this.resources);
@@ -75,7 +75,7 @@ export class Cluster {
     return slot;
   }
 
-  /** Gives a node other facts; its pods are counted by them from now on. */
+  /** Replaces the facts of a node and recounts its pods. */
   relabel(slot: number, facts: NodeFacts): void {
     const residents = this.podsOn(slot);
     const before = this.nodes.facts[slot];
@@ -88,7 +88,7 @@ export class Cluster {
     this.version += 1;
   }
 
-  /** Pods still on the node are on none afterwards; they are given to `onLeft`. */
+  /** Removes a node. Its remaining pods are unplaced and passed to `onLeft`. */
   removeNode(slot: number, onLeft: (pod: PodId) => void): void {
     for (const pod of this.podsOn(slot)) {
       this.unplace(pod);
@@ -99,7 +99,7 @@ export class Cluster {
     this.version += 1;
   }
 
-  /** A copy: the caller may move pods while walking it. */
+  /** Returns a copy, so the caller may move pods while iterating. */
   podsOn(slot: number): readonly PodId[] {
     const found: PodId[] = [];
     for (let pod = this.pods.firstOnNode[slot] as number; pod >= 0; pod = this.pods.nextOnNode[pod] as number)
@@ -108,8 +108,8 @@ export class Cluster {
   }
 
   /**
-   * Counts a pod on a node. It may be more than fits: what is bound is bound. `given` are devices that were chosen for
-   * it, by resource.
+   * Accounts for a pod on a node, even if it does not fit: a bound pod is always counted. `given` holds the devices
+   * that were chosen for it, by resource.
    */
   place(pod: PodId, slot: number, given: ReadonlyMap<string, number> = nothingGiven): void {
     this.pods.link(pod, slot);
@@ -131,7 +131,9 @@ export class Cluster {
     this.version += 1;
   }
 
-  /** Thinks a placed pod away. Nobody is told: whoever does it takes it back before anything else is asked. */
+  /**
+   * Temporarily ignores a placed pod without logging a change. The caller must call `resume` before any other query.
+   */
   suspend(pod: PodId): void {
     const spec = this.pods.specs[pod] as SpecFacts;
     const slot = this.pods.slot[pod] as number;
@@ -141,7 +143,7 @@ export class Cluster {
     this.#take(spec, slot, -1);
   }
 
-  /** Takes `suspend` back. */
+  /** Reverts `suspend`. */
   resume(pod: PodId): void {
     const spec = this.pods.specs[pod] as SpecFacts;
     const slot = this.pods.slot[pod] as number;
@@ -165,7 +167,7 @@ export class Cluster {
     this.version += 1;
   }
 
-  /** A claim is known, or changed, or (undefined) is gone. */
+  /** Adds or updates a claim, or removes it if `claim` is undefined. */
   setClaim(namespace: string, name: string, claim: VolumeClaim | undefined): void {
     if (claim === undefined) this.claims.remove(namespace, name);
     else this.claims.set(claim);
@@ -179,7 +181,10 @@ export class Cluster {
     this.version += 1;
   }
 
-  /** The counters of the terms that a pod carries; made when its kind is first placed, kept while its labels are in use. */
+  /**
+   * The counters for a pod's affinity terms. They are created when the first such pod is placed, and kept while its
+   * label set is in use.
+   */
   holdsOf(spec: SpecFacts, set: LabelSet): readonly Counter[] {
     if (!spec.carriesTerms) return noCounters;
     let holds = set.holds.get(spec.id);

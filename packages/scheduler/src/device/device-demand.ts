@@ -1,10 +1,10 @@
 /** Units of one device. */
 export const unitsPerDevice = 1000;
 
-/** Added to the name of a device resource for a request of thousandths of one device. */
+/** The suffix of a device resource name that requests thousandths of one device. */
 export const shareSuffix = '-milli';
 
-/** What a pod asks of the devices of one kind. */
+/** A pod's demand for devices of one kind. */
 export interface DeviceDemand {
   readonly resource: string;
   readonly devices: number;
@@ -13,8 +13,8 @@ export interface DeviceDemand {
 }
 
 /**
- * What requests for a device resource come to: whole devices, or a part of one. A part beside whole ones counts as one
- * device more, and more than a whole part as so many devices.
+ * Converts requests to a demand for whole devices or for a fraction of one. A fraction in addition to whole devices
+ * counts as one more device, and more than 1000 thousandths are rounded up to whole devices.
  */
 export function deviceDemand(resource: string, whole: number, milli: number): DeviceDemand | undefined {
   if (whole === 0 && milli === 0) return undefined;

@@ -2,7 +2,7 @@ import { grownCapacity, grownInts } from '../node/growth.ts';
 import type { PodId } from '../pod/pod-table.ts';
 import { type DeviceDemand, unitsPerDevice } from './device-demand.ts';
 
-/** Devices of one kind on one node; sets of them are bits of a number. */
+/** The maximum number of devices of one kind on a node. A set of devices is a bit mask. */
 const devicesMax = 31;
 
 /** The devices of one kind: how many each node has, and how much of each is taken. */
@@ -48,8 +48,8 @@ export class DeviceTable {
   }
 
   /**
-   * The devices to take: for whole ones the free ones with the lowest numbers, for a part the fullest device that still has it. Where
-   * the demand does not fit (what is bound is bound), the first devices.
+   * Chooses devices: the lowest-numbered free ones for a whole-device demand, and the fullest device that fits for a
+   * fraction. If the demand of a bound pod does not fit, returns the first devices.
    */
   choose(slot: number, demand: DeviceDemand): number {
     const count = this.counts[slot] ?? 0;

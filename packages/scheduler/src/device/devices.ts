@@ -2,10 +2,10 @@ import type { PodId } from '../pod/pod-table.ts';
 import type { DeviceDemand } from './device-demand.ts';
 import { DeviceTable } from './device-table.ts';
 
-/** The annotation that says which devices a pod was given: a JSON object, resource to list of numbers. */
+/** The annotation that records a pod's devices: a JSON object that maps each resource to device numbers. */
 export const devicesAnnotation = 'berth.dev/devices';
 
-/** Resources whose units are devices with numbers, of which parts can be asked for. */
+/** Resources that consist of numbered devices and can be requested in fractions. */
 export const standardDeviceResources: readonly string[] = ['berth.dev/gpu', 'nvidia.com/gpu', 'amd.com/gpu'];
 
 const nothing: ReadonlyMap<string, number> = new Map();
@@ -23,11 +23,11 @@ export class Devices {
   table(resource: string): DeviceTable {
     const table = this.#tables.get(resource);
     if (table === undefined)
-      throw new RangeError(`${resource} is none of the device resources ${this.resources.join()}`);
+      throw new RangeError(`${resource} is not one of the device resources ${this.resources.join()}`);
     return table;
   }
 
-  /** `allocatable` answers how much of a resource the node has. */
+  /** `allocatable` returns the node's allocatable amount of a resource. */
   setNode(slot: number, allocatable: (resource: string) => number, capacity: number): void {
     for (const table of this.#tables.values()) {
       const count = allocatable(table.resource);
@@ -35,7 +35,7 @@ export class Devices {
     }
   }
 
-  /** Decides which devices a pod gets on a node: those given, or by the rule of the table. */
+  /** Assigns a pod its devices on a node: those in `given`, or else those that the table chooses. */
   assign(pod: PodId, slot: number, demands: readonly DeviceDemand[], given: ReadonlyMap<string, number>): void {
     for (const demand of demands) {
       const table = this.table(demand.resource);
@@ -53,7 +53,7 @@ export class Devices {
     return JSON.stringify(Object.fromEntries(entries));
   }
 
-  /** What the annotation says; nothing where it is missing or makes no sense. */
+  /** Parses the annotation. Missing or invalid entries are ignored. */
   parse(annotation: string | undefined): ReadonlyMap<string, number> {
     if (annotation === undefined) return nothing;
     const given = new Map<string, number>();
@@ -81,7 +81,7 @@ function isDeviceNumber(value: unknown): value is number {
   return typeof value === 'number' && Number.isInteger(value) && value >= 0 && value < 31;
 }
 
-/** The devices of a set, which has a bit for each. */
+/** The device numbers in a bit mask. */
 export function numbersIn(set: number): readonly number[] {
   const numbers: number[] = [];
   for (let device = 0; set >>> device > 0; device += 1) if ((set & (1 << device)) !== 0) numbers.push(device);

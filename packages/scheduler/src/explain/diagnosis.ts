@@ -2,11 +2,11 @@ import type { Cluster } from '../cluster/cluster.ts';
 import { type Check, isPassed, type PodClass } from '../ranking/pod-class.ts';
 import type { ReasonSink } from '../rule/reason.ts';
 
-/** Why a pod fits nowhere. */
+/** Why a pod is unschedulable. */
 export interface Diagnosis {
-  /** Nodes looked at. */
+  /** The number of nodes evaluated. */
   readonly nodes: number;
-  /** Reason, in Kubernetes' words, and the number of nodes that have it; a node can have several. */
+  /** The number of nodes for each Kubernetes reason message. A node can have several reasons. */
   readonly reasons: ReadonlyMap<string, number>;
   /** Nodes on which no preemption can help. */
   readonly hopeless: number;
@@ -16,16 +16,16 @@ export interface Diagnosis {
 
 export interface NearestMiss {
   readonly node: string;
-  /** What stands in the way there, all rules asked. */
+  /** The reasons of all rules that reject the node. */
   readonly reasons: readonly string[];
 }
 
 export const pinnedElsewhere = "node(s) didn't match Pod's node affinity/selector";
 
-/** In place of the slot of the node that a pod names. */
+/** Used in place of a pinned slot for a pod that is not pinned to a node. */
 export const namesNoNode = -2;
 
-/** Asks every rule about every node. `pin` is the slot of the one node that the pod names, or `namesNoNode`. */
+/** Evaluates every rule on every node. `pin` is the slot of the node that the pod is pinned to, or `namesNoNode`. */
 export function diagnose(cluster: Cluster, podClass: PodClass, pin: number): Diagnosis {
   const { nodes } = cluster;
   const { checks, facts } = podClass.rules;
@@ -59,7 +59,7 @@ export function diagnose(cluster: Cluster, podClass: PodClass, pin: number): Dia
   };
 }
 
-/** The reasons of the first filter that refuses a node, and whether no preemption can help there. */
+/** The reasons of the first filter that rejects a node, and whether preemption cannot help there. */
 export function firstReasons(
   checks: readonly Check[],
   slot: number,
@@ -76,7 +76,7 @@ export function firstReasons(
   return { reasons, isHopeless };
 }
 
-/** Every reason that stands between a class and one node. */
+/** All reasons why a class does not fit on a node. */
 function reasonsAgainst(checks: readonly Check[], slot: number): readonly string[] {
   const reasons: string[] = [];
   const sink: ReasonSink = { add: (text) => reasons.push(text) };
@@ -94,7 +94,7 @@ function isEarlier({ nodes }: Cluster, left: number, right: number): boolean {
   return right < 0 || (ranks[left] as number) < (ranks[right] as number);
 }
 
-/** Counts reasons. The same few texts come again and again, mostly the one that came last. */
+/** Counts reasons. Optimized for few distinct texts, where the next is usually the same as the last. */
 class Tally implements ReasonSink {
   readonly #texts: string[] = [];
   readonly #counts: number[] = [];

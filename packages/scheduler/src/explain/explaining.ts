@@ -15,7 +15,7 @@ const states: Readonly<Record<number, Explanation['state']>> = {
   [podState.nominated]: 'promised',
 };
 
-/** `pin` is the slot of the one node that the pod names, or `namesNoNode`. */
+/** `pin` is the slot of the node that the pod is pinned to, or `namesNoNode`. */
 export function explainPod(parts: SuggestingParts, pod: PodId, podClass: PodClass, pin: number): Explanation {
   const { cluster } = parts;
   const { pods, nodes } = cluster;

@@ -1,11 +1,11 @@
 import type { Suggestion } from './suggestion.ts';
 
-/** What one node is for a pod. */
+/** The result of evaluating one node for a pod. */
 export interface NodeVerdict {
   readonly node: string;
-  /** Why the pod cannot run there, all rules asked; empty when it can. */
+  /** All rules that reject the node. Empty if the pod fits. */
   readonly refusals: readonly RuleRefusal[];
-  /** Where it can: the score, and what each rule gave. */
+  /** If the pod fits: the total score. `parts` has the contribution of each rule. */
   readonly score: number | undefined;
   readonly parts: readonly ScorePart[];
 }
@@ -17,18 +17,21 @@ export interface RuleRefusal {
 
 export interface ScorePart {
   readonly rule: string;
-  /** With the weight of the rule. */
+  /** The rule's score multiplied by its weight. */
   readonly points: number;
 }
 
-/** Why a pod is where it is, or why it is nowhere. */
+/** Why a pod was placed on its node, or why it is unschedulable. */
 export interface Explanation {
   readonly uid: string;
   readonly state: 'pending' | 'gated' | 'unschedulable' | 'assumed' | 'bound' | 'promised';
-  /** The node it is on or was promised. */
+  /** The node that the pod is placed on or nominated for. */
   readonly node: string | undefined;
-  /** Every node as it is for this pod now, the pod itself thought away; best first, then by what stands in the way. */
+  /**
+   * Every node, evaluated now as if the pod were not placed. Fitting nodes come first, best first, then the others by
+   * the number of failed rules.
+   */
   readonly nodes: readonly NodeVerdict[];
-  /** What would make it fit; only for pods that fit nowhere. Each was tried out on the state of this moment. */
+  /** Changes that would make an unschedulable pod fit. Each was verified against the current state. */
   readonly suggestions: readonly Suggestion[];
 }

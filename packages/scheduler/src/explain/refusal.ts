@@ -8,7 +8,7 @@ import { preemptionSentence, sentence } from './sentence.ts';
 const notHelpful = 'Preemption is not helpful for scheduling';
 const noVictims = 'No preemption victims found for incoming pod';
 
-/** Why a pod fits nowhere, and why preemption does not help either, in Kubernetes' words. */
+/** Builds the Kubernetes message that explains why a pod is unschedulable and why preemption does not help. */
 export function refuse(cluster: Cluster, preemption: Preemption, podClass: PodClass, pin: number): Refusal {
   const diagnosis = diagnose(cluster, podClass, pin);
   if (diagnosis.nodes === 0) return { message: sentence(diagnosis), diagnosis };

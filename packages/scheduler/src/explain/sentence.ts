@@ -1,6 +1,6 @@
 import type { Diagnosis } from './diagnosis.ts';
 
-/** The sentence of Kubernetes' FailedScheduling event: how many nodes were refused for which reason. */
+/** The message of Kubernetes' FailedScheduling event: how many nodes were rejected for each reason. */
 export function sentence({ nodes, reasons }: Diagnosis): string {
   if (nodes === 0) return 'no nodes available to schedule pods';
   return `0/${nodes} nodes are available: ${listed(reasons)}.`;

@@ -9,18 +9,18 @@ import type { PodClass } from '../ranking/pod-class.ts';
 import type { Subject } from '../rule/rule.ts';
 import { type Change, type Suggestion, suggestionText } from './suggestion.ts';
 
-/** Nodes that are tried, those with the fewest refusals first, and suggestions that are made. */
+/** The maximum numbers of nodes to try (those with the fewest rejections first) and of suggestions to return. */
 const nodesMax = 16;
 const suggestionsMax = 5;
 
 export interface SuggestingParts {
   readonly cluster: Cluster;
   readonly search: VictimSearch;
-  /** A class that is not kept: for pods that differ from those there are. */
+  /** Calls `use` with a temporary class, for a hypothetical pod. */
   withProbe<T>(subject: Subject, use: (podClass: PodClass) => T): T;
 }
 
-/** Looks for changes that would make a pod fit, the smallest first, and tries each out before it is named. */
+/** Finds changes that would make a pod fit, smallest first. Each is verified before it is suggested. */
 export function suggest(parts: SuggestingParts, podClass: PodClass, slots: Int32Array): readonly Suggestion[] {
   const found: Suggestion[] = [];
   for (const slot of slots.slice(0, nodesMax)) {
@@ -38,7 +38,7 @@ export function suggest(parts: SuggestingParts, podClass: PodClass, slots: Int32
   return found;
 }
 
-/** The node first, if it is the node; then a smaller pod; then fewer neighbours. */
+/** Tries to change the node first, then to reduce the pod's requests, then to evict other pods. */
 function changesFor(parts: SuggestingParts, podClass: PodClass, slot: number): readonly Change[] | undefined {
   const { cluster } = parts;
   using trial = new Trial(cluster);
@@ -55,7 +55,7 @@ function changesFor(parts: SuggestingParts, podClass: PodClass, slot: number): r
   return more === undefined ? undefined : [...changes, more];
 }
 
-/** The node without what keeps the pod away: cordon, taints, missing labels. */
+/** The node without what excludes the pod: a cordon, taints or missing labels. */
 function improved(
   facts: NodeFacts,
   { spec }: Subject,
@@ -77,7 +77,7 @@ function improved(
   };
 }
 
-/** What the node has left, where the pod asks for more; a pod that would have to ask for nothing is no suggestion. */
+/** Reduces the pod's requests to what the node has free. Never suggests a request of zero. */
 function smallerRequest(parts: SuggestingParts, { subject }: PodClass, slot: number): Change | undefined {
   const { nodes, resources } = parts.cluster;
   const { requests } = subject.spec;

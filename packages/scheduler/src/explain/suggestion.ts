@@ -2,7 +2,7 @@ import { type Taint, unreachable } from '@berth/api';
 
 /** One thing to do. */
 export type Change =
-  /** The pod asks for no more than this of some resources. */
+  /** Reduce the pod's requests to at most these amounts. */
   | { readonly kind: 'request'; readonly atMost: Readonly<Record<string, string>> }
   /** The node is changed. */
   | {
@@ -19,7 +19,7 @@ export type Change =
 export interface Suggestion {
   readonly node: string;
   readonly changes: readonly Change[];
-  /** For people. */
+  /** A human-readable description. */
   readonly text: string;
 }
 
@@ -48,13 +48,13 @@ function podsText(uids: readonly string[], nameOfPod: NameOfPod): string {
 function changeText(change: Change, nameOfPod: NameOfPod): string {
   switch (change.kind) {
     case 'request':
-      return `it asked for at most ${Object.entries(change.atMost)
+      return `it requested at most ${Object.entries(change.atMost)
         .map(([resource, amount]) => `${amount} ${resource}`)
         .join(', ')}`;
     case 'node':
       return nodeText(change);
     case 'evict':
-      return `${podsText(change.uids, nameOfPod)} left the node`;
+      return `${podsText(change.uids, nameOfPod)} were evicted from the node`;
     default:
       return unreachable(change);
   }
@@ -67,7 +67,7 @@ function nodeText({ uncordon, removeTaints, addLabels }: Extract<Change, { kind:
   );
   return [
     ...(uncordon ? ['the node were uncordoned'] : []),
-    ...(taints.length === 0 ? [] : [`the node lost the taint ${taints.join(', ')}`]),
+    ...(taints.length === 0 ? [] : [`the node did not have the taint ${taints.join(', ')}`]),
     ...(labels.length === 0 ? [] : [`the node had the label ${labels.join(', ')}`]),
   ].join(' and ');
 }

@@ -4,7 +4,10 @@ import type { ReasonSink } from '../rule/reason.ts';
 import { namesNoNode, pinnedElsewhere } from './diagnosis.ts';
 import type { NodeVerdict, RuleRefusal, ScorePart } from './explanation.ts';
 
-/** What every node is for a pod, best first, then by what stands in the way; `slots` tells which node each verdict is about. */
+/**
+ * The verdict on each node: fitting nodes first, best first, then by the number of failed rules. `slots` holds the slot
+ * for each verdict.
+ */
 export interface Verdicts {
   readonly nodes: readonly NodeVerdict[];
   readonly slots: Int32Array;
@@ -12,10 +15,10 @@ export interface Verdicts {
 
 const noParts: readonly ScorePart[] = [];
 
-/** Asks every rule about every node. `pin` is the slot of the one node that the pod names, or `namesNoNode`. */
+/** Evaluates every rule on every node. `pin` is the slot of the node that the pod is pinned to, or `namesNoNode`. */
 export function judge(cluster: Cluster, podClass: PodClass, pin: number): Verdicts {
   const { checks, facts } = podClass.rules;
-  // In the order that decides between equals, which then needs no sorting.
+  // Iterate in tie-breaking order, so that ties need no sorting later.
   const order = cluster.nodes.order.slots();
   const findings = new Findings();
   const found = new Int32Array(order.length);
@@ -54,7 +57,7 @@ export function judge(cluster: Cluster, podClass: PodClass, pin: number): Verdic
   return { nodes, slots };
 }
 
-/** The places of an array by the numbers that stand there, 0 to `most`; equals stay in their order. */
+/** A stable counting sort: returns the indexes of `numbers`, ordered by their values, which range from 0 to `most`. */
 function placesByCount(numbers: Int32Array, most: number): Int32Array {
   const starts = new Int32Array(most + 2);
   for (const number of numbers) starts[number + 1] = (starts[number + 1] as number) + 1;
@@ -74,7 +77,7 @@ interface Fit {
   readonly score: number;
 }
 
-/** The nodes that no rule refuses, best first; `places` begins with theirs. */
+/** The nodes that pass all rules, best first. `places` starts with their indexes. */
 function fitsAmong(podClass: PodClass, order: Int32Array, places: Int32Array, rules: Int32Array): readonly Fit[] {
   const fits: Fit[] = [];
   for (const place of places) {
@@ -85,7 +88,7 @@ function fitsAmong(podClass: PodClass, order: Int32Array, places: Int32Array, ru
   return fits.sort((left, right) => right.score - left.score);
 }
 
-/** A rule that refuses begins with its name, then come its reasons. */
+/** A node of a trie. A rejecting rule contributes its name, followed by its reasons. */
 interface Finding {
   readonly before: number;
   readonly rule: string | undefined;
@@ -96,15 +99,15 @@ interface Finding {
 }
 
 /**
- * What was found about nodes. The same few findings come again and again: each is a path of rules and reasons and has a number, so that
- * words are put together once and not node by node.
+ * Interns the rejections of nodes. Many nodes share the same ones, so each sequence of rules and reasons gets a number,
+ * and its result is built once instead of for every node.
  */
 class Findings implements ReasonSink {
-  /** Number 0: nothing stands in the way. */
+  /** Entry 0 means that no rule rejects the node. */
   readonly #all: Finding[] = [finding(0, undefined, '')];
-  /** Number of what was found about the node so far. */
+  /** The number of the current node's sequence so far. */
   present = 0;
-  /** Rules that refuse the node. */
+  /** The number of rules that reject the current node. */
   rules = 0;
 
   begin(): void {
@@ -123,7 +126,7 @@ class Findings implements ReasonSink {
     this.present = nextOfReason.get(reason) ?? this.#extend(nextOfReason, reason, undefined, reason);
   }
 
-  /** Shared by all nodes of which the same was found. */
+  /** The result is shared by all nodes with the same rejections. */
   refusalsOf(number: number): readonly RuleRefusal[] {
     const found = this.#all[number] as Finding;
     found.refusals ??= this.#refusals(number);

@@ -15,13 +15,13 @@ export interface GangParts {
   classOf(pod: PodId): PodClass;
 }
 
-/** Told of each pod of a gang. */
+/** Receives the decision for each pod of a gang. */
 export interface GangSink {
   placed(pod: PodId, score: number): void;
   refused(pod: PodId, refusal: Refusal): void;
 }
 
-/** Decides on gangs as wholes, whichever of their pods comes to the head of the queue. */
+/** Schedules a gang as a whole when any of its pods reaches the head of the queue. */
 export class GangDecisions {
   readonly #parts: GangParts;
   readonly #placer: GangPlacer;
@@ -40,7 +40,7 @@ export class GangDecisions {
       cluster.pods.state[first] = podState.parked;
       sink.refused(
         first,
-        this.#refusal(first, `waits for the other pods of gang "${gang.key}": it needs ${gang.size} at once`),
+        this.#refusal(first, `waiting for the other pods of gang "${gang.key}": it needs ${gang.size} at once`),
       );
       return;
     }
@@ -59,7 +59,7 @@ export class GangDecisions {
     }
   }
 
-  /** Lets gangs that were refused try again where something changed that could help. */
+  /** Requeues rejected gangs after a change that could make them fit. */
   revive(): void {
     const { cluster, gangs, queue } = this.#parts;
     for (const gang of gangs.parked) {
@@ -76,7 +76,7 @@ export class GangDecisions {
     }
   }
 
-  /** Pods without a node that may have one, in the order of the queue. */
+  /** The gang's unplaced, ungated pods, in queue order. */
   #waiting(gang: Gang): readonly PodId[] {
     const { state } = this.#parts.cluster.pods;
     const waiting = [...gang.members].filter(

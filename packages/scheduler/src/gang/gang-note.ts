@@ -7,7 +7,7 @@ export const gangSizeAnnotation = 'berth.dev/gang-size';
 /** Topology key: all pods of the gang go into one domain of it. Optional. */
 export const gangTopologyAnnotation = 'berth.dev/gang-topology';
 
-/** What a pod says of the gang it belongs to. */
+/** The gang that a pod's annotations describe. */
 export interface GangNote {
   /** `namespace/name`. */
   readonly key: string;
@@ -15,7 +15,7 @@ export interface GangNote {
   readonly topologyKey: string | undefined;
 }
 
-/** Undefined for pods of no gang. A size that is no positive whole number counts as 1: the pod waits for nobody. */
+/** Undefined if the pod belongs to no gang. An invalid size counts as 1, so the pod does not wait for others. */
 export function gangNote({ annotations, namespace }: SchedulingView): GangNote | undefined {
   const name = annotations[gangAnnotation];
   if (name === undefined || name === '') return undefined;

@@ -4,7 +4,7 @@ import { type PodId, podState } from '../pod/pod-table.ts';
 import type { PodClass } from '../ranking/pod-class.ts';
 import type { Gang } from './gang-table.ts';
 
-/** All pods are placed; their scores in the order in which they were. */
+/** All pods were placed. The scores are in placement order. */
 export interface GangPlacement {
   readonly scores: readonly number[];
 }
@@ -28,8 +28,8 @@ export class GangPlacer {
   }
 
   /**
-   * Tries the domains one by one, the one with the least room that should do first, so that large domains stay whole. A
-   * domain in which pods of the gang run already is the only one.
+   * Tries each domain, starting with the one that has the least sufficient capacity, so that large domains stay free.
+   * If pods of the gang are already placed, only their domain is tried.
    */
   place(gang: Gang, members: readonly PodId[]): GangPlacement | GangShortfall {
     let best: GangShortfall = { placed: -1, stuck: members[0] as PodId };
@@ -60,7 +60,7 @@ export class GangPlacer {
       this.#cluster.unplace(members[at] as PodId);
       pods.state[members[at] as PodId] = podState.pending;
     }
-    // Nothing has changed in the end: nobody is to be tried again for it.
+    // The net change is zero, so no pod has to be retried.
     this.#cluster.version = versionBefore;
     return { placed: scores.length, stuck: members[scores.length] as PodId };
   }
@@ -78,7 +78,10 @@ export class GangPlacer {
       .sort((left, right) => (room[left] as number) - (room[right] as number) || left - right);
   }
 
-  /** How many pods like the first one each domain has room for, by requests alone; more than can be used counts as that. */
+  /**
+   * How many pods like the first fit in each domain, by requests alone. Each node's count is capped at the number of
+   * members.
+   */
   #roomIn(domainOf: Int32Array, domains: number, members: readonly PodId[]): Float64Array {
     const { nodes, pods } = this.#cluster;
     const first = members[0] as PodId;

@@ -4,11 +4,11 @@ import type { GangNote } from './gang-note.ts';
 /** Pods that are placed together or not at all. */
 export class Gang {
   readonly key: string;
-  /** Pods that it needs at once, as the pod that became known last says. */
+  /** The number of pods that must be placed together, according to the most recently added pod. */
   size: number;
   topologyKey: string | undefined;
   readonly members: Set<PodId> = new Set();
-  /** Version of the cluster at the last try; -1 when it is to be tried in any case. */
+  /** The cluster version at the last attempt, or -1 to force a retry. */
   triedAt = -1;
 
   constructor({ key, size, topologyKey }: GangNote) {
@@ -22,7 +22,7 @@ export class Gang {
 export class GangTable {
   readonly #gangs = new Map<string, Gang>();
   readonly #byPod = new Map<PodId, Gang>();
-  /** Gangs that were refused. */
+  /** Gangs that could not be placed. */
   readonly parked: Set<Gang> = new Set();
 
   of(pod: PodId): Gang | undefined {

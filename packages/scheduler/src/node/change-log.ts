@@ -1,6 +1,6 @@
 import { grownInts } from './growth.ts';
 
-/** Entries kept; a reader that fell further behind looks at everything again. A power of two. */
+/** The number of entries kept, a power of two. A reader that falls further behind must rescan all slots. */
 const lengthMax = 1 << 15;
 
 /**
@@ -13,7 +13,7 @@ export class ChangeLog {
   readonly #slots = new Int32Array(lengthMax);
   #last: Int32Array = new Int32Array(0);
 
-  /** Makes room for slots below `capacity`. */
+  /** Allocates space for slots below `capacity`. */
   grow(capacity: number): void {
     this.#last = grownInts(this.#last, capacity, -1);
   }
@@ -24,7 +24,7 @@ export class ChangeLog {
     this.head += 1;
   }
 
-  /** Whether the entries from `from` on are still there. */
+  /** Whether the entries starting at `from` are still available. */
   reaches(from: number): boolean {
     return this.head - from <= lengthMax;
   }

@@ -1,4 +1,4 @@
-/** The capacity to reserve for `wanted` entries, at least doubled each time, so that growing costs little in all. */
+/** The capacity to reserve for `wanted` entries. It at least doubles, so that the amortized cost is low. */
 export function grownCapacity(present: number, wanted: number): number {
   let capacity = Math.max(64, present);
   while (capacity < wanted) capacity *= 2;
@@ -8,7 +8,7 @@ export function grownCapacity(present: number, wanted: number): number {
 /** From here on `thriftyCapacity` adds a quarter at a time. */
 const largeFrom = 16_384;
 
-/** As `grownCapacity`, for tables so large that half of them empty would be felt. */
+/** Like `grownCapacity`, for tables so large that leaving half of them empty would waste significant memory. */
 export function thriftyCapacity(present: number, wanted: number): number {
   if (wanted <= largeFrom) return grownCapacity(present, wanted);
   let capacity = Math.max(largeFrom, present);

@@ -1,6 +1,6 @@
 import type { Node, Taint } from '@berth/api';
 
-/** What rules may ask of a node that does not depend on the pods it runs. */
+/** The properties of a node that do not depend on its pods. */
 export interface NodeFacts {
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;

@@ -2,18 +2,18 @@ import { grownFloats, grownInts } from './growth.ts';
 
 const lowestRank = -(2 ** 31);
 const highestRank = 2 ** 31 - 1;
-/** When more nodes than this come at once, sorting all is cheaper than finding a place for each. */
+/** If more nodes than this are added at once, a full sort is cheaper than inserting each. */
 const singlyMax = 16;
 
 /**
- * A fixed order of all nodes that decides between equals: the order of a hash of their names. It is the same whatever the
- * order in which nodes were announced, adding a node moves no other, and it has nothing to do with size, age or place:
- * filling equals one after the other in such an order keeps whole nodes free, drawing lots among them does not.
+ * A fixed order of all nodes for breaking ties, by a hash of their names. It does not depend on the order in which
+ * nodes were added, or on their size, age or location, and adding a node moves no other. Filling equal nodes in a fixed
+ * order keeps whole nodes free, which random tie-breaking would not.
  */
 export class NodeOrder {
   /**
-   * By slot: smaller comes first. Numbers lie apart, so that a node that comes gets one between its neighbours and no other is
-   * written. Valid after `settle`.
+   * The rank by slot. Smaller comes first. Ranks have gaps, so that a new node can be ranked between its neighbours
+   * without renumbering. Valid after `settle`.
    */
   ranks: Int32Array = new Int32Array(0);
   readonly #hash: (name: string) => number;
@@ -47,7 +47,7 @@ export class NodeOrder {
     this.#names[slot] = '';
   }
 
-  /** Gives the nodes added since the last call their place. */
+  /** Ranks the nodes that were added since the last call. */
   settle(): void {
     if (this.#arrived.length === 0) return;
     if (this.#arrived.length > singlyMax || this.#count === 0) this.#sortAll();
@@ -55,7 +55,7 @@ export class NodeOrder {
     this.#arrived = [];
   }
 
-  /** All nodes, first to last; settled before. Valid until a node comes or goes. */
+  /** All slots in order. Call `settle` first. Valid until a node is added or removed. */
   slots(): Int32Array {
     return this.#ordered.subarray(0, this.#count);
   }
@@ -78,7 +78,7 @@ export class NodeOrder {
     else this.ranks[slot] = before + Math.floor((after - before) / 2);
   }
 
-  /** Spreads the numbers evenly. */
+  /** Reassigns evenly spaced ranks. */
   #number(): void {
     const gap = Math.floor((highestRank - lowestRank) / (this.#count + 1));
     for (let place = 0; place < this.#count; place += 1)

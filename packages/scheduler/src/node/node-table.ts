@@ -10,8 +10,8 @@ export interface Amounts {
 }
 
 /**
- * The nodes as columns of numbers. A node lives in a slot for as long as it exists; slots are used again. Amounts stand at
- * `slot * stride + column`. Written by the session alone; rules read.
+ * Node data in columnar arrays. A node keeps its slot while it exists, and free slots are reused. Amounts are at `slot
+ * * stride + column`. Only the session writes this table. Rules read it.
  */
 export class NodeTable {
   /** Slots in use are below this number. */
@@ -20,11 +20,11 @@ export class NodeTable {
   count = 0;
   capacity = 0;
   stride: number;
-  /** What pods may ask for in all. */
+  /** The total that pods may request. */
   allocatable: Float64Array = new Float64Array(0);
   /** What is left of it; below zero when more was bound than fits. */
   free: Float64Array = new Float64Array(0);
-  /** CPU and memory (2 numbers a slot) in use for scores: pods that ask for none count as small ones. */
+  /** The CPU and memory in use for scoring (two numbers for each slot). Pods without requests count as small pods. */
   weighed: Float64Array = new Float64Array(0);
   /** Raised whenever the facts of the slot change. */
   factsVersion: Int32Array = new Int32Array(0);
@@ -32,9 +32,9 @@ export class NodeTable {
   readonly order: NodeOrder;
   /** Slots of which anything changed: facts, amounts, pods. */
   readonly changes: ChangeLog = new ChangeLog();
-  /** Slots that may admit what they refused before: pods went, or the node itself changed. */
+  /** Slots that may now accept pods that they rejected before, because pods left or the node changed. */
   readonly relieved: ChangeLog = new ChangeLog();
-  /** Slots whose facts changed, or that came or went. */
+  /** Slots whose facts changed, or whose node was added or removed. */
   readonly relabelled: ChangeLog = new ChangeLog();
   readonly #slotOfName = new Map<string, number>();
   readonly #vacant: number[] = [];
@@ -52,13 +52,13 @@ export class NodeTable {
     return this.facts[slot]?.name ?? '';
   }
 
-  /** Makes the facts known; true when they are new or differ from those known. */
+  /** Whether the node is unknown or its facts differ from the stored ones. */
   differs(facts: NodeFacts): boolean {
     const known = this.facts[this.slotOf(facts.name)];
     return known === undefined || !sameFacts(known, facts);
   }
 
-  /** Takes a new node in and answers its slot. */
+  /** Adds a node and returns its slot. */
   add(facts: NodeFacts): number {
     const slot = this.#vacant.pop() ?? this.slots++;
     this.#reserve(slot + 1);

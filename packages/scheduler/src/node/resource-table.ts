@@ -4,7 +4,7 @@ export const memoryColumn = 1;
 export const podsColumn = 2;
 const builtIn: readonly string[] = ['cpu', 'memory', 'pods', 'ephemeral-storage'];
 
-/** Numbers the names of resources, so that amounts can stand in columns. A name keeps its column for ever. */
+/** Maps resource names to column numbers. A name keeps its column forever. */
 export class ResourceTable {
   readonly #names: string[] = [...builtIn];
   readonly #columns = new Map<string, number>(builtIn.map((name, column) => [name, column]));

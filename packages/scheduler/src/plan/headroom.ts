@@ -3,16 +3,16 @@ import type { PodId } from '../pod/pod-table.ts';
 import type { PodClass } from '../ranking/pod-class.ts';
 import { Trial } from './trial.ts';
 
-/** How many more pods like one fit. */
+/** How many more replicas of a pod fit. */
 export interface Headroom {
   readonly fits: number;
   /** Whether the count ended at the limit asked for and not at the capacity. */
   readonly isLimited: boolean;
-  /** Copies by node. */
+  /** The number of replicas by node. */
   readonly byNode: ReadonlyMap<string, number>;
 }
 
-/** Places copies one after the other, by all rules, until none fits or `copies` are used up; they are on no node before. */
+/** Places the unplaced `copies` one at a time, with all rules, until one does not fit or none is left. */
 export function tryHeadroom(cluster: Cluster, copies: readonly PodId[], classOf: (pod: PodId) => PodClass): Headroom {
   using trial = new Trial(cluster);
   const byNode = new Map<string, number>();

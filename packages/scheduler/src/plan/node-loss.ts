@@ -17,8 +17,8 @@ export interface NodeLoss {
 const unreachable = { key: 'node.kubernetes.io/unreachable', effect: 'NoExecute' };
 
 /**
- * Tries where the pods of some nodes would go if these were lost: the nodes are tainted as unreachable, pods that do not tolerate that
- * leave, the most important first, and are placed again as if they were new. Nothing is pushed out for them.
+ * Simulates the loss of nodes. The nodes are tainted as unreachable, and pods that do not tolerate that are placed
+ * again as if they were new, highest priority first. No pods are preempted for them.
  */
 export function tryNodeLoss(cluster: Cluster, slots: readonly number[], classOf: (pod: PodId) => PodClass): NodeLoss {
   using trial = new Trial(cluster);
@@ -40,7 +40,10 @@ function lost(facts: NodeFacts): NodeFacts {
   return { ...facts, taints: [...facts.taints, unreachable, { ...unreachable, effect: 'NoSchedule' }] };
 }
 
-/** Pods that name their node die with it and are not missed elsewhere; neither are pods that are going anyway. */
+/**
+ * Whether the pod has to be placed again. False if it tolerates the taint indefinitely, is only nominated, or is
+ * already terminating.
+ */
 function leaves({ pods }: Cluster, pod: PodId): boolean {
   const { tolerations } = pods.specs[pod] as SpecFacts;
   const isPromised = pods.state[pod] === podState.nominated;

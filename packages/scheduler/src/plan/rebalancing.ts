@@ -9,7 +9,7 @@ import { Trial } from './trial.ts';
 export interface RebalanceLimits {
   /** Moves that the plan may have, e.g. what is left of the moves allowed in this hour. */
   readonly movesMax: number;
-  /** A move must make its pod's score better by this much: below it, staying is worth more than moving. */
+  /** The minimum score gain that justifies moving a pod. */
   readonly gainMin: number;
 }
 
@@ -31,8 +31,8 @@ export interface RebalancePlan {
 }
 
 /**
- * Which pods should run elsewhere, with their new places: the largest gains first, no pod twice, no disruption budget
- * exceeded. The new place is the one that the scheduler itself would choose, so that no pass undoes another's work.
+ * Plans which pods to move and where: largest gains first, each pod at most once, within all disruption budgets. The
+ * target is the node that the scheduler itself would choose, so that one pass does not revert another.
  */
 export function planMoves(
   cluster: Cluster,
@@ -72,7 +72,7 @@ export function planMoves(
   return { moves, heldByBudgets, isLimited };
 }
 
-/** What a pod would gain by being placed anew; a node that no longer suits it counts for nothing. */
+/** The score that a pod would gain from being rescheduled. The gain is maximal if the pod no longer fits its node. */
 function gainOf(
   cluster: Cluster,
   pod: PodId,
@@ -89,7 +89,7 @@ function gainOf(
   return { gain: present === unfit ? Number.MAX_SAFE_INTEGER : best - present, to };
 }
 
-/** Bound, staying, and not about to make room for another. */
+/** The pod is bound, not terminating, and not a preemption victim. */
 function isSettled({ pods }: Cluster, pod: PodId): boolean {
   return (
     pods.state[pod] === podState.bound &&

@@ -4,8 +4,8 @@ import type { SpecFacts } from '../pod/pod-spec.ts';
 import { type PodId, podState } from '../pod/pod-table.ts';
 
 /**
- * Changes to the cluster that are taken back when the trial is over: what-if questions are asked of the very state and code that
- * decide, and leave no trace.
+ * Temporary changes to the cluster that are reverted on disposal. What-if questions use the same state and code as real
+ * decisions, and leave no trace.
  */
 export class Trial implements Disposable {
   readonly #cluster: Cluster;
@@ -19,7 +19,7 @@ export class Trial implements Disposable {
     this.#shapeBefore = cluster.topology.shape;
   }
 
-  /** Puts a pod that is on no node on one. */
+  /** Places an unplaced pod on a node. */
   place(pod: PodId, slot: number, devices?: ReadonlyMap<string, number>): void {
     const stateBefore = this.#cluster.pods.state[pod] as number;
     this.#cluster.place(pod, slot, devices);
@@ -42,7 +42,7 @@ export class Trial implements Disposable {
     this.#undo.push(() => this.#cluster.place(pod, slot, new Map(taken)));
   }
 
-  /** Gives a node other facts. */
+  /** Replaces the facts of a node. */
   relabel(slot: number, facts: NodeFacts): void {
     const before = this.#cluster.nodes.facts[slot] as NodeFacts;
     this.#cluster.relabel(slot, facts);

@@ -5,15 +5,15 @@ import { compileSelector } from './label-selector.ts';
 import type { LabelSet } from './label-set.ts';
 import type { NamespaceTable } from './namespace-table.ts';
 
-/** A term of pod affinity with everything filled in that it takes from the pod that carries it. */
+/** A pod affinity term, with the namespace and label values of its own pod filled in. */
 export interface ResolvedTerm {
   readonly topologyKey: string;
   readonly criterion: Criterion;
 }
 
 /**
- * `matchLabelKeys` and `mismatchLabelKeys` stand for the carrier's own label values; without any namespace the term means
- * the carrier's own.
+ * `matchLabelKeys` and `mismatchLabelKeys` use the label values of the term's own pod (`carrier`). A term without
+ * namespaces applies to that pod's namespace.
  */
 export function resolveTerm(term: PodAffinityTerm, carrier: LabelSet, namespaces: NamespaceTable): ResolvedTerm {
   const selector = compileSelector(term.labelSelector, [

@@ -1,12 +1,12 @@
 import { type LabelRequirement, type LabelSelector, labelSelectorTerms, matchesLabels } from '@berth/api';
 
-/** A label selector ready to be asked. Selectors with equal keys select the same. */
+/** A compiled label selector. Selectors with equal keys match the same labels. */
 export interface CompiledSelector {
   readonly key: string;
   matches(labels: Readonly<Record<string, string>>): boolean;
 }
 
-/** The absent selector selects nothing, the empty one everything; `extra` requirements hold besides. */
+/** An absent selector matches nothing, and an empty one matches everything. `extra` adds further requirements. */
 export function compileSelector(
   selector: LabelSelector | undefined,
   extra: readonly LabelRequirement[] = [],

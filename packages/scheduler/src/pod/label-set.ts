@@ -4,8 +4,8 @@ import type { Counter } from '../topology/counter.ts';
 import type { SchedulingView } from './scheduling-view.ts';
 
 /**
- * What selectors see of a pod: namespace, labels, owner. Pods that look alike share one, so that each selector is asked
- * once per set and not once per pod.
+ * The properties of a pod that selectors read: namespace, labels and owner. Pods with equal properties share one set,
+ * so that each selector is evaluated once per set instead of once per pod.
  */
 export class LabelSet {
   readonly id: number;
@@ -14,17 +14,17 @@ export class LabelSet {
   readonly labels: Readonly<Record<string, string>>;
   /** Uid of the controlling owner, or empty. */
   readonly owner: string;
-  /** Pods that have it. */
+  /** The number of pods that use this set. */
   references = 0;
-  /** First pod placed with these labels, and so on through the pod table; -1 when there is none. */
+  /** The head of the pod table's linked list of placed pods with these labels, or -1. */
   firstPod = -1;
   /** Counters that count pods with these labels. */
   counters: Counter[] = [];
   /** Counters of terms, carried by placed pods, that select these labels. */
   heldAgainst: Counter[] = [];
-  /** The class of pods with these labels, by number of their spec. */
+  /** The class of pods with these labels, by spec id. */
   readonly classes: Map<number, PodClass> = new Map();
-  /** The counters of the terms that pods with these labels carry, by number of their spec. */
+  /** The counters for the affinity terms of pods with these labels, by spec id. */
   readonly holds: Map<number, readonly Counter[]> = new Map();
 
   constructor(id: number, key: string, namespace: string, labels: Readonly<Record<string, string>>, owner: string) {
@@ -36,7 +36,7 @@ export class LabelSet {
   }
 }
 
-/** Families remembered; they are forgotten together beyond this number. */
+/** The maximum size of the cache of recent sets. It is cleared when full. */
 const familiesMax = 4096;
 
 const noSets: ReadonlySet<LabelSet> = new Set();
@@ -44,12 +44,14 @@ const noSets: ReadonlySet<LabelSet> = new Set();
 /** All label sets in use. */
 export class LabelSets {
   readonly #byKey = new Map<string, LabelSet>();
-  /** Most recent set of an owner or, for pods without one, a namespace: pods of one kind come one after the other. */
+  /**
+   * The most recent set of each owner or, for pods without one, each namespace. Similar pods usually arrive together.
+   */
   readonly #recent = new Map<string, LabelSet>();
   readonly #ofOwner = new Map<string, Set<LabelSet>>();
   #nextId = 0;
 
-  /** `onNew` is told of a set not seen before. */
+  /** Calls `onNew` if the set is new. */
   intern({ namespace, labels, owner }: SchedulingView, onNew: (set: LabelSet) => void): LabelSet {
     const family = owner === '' ? namespace : owner;
     const recent = this.#recent.get(family);
@@ -71,7 +73,7 @@ export class LabelSets {
     return this.#byKey.values();
   }
 
-  /** Those of the pods of one owner. */
+  /** The label sets of one owner's pods. */
   ofOwner(owner: string): Iterable<LabelSet> {
     return owner === '' ? this.all() : (this.#ofOwner.get(owner) ?? noSets);
   }

@@ -8,7 +8,7 @@ import {
 import { labelOf, type NodeFacts } from '../node/node-facts.ts';
 import type { PlacingSpec } from './scheduling-view.ts';
 
-/** Which nodes a pod names by label or field. Selections with equal keys select the same nodes. */
+/** A pod's selection of nodes by label or field. Selections with equal keys match the same nodes. */
 export interface NodeSelection {
   readonly key: string;
   matches(node: NodeFacts): boolean;

@@ -4,25 +4,25 @@ import type { Amounts } from '../node/node-table.ts';
 import { cpuColumn, memoryColumn, podsColumn, type ResourceTable } from '../node/resource-table.ts';
 import type { PlacingSpec } from './scheduling-view.ts';
 
-/** What a pod asks for, and what it counts for in scores. */
+/** A pod's requests, and the amounts used for scoring. */
 export interface PodRequests extends Amounts {
-  /** Thousandths of a core; a pod that asks for none counts as a small one, or a node could look empty that is not. */
+  /** Millicores. A pod without a request counts as a small pod, so that a busy node does not look empty. */
   readonly weighedCpu: number;
   /** Bytes. */
   readonly weighedMemory: number;
-  /** Of resources whose units are devices; they are not among the amounts. */
+  /** Demands for device resources. They are not included in the amounts. */
   readonly devices: readonly DeviceDemand[];
 }
 
-/** What Kubernetes assumes of pods that ask for nothing, in scores only. */
+/** The defaults that Kubernetes assumes for pods without requests, for scoring only. */
 const weighedCpuDefault = 100;
 const weighedMemoryDefault = 200 * 1024 * 1024;
 
 type List = Readonly<Record<string, string>> | undefined;
 
 /**
- * The most a pod needs at any time of its life: all containers and sidecars at once, or an init container beside the
- * sidecars started before it, whichever is more, plus the pod's overhead. Requests for the pod as a whole win.
+ * The pod's peak requests: the larger of all containers and sidecars together, and each init container with the
+ * sidecars started before it, plus the pod's overhead. Pod-level requests take precedence.
  */
 export function podRequests(
   spec: PlacingSpec,

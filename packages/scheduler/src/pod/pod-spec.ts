@@ -7,17 +7,17 @@ import { type NodePreference, type NodeSelection, nodePreferences, nodeSelection
 import { type PodRequests, podRequests } from './pod-requests.ts';
 import type { PlacingSpec, SchedulingView } from './scheduling-view.ts';
 
-/** What rules may ask of a pod's spec, worked out once for all pods with the same one. */
+/** The properties of a pod's spec that rules read, computed once for all pods with the same spec. */
 export interface SpecFacts {
   readonly id: number;
   readonly schedulerName: string;
   readonly priority: number;
-  /** Whether it may push out pods of lower priority. */
+  /** Whether the pod may preempt pods of lower priority. */
   readonly preempts: boolean;
   readonly requests: PodRequests;
   readonly devices: readonly DeviceDemand[];
   readonly hostPorts: readonly HostPort[];
-  /** Without the node that a DaemonSet's pod names. */
+  /** Excludes the node that a DaemonSet's pod is pinned to. */
   readonly selection: NodeSelection | undefined;
   /** `nodeSelector` as it is written. */
   readonly nodeLabels: Readonly<Record<string, string>>;
@@ -26,9 +26,9 @@ export interface SpecFacts {
   readonly spread: readonly TopologySpreadConstraint[];
   readonly affinity: PodAffinity;
   readonly antiAffinity: PodAffinity;
-  /** Whether other pods have to heed terms that this one carries. */
+  /** Whether the pod has affinity terms that affect other pods. */
   readonly carriesTerms: boolean;
-  /** Topology key of the domain that its gang wants for itself. */
+  /** The topology key of the single domain that its gang requires. */
   readonly gangTopology: string | undefined;
   /** Names of its volume claims, in its own namespace. */
   readonly claims: readonly string[];
@@ -36,7 +36,7 @@ export interface SpecFacts {
 
 export const defaultSchedulerName = 'default-scheduler';
 
-/** Families remembered; they are forgotten together beyond this number. */
+/** The maximum size of the cache of recent specs. It is cleared when full. */
 const familiesMax = 4096;
 
 interface Entry {
@@ -65,7 +65,7 @@ export class PodSpecs {
     return this.#byKey.size;
   }
 
-  /** Counts one more user; `family` says whose pods are likely to be alike. */
+  /** Increments the reference count of the pod's spec. `family` identifies pods that probably have the same spec. */
   acquire(pod: SchedulingView, family: string): SpecFacts {
     const { placing } = pod;
     let entry = this.#recent.get(family);

@@ -3,28 +3,28 @@ import type { LabelSet } from './label-set.ts';
 import type { SpecFacts } from './pod-spec.ts';
 import { UidIndex } from './uid-index.ts';
 
-/** Where a pod stands. */
+/** The scheduling state of a pod. */
 export const podState = {
   /** Waits in the queue. */
   pending: 1,
   /** Has scheduling gates. */
   gated: 2,
-  /** Fits nowhere as things are. */
+  /** Currently unschedulable. */
   parked: 3,
   /** Placed by a decision that is not confirmed yet. */
   assumed: 4,
   /** Bound to a node. */
   bound: 5,
-  /** Has the promise of a node, where others have to go first; it is counted there. */
+  /** Nominated for a node where other pods must terminate first. It is already counted on that node. */
   nominated: 6,
 } as const;
 
-/** A pod's number while it is known; numbers are used again. */
+/** The number of a pod while the session knows it. Numbers are reused. */
 export type PodId = number;
 
 /**
- * The pods as columns of numbers. The pods of a node, and the placed pods with the same labels, are chained through
- * the columns `…OnNode` and `…WithLabels`.
+ * Pod data in columnar arrays. The columns `…OnNode` and `…WithLabels` form linked lists of the pods on a node and of
+ * the placed pods with the same labels.
  */
 export class PodTable {
   /** Pods known. */
@@ -35,13 +35,13 @@ export class PodTable {
   slot: Int32Array = new Int32Array(0);
   /** Whether it is being deleted. */
   terminating: Uint8Array = new Uint8Array(0);
-  /** Whether it names its node by affinity. */
+  /** Whether node affinity pins it to one node. */
   pinned: Uint8Array = new Uint8Array(0);
-  /** Whether it was chosen to make room for another. */
+  /** Whether it was chosen as a preemption victim. */
   doomed: Uint8Array = new Uint8Array(0);
   /** Milliseconds since the epoch. */
   created: Float64Array = new Float64Array(0);
-  /** Number of its arrival: among pods of one moment the first one known is the first one served. */
+  /** The arrival sequence number, which breaks ties between pods created at the same time. */
   arrival: Float64Array = new Float64Array(0);
   nextOnNode: Int32Array = new Int32Array(0);
   previousOnNode: Int32Array = new Int32Array(0);
@@ -53,11 +53,11 @@ export class PodTable {
   readonly labels: LabelSet[] = [];
   readonly uids: string[] = [];
   readonly names: string[] = [];
-  /** The node it names, for pods that name it by affinity and those bound to a node that is not known. */
+  /** The node name of pinned pods, and of pods that are bound to an unknown node. */
   readonly nodeNames: Map<PodId, string> = new Map();
-  /** The node that its status says it was promised, for pods that have a promise. */
+  /** `status.nominatedNodeName`, for pods that have one. */
   readonly promises: Map<PodId, string> = new Map();
-  /** What the annotation of devices says, for pods that have it. */
+  /** The value of the devices annotation, for pods that have it. */
   readonly deviceNotes: Map<PodId, string> = new Map();
   readonly #index: UidIndex = new UidIndex(this.uids);
   /** 1 for numbers in use. */
@@ -70,7 +70,7 @@ export class PodTable {
     return this.#index.find(uid);
   }
 
-  /** Of all pods known, by arrival. */
+  /** The ids of all pods, in arrival order. */
   ids(): readonly PodId[] {
     const known: PodId[] = [];
     for (let pod = 0; pod < this.#ids; pod += 1) if (this.#known[pod] === 1) known.push(pod);
@@ -105,12 +105,12 @@ export class PodTable {
     this.count -= 1;
   }
 
-  /** Makes room for chains of pods on slots below `capacity`. */
+  /** Allocates list heads for slots below `capacity`. */
   reserveNodes(capacity: number): void {
     this.firstOnNode = grownInts(this.firstOnNode, capacity, -1);
   }
 
-  /** Chains the pod to the node and to the pods with its labels. */
+  /** Links the pod into the lists of its node and its label set. */
   link(pod: PodId, slot: number): void {
     const first = this.firstOnNode[slot] as number;
     this.slot[pod] = slot;

@@ -1,7 +1,7 @@
 import { devicesAnnotation } from '../device/devices.ts';
 import { gangAnnotation, gangSizeAnnotation, gangTopologyAnnotation } from '../gang/gang-note.ts';
 
-/** Annotations of pods that a session reads; whoever hands it less than whole pods keeps these. */
+/** The pod annotations that a session reads. A caller that passes reduced pods must keep them. */
 export const schedulingAnnotations: readonly string[] = [
   devicesAnnotation,
   gangAnnotation,

@@ -10,7 +10,10 @@ import {
 } from '@berth/api';
 import { schedulingAnnotations } from './scheduling-annotations.ts';
 
-/** The fields of a spec that decide where a pod fits and what it may displace, besides its containers and volumes. No rule can read others. */
+/**
+ * The spec fields, besides containers and volumes, that determine where a pod fits and what it may preempt. Rules
+ * cannot read other fields.
+ */
 const specFields = [
   'schedulerName',
   'priority',
@@ -23,7 +26,10 @@ const specFields = [
   'resources',
 ] as const;
 
-/** What pods that are placed alike have in common: compared as a whole, and as a whole the key to what is worked out of it. */
+/**
+ * The part of a spec that affects placement. It is compared as a whole, and is the cache key for everything derived
+ * from it.
+ */
 export interface PlacingSpec extends Pick<PodSpec, (typeof specFields)[number]> {
   readonly containers: readonly PlacingContainer[];
   readonly initContainers?: readonly PlacingContainer[];
@@ -31,7 +37,7 @@ export interface PlacingSpec extends Pick<PodSpec, (typeof specFields)[number]> 
   readonly claims?: readonly string[];
 }
 
-/** `resources` without limits, `ports` of the node alone. */
+/** `resources` has only requests, and `ports` has only host ports. */
 export type PlacingContainer = Pick<Container, 'ports' | 'resources' | 'restartPolicy'>;
 
 /** All that the scheduler reads of a pod. Pods with equal views are the same to it. */
@@ -44,20 +50,26 @@ export interface SchedulingView {
   readonly labels: Readonly<Record<string, string>>;
   /** Uid of the controlling owner, or empty. */
   readonly owner: string;
-  /** Those that the scheduler knows. */
+  /** Only the annotations that the scheduler reads. */
   readonly annotations: Readonly<Record<string, string>>;
   readonly placing: PlacingSpec;
-  /** The one node that the pod names by affinity, as the pods of a DaemonSet do: kept apart, so that they are alike. */
+  /**
+   * The node that affinity pins the pod to, as for DaemonSet pods. It is kept separate so that such pods share one
+   * spec.
+   */
   readonly pin?: string;
   /** Where it is bound to. */
   readonly nodeName?: string;
-  /** The node that it has the promise of. */
+  /** `status.nominatedNodeName`. */
   readonly promisedNode?: string;
-  /** `gated`: may not be placed yet. `over`: has ended and takes nothing any more. */
+  /** `gated`: has scheduling gates. `over`: has finished and uses no resources. */
   readonly phase: 'live' | 'gated' | 'terminating' | 'over';
 }
 
-/** Small and made of plain values: it goes to another thread, where copying whole pods would cost more than placing them. */
+/**
+ * The view is small and consists of plain values, because it is sent to another thread. Copying whole pods would cost
+ * more than scheduling them.
+ */
 export function schedulingView(pod: Pod): SchedulingView {
   const { metadata, spec, status } = pod;
   const pin = pinOf(spec);
@@ -91,7 +103,7 @@ function knownAnnotations(annotations: Readonly<Record<string, string>> | undefi
   return known.length === 0 ? none : Object.fromEntries(known.map((name) => [name, annotations[name] as string]));
 }
 
-/** Members always come in the same order, and none is undefined: equal specs have equal texts. */
+/** Fields are always in the same order and never undefined, so equal specs serialize identically. */
 export function placingSpec(pod: Pod, isPinned = false): PlacingSpec {
   const spec = countedSpec(pod);
   const placing: { -readonly [K in keyof PlacingSpec]: PlacingSpec[K] } = {
@@ -116,7 +128,10 @@ function placingContainer({ resources, ports, restartPolicy }: Container): Placi
 
 const nameField = 'metadata.name';
 
-/** The one node that all required terms name. Not for pods with spread constraints, which count by these terms. */
+/**
+ * The single node that all required terms name. Pods with spread constraints are never pinned, because the constraints
+ * use these terms.
+ */
 function pinOf({ affinity, topologySpreadConstraints }: PodSpec): string | undefined {
   const terms = requiredTerms(affinity);
   if (terms === undefined || (topologySpreadConstraints ?? []).length > 0) return undefined;
@@ -131,7 +146,10 @@ function pinOf({ affinity, topologySpreadConstraints }: PodSpec): string | undef
   return pin;
 }
 
-/** What the terms ask besides the node's name; a term that asks nothing else allows all that the others do not. */
+/**
+ * Removes the node name from the required terms. If a term has no other requirement, it matches every node and all
+ * terms are dropped.
+ */
 function withoutPin({ nodeAffinity, ...affinity }: Affinity): Affinity {
   const { requiredDuringSchedulingIgnoredDuringExecution: _, ...rest } = nodeAffinity ?? {};
   const terms = (requiredTerms({ nodeAffinity: nodeAffinity ?? {} }) ?? []).map(
@@ -149,7 +167,7 @@ function requiredTerms(affinity: Affinity | undefined): readonly NodeSelectorTer
   return affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms;
 }
 
-/** A member, or nothing where there is no value. */
+/** An object with one property, or an empty object if the value is undefined. */
 function given<K extends string, V>(name: K, value: V | undefined): { readonly [P in K]?: V } {
   return (value === undefined ? {} : { [name]: value }) as { readonly [P in K]?: V };
 }

@@ -6,7 +6,7 @@ import { ownValues } from './affinity-term.ts';
 import { compileSelector } from './label-selector.ts';
 import { untolerated } from './toleration.ts';
 
-/** A constraint with everything filled in that it takes from the pod. */
+/** A topology spread constraint, with the namespace and label values of its pod filled in. */
 export interface ResolvedSpread {
   readonly topologyKey: string;
   readonly maxSkew: number;
@@ -27,7 +27,7 @@ export function hardSpread(subject: Subject): readonly ResolvedSpread[] {
   return hard.map((constraint) => resolve(constraint, subject, keys));
 }
 
-/** The constraints that should hold; a profile's own for pods that have an owner and no constraints at all. */
+/** The preferred constraints (`ScheduleAnyway`). Pods with an owner and no constraints get the profile's defaults. */
 export function softSpread(subject: Subject, settings: RuleSettings): readonly ResolvedSpread[] {
   const { spec, labels } = subject;
   if (spec.spread.length > 0)

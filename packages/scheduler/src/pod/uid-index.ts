@@ -4,8 +4,8 @@ import type { PodId } from './pod-table.ts';
 const leastPlaces = 256;
 
 /**
- * Finds pods by uid: a table of pod numbers with open addressing, a quarter of the size of a map of strings. The texts stay where they are
- * anyway, in the column `uids`.
+ * Finds pods by uid, using an open-addressing hash table of pod numbers. It is a quarter of the size of a map of
+ * strings, because the strings stay in the `uids` column.
  */
 export class UidIndex {
   readonly #uids: readonly string[];
@@ -22,14 +22,14 @@ export class UidIndex {
     return (this.#places[this.#placeOf(uid)] as number) - 1;
   }
 
-  /** The pod has its uid in the column, and no other pod in the index has the same. */
+  /** The pod's uid must be in the column, and must be unique in the index. */
   add(pod: PodId): void {
     if ((this.#size + 1) * 4 > this.#places.length * 3) this.#grow();
     this.#places[this.#placeOf(this.#uids[pod] as string)] = pod + 1;
     this.#size += 1;
   }
 
-  /** The pod still has its uid in the column. Those that had to give way to it move up. */
+  /** The pod's uid must still be in the column. Entries that it displaced are shifted back. */
   remove(pod: PodId): void {
     const mask = this.#places.length - 1;
     let hole = this.#placeOf(this.#uids[pod] as string);

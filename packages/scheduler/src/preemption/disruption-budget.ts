@@ -14,7 +14,7 @@ export interface DisruptionBudget {
   };
 }
 
-/** A budget as preemption reckons with it. */
+/** The state of a PodDisruptionBudget for preemption. */
 export class Budget {
   readonly namespace: string;
   readonly selector: CompiledSelector;
@@ -24,9 +24,12 @@ export class Budget {
   counted: Readonly<Record<string, string>>;
   /** Victims that the session chose and that are not gone yet. */
   readonly spent: Set<PodId> = new Set();
-  /** The most pods of this budget that were ever weighed on one node: while so many are allowed, it forbids nothing. */
+  /**
+   * The largest number of this budget's pods ever considered on one node. While that many disruptions are allowed, the
+   * budget affects no search.
+   */
   demandMax = 0;
-  /** Scratch of one search. */
+  /** Scratch value for one search. */
   taken = 0;
 
   constructor(source: DisruptionBudget) {
@@ -42,18 +45,21 @@ export class Budget {
 }
 
 const noBudgets: readonly Budget[] = [];
-/** More news of scarcity than this are told as one change of everything. */
+/** If `scarce` grows beyond this length, all searches are invalidated instead. */
 const scarceMax = 4_096;
 
-/** The budgets of the cluster, and which of them each set of labels is under. */
+/** The budgets of the cluster, and which of them select each label set. */
 export class BudgetTable {
   /** Raised when a change of a budget may change what a search finds anywhere. */
   version = 0;
-  /** Budgets that grew so scarce that searches on nodes with their pods find something else; emptied when `version` is raised. */
+  /**
+   * Budgets that became low enough to change searches on the nodes of their pods. Cleared when `version` is
+   * incremented.
+   */
   readonly scarce: Budget[] = [];
   readonly #byKey = new Map<string, Budget>();
   readonly #ofSet = new Map<LabelSet, { readonly membership: number; readonly budgets: readonly Budget[] }>();
-  /** Raised when budgets come, go or select others. */
+  /** Incremented when a budget is added or removed, or its selector changes. */
   #membership = 0;
 
   upsert(source: DisruptionBudget): void {
@@ -96,7 +102,7 @@ export class BudgetTable {
     }
   }
 
-  /** The pod is gone; the store will say what is allowed now. */
+  /** Called when the pod is gone. The store will then report the new number of allowed disruptions. */
   settle(pod: PodId, set: LabelSet): void {
     for (const budget of this.of(set)) if (budget.spent.delete(pod)) budget.granted -= 1;
   }

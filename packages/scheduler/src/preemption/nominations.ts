@@ -1,6 +1,6 @@
 import type { PodId } from '../pod/pod-table.ts';
 
-/** Which pods wait for which others to be gone. */
+/** Tracks which pods each nominated pod is waiting for. */
 export class Nominations {
   readonly #awaited = new Map<PodId, Set<PodId>>();
   readonly #nominees = new Map<PodId, Set<PodId>>();
@@ -28,7 +28,7 @@ export class Nominations {
     this.#awaited.delete(nominee);
   }
 
-  /** A pod is gone; answers the nominees that have nothing to wait for any more. */
+  /** Called when a pod is gone. Returns the nominated pods that have nothing left to wait for. */
   settle(gone: PodId): readonly PodId[] {
     const ready: PodId[] = [];
     for (const nominee of this.#nominees.get(gone) ?? []) {

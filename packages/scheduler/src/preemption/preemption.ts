@@ -9,18 +9,18 @@ import { Nominations } from './nominations.ts';
 import { VictimRanking } from './victim-ranking.ts';
 import { VictimSearch } from './victim-search.ts';
 
-/** Room that can be made. */
+/** A node and the pods to remove from it, so that a pod fits. */
 export interface Room {
   readonly slot: number;
-  /** Pods that must be ended. */
+  /** The pods that must be evicted. */
   readonly victims: readonly PodId[];
-  /** Pods that must be gone first: victims, and others that are going already. */
+  /** The pods that must be gone first: the victims, and pods that are already terminating. */
   readonly awaited: readonly PodId[];
-  /** Pods of lower priority that lose the promise of this room. */
+  /** Nominated pods of lower priority that lose their nomination. */
   readonly outbid: readonly PodId[];
 }
 
-/** Finds where room can be made for pods of higher priority, and keeps the books about promised room. */
+/** Finds preemption candidates for pods of higher priority, and tracks nominations. */
 export class Preemption {
   readonly #cluster: Cluster;
   readonly #budgets: BudgetTable;
@@ -39,13 +39,13 @@ export class Preemption {
     return podClass.priority > this.#cluster.lowestPriority;
   }
 
-  /** The cheapest room for a class, `pin` being the only slot allowed if it is not negative. */
+  /** The cheapest candidate for a class. If `pin` is not negative, it is the only slot allowed. */
   find(podClass: PodClass, pin: number): Room | undefined {
     if (!this.canHelp(podClass)) return undefined;
     const slot = pin >= 0 ? pin : this.#rankingOf(podClass).best();
     if (slot < 0 || !this.#search.search(podClass, slot)) return undefined;
     const { victims, leaving } = this.#search;
-    // Who must not push out others may still use room that is only promised to pods less important.
+    // A pod that may not preempt can still take over the nomination of a lower-priority pod.
     if (!podClass.subject.spec.preempts && victims.length > 0) return undefined;
     const { state } = this.#cluster.pods;
     const going = leaving.filter((pod) => state[pod] !== podState.nominated);
@@ -53,7 +53,7 @@ export class Preemption {
     return { slot, victims: [...victims], awaited: [...victims, ...going], outbid };
   }
 
-  /** Counts the pod on the node that is being made free for it. */
+  /** Nominates the pod, and counts it on the node where its victims are being evicted. */
   promise(pod: PodId, { slot, victims, awaited }: Room): void {
     const { pods } = this.#cluster;
     for (const victim of victims) {
@@ -65,7 +65,7 @@ export class Preemption {
     this.#cluster.place(pod, slot);
   }
 
-  /** The pod has the promise no more; it is on no node then. Answers the slot that it was promised. */
+  /** Cancels the pod's nomination and unplaces it. Returns the slot that it was nominated for. */
   revoke(pod: PodId): number {
     const slot = this.#cluster.pods.slot[pod] as number;
     this.#nominations.remove(pod);
@@ -73,7 +73,7 @@ export class Preemption {
     return slot;
   }
 
-  /** A pod is gone from its node; answers the pods that were waiting for it and now wait for nobody. */
+  /** Called when a pod has left its node. Returns the nominated pods that have nothing left to wait for. */
   settle(pod: PodId): readonly PodId[] {
     const { pods } = this.#cluster;
     if (pods.doomed[pod] === 1) this.#budgets.settle(pod, pods.labels[pod] as LabelSet);
@@ -90,7 +90,7 @@ export class Preemption {
     return false;
   }
 
-  /** What would still stand in the way on a node if all pods of lower priority were gone. */
+  /** The reasons that would still reject a node if all pods of lower priority were removed. */
   reasonsWithoutLower(podClass: PodClass, slot: number): readonly string[] {
     const lower = this.#cluster
       .podsOn(slot)

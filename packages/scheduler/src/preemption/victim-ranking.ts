@@ -9,8 +9,9 @@ import type { VictimSearch } from './victim-search.ts';
 const costs = 5;
 
 /**
- * Keeps the node where making room for a class costs least at the root of a tree of winners. Nodes are searched again when they
- * were touched and when a budget of their pods grew scarce; all of them every time for classes whose rules look beyond the node.
+ * A tournament tree that keeps the node with the cheapest preemption for a class at its root. A node is searched again
+ * when it changes or a budget of its pods runs low. For classes with topology rules, all nodes are searched again after
+ * any change.
  */
 export class VictimRanking {
   readonly #cluster: Cluster;
@@ -20,12 +21,12 @@ export class VictimRanking {
   readonly #budgets: BudgetTable;
   #costs: Float64Array = new Float64Array(0);
   #possible: Uint8Array = new Uint8Array(0);
-  /** Place 1 is the root; leaf of slot s is place `#leaves` + s. Holds slots, -1 for none. */
+  /** Index 1 is the root, and the leaf of slot s is at `#leaves` + s. Holds slots, or -1 for none. */
   #winners: Int32Array = new Int32Array(0);
   #leaves = 0;
   #cursor = -1;
   #budgetVersion = -1;
-  /** News of scarce budgets taken in. */
+  /** The number of entries of `scarce` that have been processed. */
   #scarceSeen = 0;
 
   constructor(cluster: Cluster, podClass: PodClass, search: VictimSearch, budgets: BudgetTable) {
@@ -36,7 +37,7 @@ export class VictimRanking {
     this.#budgets = budgets;
   }
 
-  /** The slot where the fewest and least important pods have to go, or -1. */
+  /** The slot that needs the fewest and lowest-priority victims, or -1. */
   best(): number {
     this.#settle();
     return this.#winners[1] ?? -1;
@@ -60,7 +61,7 @@ export class VictimRanking {
     this.#scarceSeen = this.#budgets.scarce.length;
   }
 
-  /** The nodes on which pods of a budget run. */
+  /** Updates the nodes that run pods of a budget. */
   #renewUnder(budget: Budget): void {
     const { labelSets, pods } = this.#cluster;
     for (const set of labelSets.all()) {

@@ -8,7 +8,10 @@ import type { Budget, BudgetTable } from './disruption-budget.ts';
 /** Kubernetes adds this to each priority before it sums them up, so that fewer victims are better also among negative ones. */
 const priorityShift = 2 ** 31;
 
-/** What it costs to make room on a node; smaller is better in this order, but for `earliest`, where later is better. */
+/**
+ * The cost of preempting on a node. Fields are compared in this order. Smaller is better, except for `earliest`, where
+ * later is better.
+ */
 export interface VictimCost {
   /** Victims whose disruption budget is used up. */
   readonly violations: number;
@@ -17,14 +20,14 @@ export interface VictimCost {
   /** Sum of the shifted priorities. */
   readonly sum: number;
   readonly count: number;
-  /** When the oldest of the victims with the highest priority was made; Infinity without any. */
+  /** The creation time of the oldest victim with the highest priority. Infinity if there are no victims. */
   readonly earliest: number;
 }
 
 /**
- * Finds the pods that must go from one node so that a pod fits there: all of lower priority are thought away, then taken back one
- * by one, the most important first, as long as the pod still fits; those under used-up budgets are taken back before all
- * others. Pods that are going anyway, and room that was promised to pods of lower priority, cost nothing.
+ * Finds the pods to remove from one node so that a pod fits. All pods of lower priority are removed tentatively, then
+ * reprieved one at a time, most important first, as long as the pod still fits. Pods whose eviction would violate a
+ * budget are reprieved first. Terminating pods and nominations of lower priority cost nothing.
  */
 export class VictimSearch implements VictimCost {
   violations = 0;
@@ -32,9 +35,9 @@ export class VictimSearch implements VictimCost {
   sum = 0;
   count = 0;
   earliest = 0;
-  /** Pods that must be ended. Valid until the next search. */
+  /** The pods that must be evicted. Valid until the next search. */
   readonly victims: PodId[] = [];
-  /** Pods that must go but are going already, or only have a promise of room. */
+  /** Pods that must leave, but are already terminating or only nominated. */
   readonly leaving: PodId[] = [];
   readonly #cluster: Cluster;
   readonly #budgets: BudgetTable;
@@ -49,8 +52,8 @@ export class VictimSearch implements VictimCost {
   }
 
   /**
-   * False when the pod would not fit even if all pods of lower priority were gone, or when there are none. `priority` is what
-   * they have to be lower than.
+   * Returns false if the node has no pods with a priority below `priority`, or if the pod would not fit even without
+   * them.
    */
   search(podClass: PodClass, slot: number, priority: number = podClass.priority): boolean {
     this.#begin();
@@ -89,7 +92,7 @@ export class VictimSearch implements VictimCost {
     const { pods } = this.#cluster;
     for (let pod = pods.firstOnNode[slot] as number; pod >= 0; pod = pods.nextOnNode[pod] as number)
       if ((pods.specs[pod] as SpecFacts).priority < priority) this.#lower.push(pod);
-    // The chain begins with the pod placed last: turned round, it is nearly in order.
+    // The list starts with the most recently placed pod. Reversed, it is nearly sorted.
     this.#lower.reverse();
     for (let at = 1; at < this.#lower.length; at += 1) {
       const pod = this.#lower[at] as PodId;
@@ -108,7 +111,7 @@ export class VictimSearch implements VictimCost {
     return age === 0 ? (arrival[left] as number) < (arrival[right] as number) : age < 0;
   }
 
-  /** Tells pods that go anyway from the others, and of these the ones whose budget would be broken if all went. */
+  /** Separates the pods that are leaving anyway, and those whose eviction would violate a budget, from the rest. */
   #classify(): void {
     const { pods } = this.#cluster;
     for (const pod of this.#lower) this.#forEachBudget(pod, (budget) => (budget.taken = 0));
@@ -158,7 +161,7 @@ export class VictimSearch implements VictimCost {
   }
 }
 
-/** Most are empty already; setting a length costs more than looking. */
+/** Most lists are already empty, and checking the length is cheaper than setting it. */
 function empty(list: PodId[]): void {
   if (list.length > 0) list.length = 0;
 }

@@ -7,7 +7,7 @@ export class PendingQueue {
   length = 0;
   readonly #pods: PodTable;
   #heap: Int32Array = new Int32Array(0);
-  /** By pod: its place in the heap, or -1. */
+  /** The heap index of each pod, or -1. */
   #places: Int32Array = new Int32Array(0);
 
   constructor(pods: PodTable) {

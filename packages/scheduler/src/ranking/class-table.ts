@@ -12,13 +12,15 @@ import { prepareRules } from './rule-preparation.ts';
 import { UsageAppraisal } from './usage-appraisal.ts';
 import { WinnerSearch } from './winner-search.ts';
 
-/** Classes give way, the longest unused first, when their rankings take more than this, or when there are too many. */
+/**
+ * Classes are evicted, least recently used first, when their rankings exceed this size or there are too many classes.
+ */
 const rankingBytesMax = 64 * 1024 * 1024;
 const classesMax = 8_192;
-/** Room is looked for once in so many new classes. */
+/** The limits are checked once for this many new classes. */
 const roomInterval = 64;
 
-/** All pod classes in use, found by the answers that their rules give. */
+/** All pod classes in use, indexed by the keys of their rules. */
 export class ClassTable {
   readonly #cluster: Cluster;
   readonly #classes = new Map<string, PodClass>();
@@ -38,7 +40,7 @@ export class ClassTable {
     return this.#classes.size;
   }
 
-  /** Gives up every class when the topology changed its shape; answers the pods that were parked with them. */
+  /** Drops all classes if the topology's shape has changed. Returns the pods that were parked in them. */
   settle(): readonly PodId[] {
     if (this.shape === this.#cluster.topology.shape) return [];
     this.shape = this.#cluster.topology.shape;
@@ -66,7 +68,7 @@ export class ClassTable {
     return podClass;
   }
 
-  /** Lets a class be used that is not kept. */
+  /** Calls `use` with a temporary class. */
   withProbe<T>(profile: Profile, subject: Subject, use: (podClass: PodClass) => T): T {
     const settings = this.#settings(profile);
     const probe = this.#make('', subject, profile, settings);
@@ -95,7 +97,7 @@ export class ClassTable {
     return new PodClass(this.#cluster, key, profile, subject, rules, shared, this.#search);
   }
 
-  /** One for all classes that agree about nodes by themselves and group them alike. */
+  /** The ranking is shared by all classes that evaluate single nodes identically and group them by the same keys. */
   #ranking(profile: Profile, { subject, settings }: RuleContext, rules: PreparedRules): SharedRanking {
     const grouping = groupingKeys(rules);
     const parts: string[] = [rules.facts.key, ...grouping.map(({ name }) => name)];
@@ -159,7 +161,7 @@ export class ClassTable {
     if (podClass.shared.references === 0) this.#rankings.delete(podClass.shared.key);
   }
 
-  /** Classes with parked pods stay: their pods wait for them. */
+  /** Classes with parked pods are never evicted. */
   #makeRoom(): void {
     if (!this.#isCrowded(1)) return;
     const idle = [...this.#classes.values()].filter(({ hasParked }) => !hasParked);
@@ -170,7 +172,7 @@ export class ClassTable {
     }
   }
 
-  /** Whether more than a part of the room for classes is taken. */
+  /** Whether the classes use more than this fraction of either limit. */
   #isCrowded(part: number): boolean {
     let bytes = 0;
     for (const podClass of this.#classes.values()) bytes += podClass.bytes;

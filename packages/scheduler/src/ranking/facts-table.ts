@@ -16,14 +16,14 @@ export interface WeightedFactsScore {
   score(node: NodeFacts): number;
 }
 
-/** The bit of a test of a facts table; 0 for tests beyond the number of bits, which have to be asked themselves. */
+/** The bit for a test of a facts table. Tests beyond the available bits get 0 and must be evaluated directly. */
 export function bitOf(test: number): number {
   return test < 31 ? 1 << test : 0;
 }
 
 /**
- * What the rules that read facts alone say of each node: `unfit`, or the sum of their scores. Shared by all classes with
- * the same answers, and worked out again only when the facts of a node change.
+ * Caches, for each node, the result of the rules that read only facts: `unfit`, or the sum of their scores. It is
+ * shared by all classes with the same rule keys, and recomputed only when a node's facts change.
  */
 export class FactsTable {
   readonly key: string;
@@ -32,7 +32,7 @@ export class FactsTable {
   references = 0;
   readonly #nodes: NodeTable;
   #values: Int32Array = new Int32Array(0);
-  /** Bits of the tests that refuse the node. */
+  /** The bits of the tests that reject each node. */
   #refusing: Int32Array = new Int32Array(0);
   #versions: Int32Array = new Int32Array(0);
 
@@ -47,7 +47,7 @@ export class FactsTable {
     return this.valueOf(slot) === unfit;
   }
 
-  /** The bits (`bitOf`) of all tests that refuse the node. */
+  /** The bits (`bitOf`) of all tests that reject the node. */
   refusing(slot: number): number {
     this.valueOf(slot);
     return this.#refusing[slot] as number;

@@ -11,13 +11,13 @@ interface Group {
 }
 
 /**
- * Sorts the nodes into groups that lie in the same domain of every one of some topology keys, and gives each node a leaf in its group's
- * binary tree: children of place i are 2i and 2i + 1, the root is place 1, leaves follow the inner places. Shared by
- * all classes that look at the same keys.
+ * Groups nodes that are in the same domain for each of a set of topology keys, and gives each node a leaf in its
+ * group's binary tree. The root has index 1, the children of i are 2i and 2i + 1, and the leaves follow the inner
+ * nodes. It is shared by all classes that use the same keys.
  */
 export class Layout {
   readonly keys: readonly TopologyKey[];
-  /** Raised when leaves move: trees are built anew then. */
+  /** Incremented when leaves move, which requires the trees to be rebuilt. */
   version = 0;
   groups = 0;
   /** By group. */
@@ -42,7 +42,7 @@ export class Layout {
     this.#arrange();
   }
 
-  /** Takes in the nodes that came or changed since the last call. */
+  /** Processes the nodes that were added or changed since the last call. */
   settle(): void {
     const { relabelled } = this.#nodes;
     if (this.#cursor === relabelled.head) return;
@@ -60,7 +60,9 @@ export class Layout {
     return true;
   }
 
-  /** False when the node needs a leaf that is not free. A node that went keeps its leaf until another needs the slot. */
+  /**
+   * Returns false if the node needs a leaf and none is free. A removed node keeps its leaf until its slot is reused.
+   */
   #seat(slot: number): boolean {
     if (this.#nodes.facts[slot] === undefined) return true;
     if (slot >= this.groupOf.length) {
@@ -83,7 +85,7 @@ export class Layout {
     this.slotAt[group.base + leaf] = slot;
   }
 
-  /** Lays everything out anew, with room for as many nodes again in groups that are full. */
+  /** Rebuilds the layout, leaving space for full groups to double in size. */
   #arrange(): void {
     const { slots, facts, capacity } = this.#nodes;
     const members = new Map<string, number[]>();

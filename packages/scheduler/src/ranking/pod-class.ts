@@ -16,14 +16,14 @@ export interface PreparedTest {
   readonly test: UsageTest;
 }
 
-/** Any filter prepared for the class, asked by slot. */
+/** Any filter prepared for the class, evaluated by slot. */
 export interface Check extends UsageTest {
   readonly rule: string;
   /** Where the facts table has its answer; 0 for filters that read more than facts. */
   readonly factsBit: number;
 }
 
-/** Whether the check lets the node pass; `refusing` is what the facts table of the class says of the node. */
+/** Whether the node passes the check. `rejecting` holds the node's bits from the facts table of the class. */
 export function isPassed(check: Check, slot: number, refusing: number): boolean {
   return check.factsBit === 0 ? check.admits(slot) : (refusing & check.factsBit) === 0;
 }
@@ -34,7 +34,7 @@ export interface PreparedScore {
   readonly of: NodeScore;
 }
 
-/** What the maker of a class prepares from the rules of its profile. */
+/** The rules of a profile, prepared for one class. */
 export interface PreparedRules {
   readonly facts: FactsTable;
   /** All filters that concern the class, in the order of the profile. */
@@ -55,12 +55,13 @@ export interface SharedRanking {
   references: number;
 }
 
-/** A class whose searches in the shared ranking look at more nodes than this gets a ranking of its own. */
+/** A class gets its own ranking if a search in the shared one visits more nodes than this. */
 const looksMax = 128;
 
 /**
- * Pods that all rules answer alike, with what is known about the nodes for them. Rules about larger domains are asked once per group
- * of nodes, when a pod is placed; rules about domains that hold one node each adjust what the shared ranking says of a node.
+ * An equivalence class of pods that all rules treat identically, with cached results for the nodes. Rules about
+ * multi-node domains are evaluated once per node group when a pod is placed. Rules about single-node domains adjust a
+ * node's score in the shared ranking.
  */
 export class PodClass implements Appraisal, Adjustment {
   readonly key: string;
@@ -69,18 +70,20 @@ export class PodClass implements Appraisal, Adjustment {
   readonly priority: number;
   readonly rules: PreparedRules;
   readonly shared: SharedRanking;
-  /** Pods of this class that fit nowhere as things are, without those that name a node. */
+  /** The currently unschedulable pods of this class, except pinned ones. */
   readonly parked: Set<PodId> = new Set();
-  /** Those that name a node. */
+  /** The unschedulable pods that are pinned to a node. */
   readonly parkedByName: Set<PodId> = new Set();
-  /** What its parked pods were told last, and after which change; pods that name a node are told for themselves. */
+  /**
+   * The last rejection reported for the parked pods. `rejectedAt` is its cluster version. Pinned pods get their own.
+   */
   refusal: Refusal | undefined;
   refusedAt = -1;
   /** Number of the last decision it took part in. */
   lastUsed = 0;
-  /** False once it was given up; its pods then get another one. */
+  /** False once the class has been dropped. Its pods then get a new one. */
   isLive = true;
-  /** Score of the node that `best` answered. */
+  /** The score of the node that `best` returned. */
   bestScore: number = unfit;
   readonly #cluster: Cluster;
   readonly #search: WinnerSearch;
@@ -89,11 +92,11 @@ export class PodClass implements Appraisal, Adjustment {
   readonly #groupTests: readonly UsageTest[];
   readonly #groupScores: readonly WeightedScore[];
   readonly #epochs: Float64Array;
-  /** Where adjustments concern too many nodes, or could raise a score. */
+  /** A private ranking, used if adjustments affect too many nodes or could raise a score. */
   #own: Ranking | undefined;
-  /** Entries of `relieved` up to which the class fits nowhere; -1 when that is not known. */
+  /** The position in `relieved` up to which the class is known to be unschedulable, or -1. */
   #hopelessTo = -1;
-  /** Whether it was looked for any node that admits the class. */
+  /** Whether the initial scan for any fitting node has been done. */
   #isTried = false;
 
   constructor(
@@ -132,7 +135,7 @@ export class PodClass implements Appraisal, Adjustment {
     return this.#own?.bytes ?? 0;
   }
 
-  /** The slot of the best node, or -1 when the class fits nowhere. */
+  /** The slot of the best node, or -1 if no node fits. */
   best(): number {
     const best = this.#isStillHopeless() ? -1 : this.#findBest();
     if (best < 0) this.bestScore = unfit;
@@ -141,7 +144,7 @@ export class PodClass implements Appraisal, Adjustment {
     return best;
   }
 
-  /** Whether the class fits anywhere. Where it fitted nowhere, only nodes that gained something since are looked at. */
+  /** Whether any node fits. If none did before, only nodes that gained capacity or changed since are checked. */
   fitsAnywhere(): boolean {
     return this.#hopelessTo < 0 ? this.best() >= 0 : !this.#isStillHopeless();
   }
@@ -159,7 +162,7 @@ export class PodClass implements Appraisal, Adjustment {
   }
 
   #findBest(): number {
-    // Many classes fit nowhere and have one pod: that is found out without a ranking.
+    // Many classes have one pod and are unschedulable. A linear scan finds that out without building a ranking.
     if (!this.#isTried && !this.shared.ranking.isBuilt && this.#own === undefined) {
       this.#isTried = true;
       if (!this.#isAdmitted()) return -1;
@@ -173,7 +176,7 @@ export class PodClass implements Appraisal, Adjustment {
     return best;
   }
 
-  /** Whether any node admits the class: looks at one after the other until one does. */
+  /** Scans the nodes until one fits the class. */
   #isAdmitted(): boolean {
     const { slots } = this.#cluster.nodes;
     for (let slot = 0; slot < slots; slot += 1) if (this.admits(slot)) return true;
@@ -207,14 +210,14 @@ export class PodClass implements Appraisal, Adjustment {
     return this.rules.deviceChoice?.(slot);
   }
 
-  /** The score of one node by all rules; `unfit` when any of them refuses it. */
+  /** The total score of a node, or `unfit` if any rule rejects it. */
   scoreOf(slot: number): number {
     const score = this.appraise(slot);
     const points = score === unfit ? unfit : this.groupPoints(slot);
     return points === unfit ? unfit : score + points;
   }
 
-  /** What each rule gives to the score of a node; rules that give nothing are left out. */
+  /** Each rule's contribution to the score of a node. Zero contributions are omitted. */
   partsOf(slot: number): readonly { readonly rule: string; readonly points: number }[] {
     const { facts, usageScores, topologyScores } = this.rules;
     const points = new Map<string, number>();
@@ -258,7 +261,7 @@ export class PodClass implements Appraisal, Adjustment {
   }
 }
 
-/** Answers for domains of one node each are part of the node's own; others are asked for when a pod is placed. */
+/** Tests of single-node domains are part of the node's own result. The others are evaluated when a pod is placed. */
 function isAskedPerGroup({ topologyKey, changesByDecision }: TopologyTest): boolean {
   return topologyKey.crowded > 0 || changesByDecision === true;
 }

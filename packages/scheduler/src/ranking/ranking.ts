@@ -3,7 +3,7 @@ import type { NodeTable } from '../node/node-table.ts';
 import { unfit } from './facts-table.ts';
 import type { Layout } from './layout.ts';
 
-/** What a ranking asks about nodes. */
+/** Scores nodes for a ranking. */
 export interface Appraisal {
   /** The score of a node by everything that changes only when the node itself is touched; `unfit` when it does not fit. */
   appraise(slot: number): number;
@@ -12,8 +12,8 @@ export interface Appraisal {
 }
 
 /**
- * Keeps the best node of each group at the root of a tree of winners. Each time it is asked, only the nodes touched since
- * are appraised again and only their paths to the root are played again; equals are decided by the fixed node order.
+ * A tournament tree for each node group, with the best node at its root. Each query re-evaluates only the nodes that
+ * changed since the last one, and updates only their paths to the root. Ties are broken by the fixed node order.
  */
 export class Ranking {
   readonly layout: Layout;
@@ -47,7 +47,7 @@ export class Ranking {
   settle(): void {
     const { changes, relabelled } = this.#nodes;
     this.layout.settle();
-    // A slot that another node took over may have the same score and another place in the order of equals.
+    // A reused slot may have the same score as before, but a different tie-breaking rank.
     const isReordered = this.#relabelled !== relabelled.head;
     const turned = this.#appraisal.hasTurned();
     if (turned || this.#layoutVersion !== this.layout.version || !changes.reaches(this.#cursor)) {

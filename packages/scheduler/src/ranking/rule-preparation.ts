@@ -6,7 +6,7 @@ import type { Counter } from '../topology/counter.ts';
 import { bitOf, type FactsTable, type NamedFactsTest } from './facts-table.ts';
 import type { Check, PreparedRules, PreparedScore, PreparedTest } from './pod-class.ts';
 
-/** What a node object alone forbids, no preemption can change. */
+/** Preemption cannot resolve a rejection that depends only on the node object. */
 function factsCheck(test: NamedFactsTest, { facts }: NodeTable, factsBit: number): Check {
   return {
     rule: test.rule,

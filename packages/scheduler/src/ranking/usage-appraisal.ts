@@ -7,7 +7,10 @@ export interface WeightedScore {
   readonly of: NodeScore;
 }
 
-/** What a node is by its facts and by what runs on it, whatever runs elsewhere: shared by all classes that agree in that. */
+/**
+ * Evaluates a node by its facts and its own pods, ignoring other nodes. It is shared by all classes with the same keys
+ * for those rules.
+ */
 export class UsageAppraisal implements Appraisal {
   readonly #facts: FactsTable;
   readonly #tests: readonly UsageTest[];

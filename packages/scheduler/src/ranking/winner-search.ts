@@ -4,22 +4,25 @@ import type { Ranking } from './ranking.ts';
 
 /** What a class adds to a ranking that it shares with others. */
 export interface Adjustment {
-  /** What the domains of a group give to all of its nodes; `unfit` when they refuse them. Asked with any node of the group. */
+  /**
+   * The points that a group's domains give to all its nodes, or `unfit` if they reject them. Accepts any node of the
+   * group.
+   */
   groupPoints(slot: number): number;
-  /** What a node's own domains give to it, never more than 0; `unfit` when they refuse it. */
+  /** The points from a node's single-node domains, never more than 0, or `unfit` if they reject it. */
   nodePoints(slot: number): number;
 }
 
 /**
- * Finds the best node of a ranking whose scores are upper bounds: looks at the winner of the most promising tree, splits the tree
- * without it into the trees beside its path, and goes on until no tree can hold anything better. Looks at few nodes where
- * adjustments concern few.
+ * A branch-and-bound search for the best node of a ranking whose scores are upper bounds. It evaluates the winner of
+ * the most promising tree, replaces that tree by the subtrees beside the winner's path, and stops when no tree can
+ * contain a better node. It visits few nodes if the adjustments affect few.
  */
 export class WinnerSearch {
   bestScore: number = unfit;
-  /** Nodes looked at in the last search. */
+  /** The number of nodes visited in the last search. */
   looks = 0;
-  /** A binary heap of trees, best first: group, place of the root, and what no node in it can exceed. */
+  /** A binary heap of trees, best first. Each has a group, a root index and an upper bound for its scores. */
   #size = 0;
   #groups: Int32Array = new Int32Array(0);
   #places: Int32Array = new Int32Array(0);

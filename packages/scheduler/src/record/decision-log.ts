@@ -1,8 +1,8 @@
-/** One placement, as much of it as is needed to make it again. */
+/** One placement, with the information needed to replay it. */
 export interface DecisionRecord {
   /** Counts decisions of this session from 0. */
   readonly sequence: number;
-  /** Revision of the store that the session had been told of. */
+  /** The store revision that the session had seen. */
   readonly revision: number;
   readonly uid: string;
   readonly node: string;
@@ -10,8 +10,8 @@ export interface DecisionRecord {
 }
 
 /**
- * The latest placements. With the objects at `revision`, the placements of smaller sequence that were not in the store by then, and
- * the same profiles, a session comes to the same node and score again: decisions are pure functions of what was known.
+ * The most recent placements. Decisions are pure functions of the session's state. So the objects at `revision`, the
+ * earlier placements that were not yet stored, and the same profiles reproduce the same node and score.
  */
 export class DecisionLog {
   readonly #capacity: number;
@@ -21,7 +21,7 @@ export class DecisionLog {
   readonly #revisions: Float64Array;
   /** Sequence of the next one. */
   #next = 0;
-  /** Of the store, as last told. */
+  /** The last store revision passed to the session. */
   revision = 0;
 
   constructor(capacity: number) {

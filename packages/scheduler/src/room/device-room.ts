@@ -3,11 +3,14 @@ import { Devices, devicesAnnotation, numbersIn, standardDeviceResources } from '
 import type { Room } from './node-room.ts';
 import type { PodFootprint } from './pod-footprint.ts';
 
-/** The one node that is looked at. */
+/** The check uses a table with a single node. */
 const slot = 0;
 const subject = 0;
 
-/** Whether the devices that a pod was given are free for it; one that was given none gets those that are, if there are enough. */
+/**
+ * Checks that the devices assigned to a pod are free. A pod without an assignment gets free devices, if there are
+ * enough.
+ */
 export function deviceRoom(
   pod: PodFootprint,
   others: readonly PodFootprint[],
@@ -23,11 +26,11 @@ export function deviceRoom(
     if (why !== undefined) return { kind: 'short', why };
   }
   take(devices, subject, pod);
-  // Whoever was never told which devices it has must still find some.
+  // Enough devices must remain for the other pods that have no assignment.
   for (const [at, other] of unsettled.entries()) {
     for (const demand of other.requests.devices)
       if (!devices.table(demand.resource).fits(slot, demand))
-        return { kind: 'short', why: `Insufficient ${demand.resource}: other pods need what is left` };
+        return { kind: 'short', why: `Insufficient ${demand.resource}: other pods need the remaining devices` };
     take(devices, settled.length + at + 1, other);
   }
   const isTold = pod.deviceNote !== undefined;
@@ -47,16 +50,16 @@ function shortage(devices: Devices, demand: DeviceDemand, note: string | undefin
     if (note !== undefined) return `${devicesAnnotation} names no ${demand.resource}`;
     if (table.fits(slot, demand)) return undefined;
     const free = table.freeUnits[slot] ?? 0;
-    return `Insufficient ${demand.resource}: asks for ${text(demand)}, ${free}/${unitsPerDevice} of ${count} devices together is free`;
+    return `Insufficient ${demand.resource}: requested ${text(demand)}, ${free}/${unitsPerDevice} is free in total on ${count} devices`;
   }
   const numbers = numbersIn(given).filter((device) => device < table.width);
   if (numbers.length !== demand.devices)
-    return `${devicesAnnotation} names ${numbers.length} of ${demand.resource}, the pod asks for ${text(demand)}`;
+    return `${devicesAnnotation} names ${numbers.length} of ${demand.resource}, the pod requests ${text(demand)}`;
   for (const device of numbers) {
     if (device >= count) return `Insufficient ${demand.resource}: there is no device ${device}, the node has ${count}`;
     const free = table.freeOf(slot, device);
     if (free < demand.units)
-      return `Insufficient ${demand.resource}: asks for ${demand.units}/${unitsPerDevice} of device ${device}, ${free}/${unitsPerDevice} is free`;
+      return `Insufficient ${demand.resource}: requested ${demand.units}/${unitsPerDevice} of device ${device}, ${free}/${unitsPerDevice} is free`;
   }
   return undefined;
 }

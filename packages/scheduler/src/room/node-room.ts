@@ -8,24 +8,27 @@ import { deviceRoom } from './device-room.ts';
 import { type PodFootprint, podFootprint } from './pod-footprint.ts';
 
 export type Room =
-  /** `devices`: the value of the annotation for a pod that asks for devices and was not told which. */
+  /** `devices` is the annotation value for a pod that requests devices and has no assignment yet. */
   | { readonly kind: 'fits'; readonly devices?: string }
-  /** `why` names what is missing, what was asked for and what is free. */
+  /** `why` names the missing resource, the requested amount and the free amount. */
   | { readonly kind: 'short'; readonly why: string };
 
 const fits: Room = { kind: 'fits' };
 const short = (why: string): Room => ({ kind: 'short', why });
 
 /**
- * Whether one pod more has room on a node, looked at for itself: without a session, from the objects alone. The server asks this of
- * every binding, whoever decided on it. What it remembers of objects goes with them.
+ * Checks whether one more pod fits on a node, from the objects alone and without a session. The server runs this check
+ * for every binding, whichever scheduler made it. Results for objects are cached weakly.
  */
 export class NodeRoom {
   readonly #resources = new ResourceTable();
   readonly #footprints = new WeakMap<Pod, PodFootprint>();
   readonly #allocatable = new WeakMap<Node, Amounts>();
 
-  /** `others`: all pods bound to the node, or about to be, `pod` not among them. Throws a `QuantityError` on an amount that is none. */
+  /**
+   * `others` are all pods that are bound or about to be bound to the node, except `pod`. Throws a `QuantityError` for
+   * an invalid quantity.
+   */
   look(node: Node, others: readonly Pod[], pod: Pod): Room {
     const wanted = this.#footprint(pod);
     if (node.spec?.unschedulable === true && !toleratesCordon(pod.spec.tolerations ?? []))
@@ -52,9 +55,9 @@ export class NodeRoom {
       if (left >= asked) continue;
       const name = this.#resources.nameOf(column);
       const has = this.#amountOn(node, name);
-      if (column === podsColumn) return `Too many pods: ${has - left} of ${has} are there`;
+      if (column === podsColumn) return `Too many pods: ${has - left} of ${has} are in use`;
       const text = (amount: number): string => amountText(column, amount);
-      return `Insufficient ${name}: asks for ${text(asked)}, ${text(Math.max(0, left))} of ${text(has)} is free`;
+      return `Insufficient ${name}: requested ${text(asked)}, ${text(Math.max(0, left))} of ${text(has)} is free`;
     }
     return undefined;
   }
@@ -86,7 +89,7 @@ export class NodeRoom {
 function portTaken(present: readonly PodFootprint[], { ports }: PodFootprint): string | undefined {
   if (ports.length === 0) return undefined;
   const taken = ports.find((port) => present.some((other) => other.ports.some((each) => portsConflict(each, port))));
-  return taken === undefined ? undefined : `host port ${portText(taken)} is taken`;
+  return taken === undefined ? undefined : `host port ${portText(taken)} is already in use`;
 }
 
 function portText({ address, port, protocol }: HostPort): string {

@@ -5,13 +5,13 @@ import { type HostPort, hostPorts } from '../pod/host-port.ts';
 import { type PodRequests, podRequests } from '../pod/pod-requests.ts';
 import { placingSpec } from '../pod/scheduling-view.ts';
 
-/** What a pod takes of the node that it is bound to. */
+/** The resources that a pod uses on its node. */
 export interface PodFootprint {
   readonly requests: PodRequests;
   readonly ports: readonly HostPort[];
-  /** What its annotation says of its devices. */
+  /** The value of its devices annotation. */
   readonly deviceNote: string | undefined;
-  /** Whether it has ended, and takes nothing any more. */
+  /** Whether the pod has finished and uses no resources. */
   readonly isOver: boolean;
 }
 

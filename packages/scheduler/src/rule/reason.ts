@@ -1,5 +1,5 @@
-/** Takes the reasons why a node is refused, in the words of Kubernetes. */
+/** Collects the reasons why a node is rejected, as Kubernetes messages. */
 export interface ReasonSink {
-  /** `pods` when pods of lower priority could be pushed out of the way, `nothing` when no preemption can help. */
+  /** `cure` is `pods` if preempting pods of lower priority could help, and `nothing` if it cannot. */
   add(text: string, cure: 'pods' | 'nothing'): void;
 }

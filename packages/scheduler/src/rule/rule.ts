@@ -8,7 +8,7 @@ import type { TopologyKey } from '../topology/topology-key.ts';
 import type { ClaimTable } from '../volume/claim-table.ts';
 import type { ReasonSink } from './reason.ts';
 
-/** The pods a rule is asked about: all that have this spec and these labels. */
+/** The pods that a rule is evaluated for: all with this spec and these labels. */
 export interface Subject {
   readonly spec: SpecFacts;
   readonly labels: LabelSet;
@@ -33,35 +33,38 @@ export interface RuleSettings {
 
 export interface DefaultSpread {
   readonly topologyKey: string;
-  /** How many pods more than another domain has are hardly worth noticing; at least 1. */
+  /** The difference in pod count between domains that is considered minor. At least 1. */
   readonly maxSkew: number;
 }
 
 interface RuleBase {
   readonly name: string;
-  /** The rule's part of the key of a pod class: pods with equal keys get equal answers. Empty: does not concern the pod. */
+  /**
+   * The rule's part of a pod class key. Pods with equal keys get equal results. Empty if the rule does not apply to the
+   * pod.
+   */
   key(subject: Subject, settings: RuleSettings): string;
 }
 
-/** A filter that reads nothing but the node object: its answers are kept until the node's facts change. */
+/** A filter that reads only the node object. Its results are cached until the node's facts change. */
 export interface FactsFilter extends RuleBase {
   readonly scope: 'facts';
   prepare(context: RuleContext): FactsTest | undefined;
 }
 export interface FactsTest {
   admits(node: NodeFacts): boolean;
-  /** Asked where `admits` is false. */
+  /** Called only if `admits` is false. */
   reason(node: NodeFacts): string;
 }
 
-/** A filter that reads what runs on the node: asked again whenever the node is touched. */
+/** A filter that reads the pods on the node. It is evaluated again whenever the node or its pods change. */
 export interface UsageFilter extends RuleBase {
   readonly scope: 'usage';
   prepare(context: RuleContext): UsageTest | undefined;
 }
 export interface UsageTest {
   admits(slot: number): boolean;
-  /** Asked where `admits` is false. */
+  /** Called only if `admits` is false. */
   explain(slot: number, sink: ReasonSink): void;
 }
 
@@ -71,11 +74,11 @@ export interface TopologyFilter extends RuleBase {
   prepare(context: RuleContext): readonly TopologyTest[];
 }
 export interface TopologyTest extends UsageTest {
-  /** All nodes of a domain of this key get the same answer. */
+  /** All nodes in a domain of this key get the same result. */
   readonly topologyKey: TopologyKey;
-  /** A number on which the answers for all domains depend besides their own count. */
+  /** A value that the results of all domains depend on, besides their own counts. */
   epoch(): number;
-  /** Set when the answers depend on the decision being made: then it is asked at every decision. */
+  /** Set if the results depend on the decision in progress. The test is then evaluated for every decision. */
   readonly changesByDecision?: boolean;
 }
 
@@ -105,19 +108,22 @@ export interface NodeScore {
 }
 export interface DomainScore extends NodeScore {
   readonly topologyKey: TopologyKey;
-  /** Set when it never gives more than 0: then classes that differ in it alone share their ranking of nodes. */
+  /** Set if the score is never above 0. Classes that differ only in such scores share their node ranking. */
   readonly isPenalty?: boolean;
 }
 
 export type Score = FactsScore | UsageScore | TopologyScore;
 
-/** Chooses the devices that a pod gets on a node, where the rule of the table is not wanted. */
+/** Chooses a pod's devices on a node, in place of the device table's default choice. */
 export interface DeviceRule extends RuleBase {
-  /** The function answers the set of devices (bits) by resource. */
+  /** The returned function gives a bit mask of devices for each resource. */
   prepare(context: RuleContext): ((slot: number) => ReadonlyMap<string, number>) | undefined;
 }
 
-/** Rules of a profile: filters in the order in which they are asked, scores with their weights. Data, so that it can be changed. */
+/**
+ * The rules of a profile: filters in evaluation order, and scores with their weights. They are plain data, so that they
+ * can be customized.
+ */
 export interface RuleBook {
   readonly filters: readonly Filter[];
   readonly scores: readonly { readonly rule: Score; readonly weight: number }[];

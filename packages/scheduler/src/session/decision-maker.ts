@@ -28,15 +28,15 @@ export interface DecisionParts {
   profileOf(spec: SpecFacts): Profile;
 }
 
-/** Takes pods from the queue and gives each a node, the promise of one, or a reason. */
+/** Takes pods from the queue, and places, nominates or rejects each. */
 export class DecisionMaker {
   readonly #parts: DecisionParts;
   readonly #cluster: Cluster;
   readonly #gangDecisions: GangDecisions;
-  /** Parked pods that are to be told new reasons. */
+  /** Parked pods whose rejection reasons have to be reported again. */
   readonly #outdated = new Set<PodId>();
   #decisions = 0;
-  /** Version of the cluster up to which changes were weighed for parked pods. */
+  /** The cluster version at which parked pods were last checked for a retry. */
   #weighedTo = 0;
 
   constructor(parts: DecisionParts) {
@@ -66,7 +66,7 @@ export class DecisionMaker {
     return decided;
   }
 
-  /** Takes everything that waits as one set, priority by priority. */
+  /** Schedules all pending pods as one batch for each priority. */
   scheduleBatch(sink: DecisionSink): number {
     const { queue, gangs } = this.#parts;
     const { pods } = this.#cluster;
@@ -107,7 +107,7 @@ export class DecisionMaker {
     return told;
   }
 
-  /** A parked pod, or one with a promise of room, goes back into the queue. */
+  /** Moves a parked or nominated pod back to the queue. */
   revive(pod: PodId): void {
     const { parking, queue } = this.#parts;
     parking.remove(pod);
@@ -115,7 +115,7 @@ export class DecisionMaker {
     queue.push(pod);
   }
 
-  /** Nodes get their place in the order, and pods that were parked another chance where something changed. */
+  /** Ranks new nodes, and requeues parked pods that a change may have made schedulable. */
   #prepare(): void {
     const { classes, parking } = this.#parts;
     const { nodes } = this.#cluster;
@@ -155,7 +155,7 @@ export class DecisionMaker {
     sink.unschedulable(pods.uids[pod] as string, this.#refusal(podClass, pin));
   }
 
-  /** A promised node comes first, if the pod fits there by now; then the best of all. */
+  /** Prefers the nominated node if the pod now fits there. Otherwise chooses the best node. */
   #slotFor(pod: PodId, podClass: PodClass, pin: number): number {
     const { pods } = this.#cluster;
     const isNominated = pods.state[pod] === podState.nominated;
@@ -169,7 +169,7 @@ export class DecisionMaker {
     return this.#choose(podClass, pin);
   }
 
-  /** As the store has it; -1 without any promise. */
+  /** The slot of the nominated node in the pod's stored status, or -1. */
   #promisedSlot(pod: PodId): number {
     const { pods, nodes } = this.#cluster;
     return pods.promises.size === 0 ? -1 : nodes.slotOf(pods.promises.get(pod) ?? '');
@@ -204,7 +204,7 @@ export class DecisionMaker {
     sink.placed(uid, node, score, devices);
   }
 
-  /** Pods that only had a promise of the room lose it at once; whoever runs there has to go first. */
+  /** Displaced nominations are cancelled immediately. Running victims must terminate before the pod is placed. */
   #makeRoom(pod: PodId, podClass: PodClass, room: Room, pin: number, sink: DecisionSink): void {
     const { preemption, parking } = this.#parts;
     const { pods, nodes } = this.#cluster;
@@ -224,7 +224,7 @@ export class DecisionMaker {
     sink.preempting(pods.uids[pod] as string, nodes.nameOf(room.slot), victims);
   }
 
-  /** Of the pods of a class that wait for room, lets the first try again for which there is some. */
+  /** Requeues the first parked pod of a class that can now be scheduled. */
   #reviveFirst(podClass: PodClass): void {
     if (podClass.parked.size > 0) {
       const isRoom = podClass.fitsAnywhere();
@@ -243,13 +243,13 @@ export class DecisionMaker {
     }
   }
 
-  /** Whether a parked pod could be promised room by now: pods less important may have come. */
+  /** Whether a parked pod could now preempt others. Pods of lower priority may have been placed since it was parked. */
   #couldPreempt(pod: PodId, podClass: PodClass, pin: number): boolean {
     if (pin === -1 || this.#cluster.pods.state[pod] === podState.nominated) return false;
     return this.#parts.preemption.find(podClass, pin) !== undefined;
   }
 
-  /** The same for all pods of a class that name no node, until something changes. */
+  /** The rejection is cached for all unpinned pods of a class until the cluster changes. */
   #refusal(podClass: PodClass, pin: number): Refusal {
     const { version } = this.#cluster;
     if (pin === namesNoNode && podClass.refusal !== undefined && podClass.refusedAt === version)
@@ -262,7 +262,7 @@ export class DecisionMaker {
     return refusal;
   }
 
-  /** Finds parked pods for which the reasons changed since they were told. */
+  /** Finds parked pods whose reasons have changed since they were reported. */
   #findOutdated(): void {
     const { version } = this.#cluster;
     for (const podClass of this.#parts.parking.classes) {
@@ -283,7 +283,10 @@ export class DecisionMaker {
     return this.#parts.classes.classOf({ spec, labels }, this.#parts.profileOf(spec));
   }
 
-  /** Slot of the node that the pod names; -1 when there is no such node, `namesNoNode` when it names none. */
+  /**
+   * The slot of the node that the pod is pinned to: -1 if that node does not exist, `namesNoNode` if the pod is not
+   * pinned.
+   */
   pinOf(pod: PodId): number {
     const { pinned, nodeNames } = this.#cluster.pods;
     return pinned[pod] === 1 ? this.#cluster.nodes.slotOf(nodeNames.get(pod) ?? '') : namesNoNode;

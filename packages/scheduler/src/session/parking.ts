@@ -1,7 +1,10 @@
 import type { PodId } from '../pod/pod-table.ts';
 import type { PodClass } from '../ranking/pod-class.ts';
 
-/** Pods that fit nowhere as things are, with the class in which they were refused; by now a pod may belong to another. */
+/**
+ * The currently unschedulable (parked) pods, with the class in which each was rejected. A pod's class may have changed
+ * since.
+ */
 export class Parking {
   readonly classes: Set<PodClass> = new Set();
   readonly #classOf = new Map<PodId, PodClass>();

@@ -8,15 +8,15 @@ import { type PodId, podState } from '../pod/pod-table.ts';
 import type { SchedulingView } from '../pod/scheduling-view.ts';
 import type { PendingQueue } from '../queue/pending-queue.ts';
 
-/** What the intake tells of pods that waited. */
+/** Receives notifications about tracked pods. */
 export interface IntakeListener {
-  /** The pod is parked no longer: it goes, or it changed. */
+  /** The pod is no longer parked, because it was removed or changed. */
   unpark(pod: PodId): void;
-  /** The pod is on its node no longer, or has the promise of it no longer. */
+  /** The pod has left its node or lost its nomination. */
   onGone(pod: PodId): void;
-  /** A pod is known that belongs to a gang. */
+  /** A pod that belongs to a gang was added. */
   onGang(pod: PodId, note: GangNote): void;
-  /** The pod is known no longer. */
+  /** The pod was removed from the session. */
   onForgotten(pod: PodId): void;
   /** No pod has these labels any more. */
   onLabelsDropped(labels: LabelSet): void;
@@ -32,8 +32,8 @@ interface Look {
 }
 
 /**
- * Takes pods as they are in the store and keeps the cluster and the queue in step with them. A placement that the session
- * itself decided holds until the store says where the pod is, or the session is told that it failed.
+ * Applies stored pods to the cluster state and the queue. A placement that the session made holds until the store
+ * reports the pod's node, or the caller reports that the binding failed.
  */
 export class PodIntake {
   readonly #cluster: Cluster;
@@ -96,7 +96,7 @@ export class PodIntake {
     this.#enqueue(id);
   }
 
-  /** The pod is on the node as if it had just been placed there. False for a pod that does not wait. */
+  /** Places a waiting pod as if it had just been scheduled to the node. Returns false if the pod is not waiting. */
   assume(id: PodId, slot: number): boolean {
     const { pods } = this.#cluster;
     const isWaiting = pods.state[id] === podState.pending || pods.state[id] === podState.parked;
@@ -107,12 +107,12 @@ export class PodIntake {
     return true;
   }
 
-  /** Whether the pod names its node by affinity, as pods of a DaemonSet do. */
+  /** Whether node affinity pins the pod to one node, as for DaemonSet pods. */
   isPinned(id: PodId): boolean {
     return this.#cluster.pods.pinned[id] === 1;
   }
 
-  /** A pod for what-if questions, which is in no queue. */
+  /** Adds a hypothetical pod for what-if questions. It is not queued. */
   addCopy(pod: SchedulingView, uid: string): PodId {
     const look = this.#look(pod);
     const id = this.#cluster.pods.add(uid, pod.name);
@@ -126,7 +126,7 @@ export class PodIntake {
     pods.remove(id);
   }
 
-  /** A node appeared: pods that were bound to it before it was known come to run on it. */
+  /** Places the pods that were bound to a node before the session knew that node. */
   adopt(nodeName: string, slot: number): void {
     for (const id of this.#strays.get(nodeName) ?? []) this.#place(id, slot);
     this.#strays.delete(nodeName);
@@ -143,14 +143,17 @@ export class PodIntake {
     this.#enqueue(id);
   }
 
-  /** Pods that are done use nothing; pods of other schedulers matter once they are bound; a deleted one is placed no more. */
+  /**
+   * Finished pods are ignored. Pods of other schedulers matter only once they are bound, and terminating pods are not
+   * scheduled.
+   */
   #concerns({ phase, nodeName, placing }: SchedulingView): boolean {
     if (phase === 'over') return false;
     if (isSet(nodeName)) return true;
     return phase !== 'terminating' && this.#isOurs(placing.schedulerName ?? defaultSchedulerName);
   }
 
-  /** Many pods are made in one second: the last text read is remembered. */
+  /** Caches the last parsed timestamp, because many pods are created in the same second. */
   #momentOf(text: string): number {
     if (text !== this.#lastTime) {
       this.#lastTime = text;
@@ -159,7 +162,7 @@ export class PodIntake {
     return this.#lastMoment;
   }
 
-  /** Throws on a pod that cannot be understood, before anything has changed. */
+  /** Throws for an invalid pod, before anything has changed. */
   #look(pod: SchedulingView): Look {
     const { labelSets, specs, topology } = this.#cluster;
     const spec = specs.acquire(pod, pod.owner === '' ? pod.namespace : pod.owner);
@@ -179,7 +182,7 @@ export class PodIntake {
     pods.pinned[id] = pinned;
   }
 
-  /** Takes in what changed of a known pod; where it is counted it is counted anew. */
+  /** Applies the changes of a known pod, and recounts it if it is placed. */
   #renew(id: PodId, next: Look): void {
     const { pods } = this.#cluster;
     const spec = pods.specs[id] as SpecFacts;
@@ -197,7 +200,7 @@ export class PodIntake {
     this.#forget(spec, labels);
   }
 
-  /** Brings the pod to where the store says it is. */
+  /** Updates the pod's state and node to match the store. */
   #settle(id: PodId, { nodeName, phase, pin }: SchedulingView): void {
     const { pods, nodes } = this.#cluster;
     const state = pods.state[id];
@@ -224,7 +227,7 @@ export class PodIntake {
     this.#enqueue(id);
   }
 
-  /** On the devices that the store says it has. */
+  /** Places the pod on the devices recorded in its annotation. */
   #place(id: PodId, slot: number): void {
     const { pods, devices } = this.#cluster;
     this.#cluster.place(id, slot, devices.parse(pods.deviceNotes.get(id)));
@@ -235,7 +238,7 @@ export class PodIntake {
     this.#queue.push(id);
   }
 
-  /** Takes the pod out of wherever it is. */
+  /** Removes the pod from the queue, the parked pods and its node. */
   #withdraw(id: PodId): void {
     const { pods } = this.#cluster;
     this.#queue.remove(id);

@@ -26,13 +26,16 @@ import { PodIntake } from './pod-intake.ts';
 import type { DecisionSink, Session, SessionStats } from './session.ts';
 
 export interface SessionOptions {
-  /** One per scheduler name; default: `default-scheduler`, packing. The first also answers questions about other schedulers' pods. */
+  /**
+   * One profile for each scheduler name. Default: `default-scheduler` with the `pack` strategy. The first profile is
+   * also used for questions about other schedulers' pods.
+   */
   readonly profiles?: readonly Profile[];
   /** Numbers that order nodes where scores are equal, smaller first; default: a hash of the name. */
   readonly nodeOrder?: (name: string) => number;
-  /** Resources whose units are devices with numbers, of which parts can be asked for under the name with `-milli` added. */
+  /** Resources that consist of numbered devices. Fractions can be requested by appending `-milli` to the name. */
   readonly deviceResources?: readonly string[];
-  /** Placements remembered; default 10,000. */
+  /** The number of placements to keep in the decision log. Default: 10,000. */
   readonly recordsMax?: number;
 }
 
@@ -220,12 +223,14 @@ class SchedulingSession implements Session {
     };
   }
 
-  /** A pod is gone from its node: others may have waited for just that. */
+  /** Requeues the nominated pods that were waiting for this pod to leave its node. */
   #settle(pod: PodId): void {
     for (const nominee of this.#preemption.settle(pod)) this.#decisions.revive(nominee);
   }
 
-  /** Somebody makes it again when it is ended, it is one of ours, names no node, and does not belong to a gang. */
+  /**
+   * A pod is movable if an owner recreates it, it uses one of these profiles, is not pinned, and belongs to no gang.
+   */
   #isMovable(pod: PodId): boolean {
     const { labels, specs } = this.#cluster.pods;
     const { schedulerName } = specs[pod] as SpecFacts;

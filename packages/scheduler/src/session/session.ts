@@ -10,24 +10,24 @@ import type { DecisionRecord } from '../record/decision-log.ts';
 import type { VolumeClaim } from '../volume/claim-table.ts';
 import type { NodeDriver } from '../volume/driver-table.ts';
 
-/** Told what was decided, pod by pod, in the order of the queue. */
+/** Receives the decision for each pod, in queue order. */
 export interface DecisionSink {
   /**
-   * The pod goes to the node; it counts as running there from now on, until the session is told otherwise. `devices` is the value
-   * for the annotation `berth.dev/devices`, for pods that ask for any.
+   * The pod is placed on the node, and counts as running there until the session is told otherwise. `devices` is the
+   * value of the annotation `berth.dev/devices`, for pods that request devices.
    */
   placed(uid: string, node: string, score: number, devices: string | undefined): void;
   /**
-   * The pod has the promise of the node; `victims` (uids, possibly none) have to be ended for it. It is decided again when all that
-   * have to go are gone, or when it fits elsewhere before.
+   * The pod is nominated for the node, and `victims` (uids, possibly none) must be evicted. It is scheduled again when
+   * all the pods that it waits for are gone, or earlier if it fits elsewhere.
    */
   preempting(uid: string, node: string, victims: readonly string[]): void;
-  /** The pod fits nowhere now. It is tried again by itself when something changes that could help. */
+  /** The pod is currently unschedulable. It is retried automatically after a change that could help. */
   unschedulable(uid: string, refusal: Refusal): void;
 }
 
 export interface Refusal {
-  /** The sentence for the event and the condition. */
+  /** The message for the event and the condition. */
   readonly message: string;
   readonly diagnosis: Diagnosis;
 }
@@ -37,15 +37,15 @@ export interface SessionStats {
   readonly pods: number;
   /** Waiting for a decision. */
   readonly pending: number;
-  /** Fit nowhere as things are. */
+  /** The number of currently unschedulable pods. */
   readonly parked: number;
   readonly classes: number;
   readonly counters: number;
 }
 
 /**
- * The scheduler's whole knowledge and judgement: it is fed with objects as the store has them, and asked to decide. It does no
- * I/O and knows no time; the same calls in the same order give the same decisions on every machine.
+ * The scheduler's state and logic. The caller passes it stored objects and asks it for decisions. It does no I/O and
+ * has no clock, so the same calls in the same order give the same decisions on every machine.
  */
 export interface Session {
   upsertNode(node: Node): void;
@@ -61,29 +61,32 @@ export interface Session {
   removeClaim(namespace: string, name: string): void;
   upsertBudget(budget: DisruptionBudget): void;
   removeBudget(namespace: string, name: string): void;
-  /** A binding did not come about: the pod is pending again. */
+  /** Reports that a binding failed. The pod becomes pending again. */
   release(uid: string): void;
   /** Whether `schedule` would have something to decide. */
   readonly hasWork: boolean;
-  /** Decides on up to `limit` pods; answers on how many it did. */
+  /** Schedules up to `limit` pods and returns how many it processed. */
   schedule(limit: number, sink: DecisionSink): number;
   /**
-   * Decides on all pods that wait as one set, priority by priority: what is placed together can be packed tighter than what comes one
-   * by one. For sets that are submitted at once; the order of arrival has no say.
+   * Schedules all pending pods as one batch for each priority, which packs them more tightly than scheduling them one
+   * at a time. Intended for pods that are submitted together. The order of arrival is ignored.
    */
   scheduleBatch(sink: DecisionSink): number;
   /**
-   * Looks again at pods that fit nowhere, and tells those for which the reasons changed, at most `limit` of them. Costs
-   * more than deciding: meant for every few seconds, not for every change.
+   * Re-evaluates unschedulable pods, and reports up to `limit` of those whose reasons have changed. It costs more than
+   * scheduling, so call it every few seconds, not after every change.
    */
   review(limit: number, sink: Pick<DecisionSink, 'unschedulable'>): number;
-  /** Takes a pod that waits for placed on a node, as an earlier decision had it. False when it does not wait or there is no such node. */
+  /**
+   * Places a waiting pod on a node, to replay an earlier decision. Returns false if the pod is not waiting or the node
+   * does not exist.
+   */
   assume(uid: string, node: string): boolean;
-  /** The revision of the store that all news so far add up to; kept with every decision. */
+  /** Sets the store revision that the objects passed so far correspond to. It is recorded with every decision. */
   setRevision(revision: number): void;
   /** The latest placements, oldest first. */
   decisions(fromSequence?: number): readonly DecisionRecord[];
-  /** What every node is for a pod, and what would make it fit; undefined for a pod that is not known. */
+  /** Evaluates every node for a pod, and suggests what would make it fit. Undefined for an unknown pod. */
   explain(uid: string): Explanation | undefined;
   /** How many more pods like this one fit now, all rules observed. */
   headroom(pod: Pod | SchedulingView, copiesMax: number): Headroom;

@@ -3,12 +3,12 @@ import type { NodeFacts } from '../node/node-facts.ts';
 import type { LabelSet } from '../pod/label-set.ts';
 import type { TopologyKey } from './topology-key.ts';
 
-/** Which pods are meant: those in a namespace and with labels that a term selects. Equal keys mean the same pods. */
+/** Selects pods by namespace and labels. Criteria with equal keys match the same pods. */
 export interface Criterion {
   readonly key: string;
-  /** Set when only pods of this owner can match, so that others need not be asked. */
+  /** Set if only pods of this owner can match, so that others need not be checked. */
   readonly owner?: string;
-  /** Whether labels of namespaces have a say. */
+  /** Whether the result depends on namespace labels. */
   readonly readsNamespaceLabels?: boolean;
   matches(pod: LabelSet): boolean;
 }
@@ -22,7 +22,7 @@ export interface Inclusion {
 export interface CarriedTerm {
   /** Whether the carrier wants the selected pods near or away. */
   readonly wants: 'near' | 'away';
-  /** 1 to 100 for a wish, 0 for a demand. */
+  /** 1 to 100 for a preferred term, 0 for a required one. */
   readonly weight: number;
 }
 
@@ -37,7 +37,7 @@ export interface CounterSpec {
   readonly countsTerminating: boolean;
   /** Absent: all nodes. */
   readonly inclusion?: Inclusion;
-  /** Whether `least` will be asked for. */
+  /** Whether `least` is maintained. */
   readonly tracksLeast: boolean;
 }
 
@@ -48,8 +48,8 @@ export function counterKey(spec: CounterSpec): string {
 }
 
 /**
- * How many pods of a kind run in each domain of a topology key, kept as pods come and go: affinity, anti-affinity and spread
- * are answered from here, no pod is ever looked at for them.
+ * The number of matching pods in each domain of a topology key, updated incrementally. Affinity, anti-affinity and
+ * spread rules read these counts and never iterate over pods.
  */
 export class Counter {
   readonly spec: CounterSpec;
@@ -140,7 +140,10 @@ export class Counter {
     this.#domainsAt = grownInts(this.#domainsAt, grownCapacity(this.#domainsAt.length, count + 1), 0);
   }
 
-  /** For all domains that there are: thousands of counters are made, and few domains come later. */
+  /**
+   * Initially allocates exactly the existing domains, because there are thousands of counters and few domains are added
+   * later.
+   */
   #reserve(domain: number): void {
     const { domains } = this.spec.topologyKey;
     const capacity = this.counts.length === 0 ? domains : grownCapacity(this.counts.length, domain + 1);

@@ -6,13 +6,13 @@ import { Counter, type CounterSpec, counterKey } from './counter.ts';
 import { TopologyKey } from './topology-key.ts';
 
 /**
- * All topology keys and counters in use. Nodes enter and leave domains here, pods are counted here, and label sets
- * learn here which counters count them.
+ * All topology keys and counters in use. It assigns nodes to domains, counts pods, and links label sets to the counters
+ * that match them.
  */
 export class Topology {
   /**
-   * Raised when a key begins or ceases to have domains of several nodes, and when namespaces or volume claims change that rules
-   * read: classes are prepared anew then.
+   * Incremented when a key gains its first or loses its last multi-node domain, and when namespaces or claims that
+   * rules read change. All classes are then prepared again.
    */
   shape = 0;
   readonly #keys = new Map<string, TopologyKey>();
@@ -47,7 +47,7 @@ export class Topology {
     return key;
   }
 
-  /** Counts one more user of the counter, which is made and filled if there is none yet. */
+  /** Increments the counter's reference count, creating and filling it if it does not exist. */
   acquire(spec: CounterSpec): Counter {
     const key = counterKey(spec);
     let counter = this.#counters.get(key);
@@ -75,7 +75,7 @@ export class Topology {
     for (const set of this.#setsFor(counter)) dismiss(set, counter);
   }
 
-  /** Tells a new label set, or one whose namespace got other labels, which counters concern it. */
+  /** Links a new label set, or one whose namespace labels changed, to the counters that match it. */
   acquaint(set: LabelSet): void {
     set.counters = [];
     set.heldAgainst = [];
@@ -85,7 +85,7 @@ export class Topology {
     set.classes.clear();
   }
 
-  /** Labels of a namespace changed, and the label sets in it were acquainted again. */
+  /** Called after a namespace's labels changed and its label sets were linked again. */
   namespacesChanged(): void {
     for (const counter of this.#ofAnyone) {
       if (counter.spec.criterion.readsNamespaceLabels !== true) continue;
@@ -110,7 +110,9 @@ export class Topology {
     if (isMoved) this.#leave(slot);
   }
 
-  /** A pod comes to a node (`difference` 1) or goes (-1); `holds` are the counters of the terms it carries. */
+  /**
+   * Counts a pod that is added to a node (`difference` 1) or removed (-1). `holds` are the counters of its own terms.
+   */
   count(set: LabelSet, holds: readonly Counter[], slot: number, terminating: boolean, difference: 1 | -1): void {
     const { counters } = set;
     if (counters.length === 0 && holds.length === 0) return;

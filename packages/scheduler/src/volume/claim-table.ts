@@ -6,11 +6,13 @@ import { compileTerm, type NodeSelection } from '../pod/node-selection.ts';
 export interface VolumeClaim {
   readonly namespace: string;
   readonly name: string;
-  /** `waiting`: is bound when its first pod has a node; `pending`: somebody has to bind it first. */
+  /**
+   * `waiting`: will be bound when its first pod is scheduled. `pending`: must be bound before a pod can be scheduled.
+   */
   readonly state: 'bound' | 'waiting' | 'pending';
   /** Nodes that can reach the volume, or that one could be made for; absent: all. */
   readonly nodeAffinity?: NodeSelector;
-  /** Why the other nodes will not do or, while it is pending, why none will. */
+  /** Why other nodes are rejected or, while the claim is pending, why all nodes are. */
   readonly reason?: string;
   /** The storage driver that has the volume, or will make it. */
   readonly driver?: string;
@@ -18,7 +20,7 @@ export interface VolumeClaim {
   readonly groupRequests?: Readonly<Record<string, string>>;
 }
 
-/** A claim ready to be asked. */
+/** A claim with its node affinity compiled. */
 export interface KnownClaim {
   readonly state: VolumeClaim['state'];
   /** Changes whenever the claim does. */

@@ -1,7 +1,7 @@
 /** A storage driver on a node. */
 export interface NodeDriver {
   readonly name: string;
-  /** Volumes of it that the node can have at a time; absent: any number. */
+  /** The maximum number of this driver's volumes on the node. Absent means unlimited. */
   readonly volumesMax?: number;
 }
 

@@ -10,7 +10,7 @@ const whole = (uid: string, count: number, more = {}) =>
 const part = (uid: string, milli: number, more = {}) =>
   pod(uid, { requests: { 'berth.dev/gpu-milli': String(milli) }, ...more });
 
-test('parts left on several devices do not add up', () => {
+test('free fractions of several devices do not add up', () => {
   const there = [part('a', 600, { node: 'n1' }), part('b', 600, { node: 'n1' })];
   expect(verdict([gpus(2)], there, part('p', 400))).toBe('n1');
   expect(verdict([gpus(2)], there, part('p', 500))).toBe(
@@ -19,7 +19,7 @@ test('parts left on several devices do not add up', () => {
   expect(verdict([gpus(2)], [part('a', 10, { node: 'n1' })], whole('p', 2))).toContain('Insufficient berth.dev/gpu');
 });
 
-test('a part goes to the fullest device that has it, whole devices are the lowest that are free', () => {
+test('a fraction goes to the fullest device that fits it, and whole devices are the lowest free ones', () => {
   const session = createSession();
   session.upsertNode(gpus(4));
   const given: (string | undefined)[] = [];

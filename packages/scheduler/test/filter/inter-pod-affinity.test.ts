@@ -16,7 +16,7 @@ const away = (...terms: object[]): object => ({
 const zones = [node('a1', { zone: 'a' }), node('b1', { zone: 'b' }), node('b2', { zone: 'b' })];
 const db = (at: string, more: object = {}) => pod('db', { labels: { app: 'db' }, node: at, ...more });
 
-test('a pod goes into the zone of the pods it wants near', () => {
+test('affinity places a pod in the zone of the matching pods', () => {
   const full = pod('full', { cpu: '4', node: 'b1' });
   expect(verdict(zones, [db('b1')], pod('p', { spec: near(term('db', zoneKey)) }))).toBe('b1');
   expect(verdict(zones, [db('b1'), full], pod('p', { spec: near(term('db', zoneKey)) }))).toBe('b2');
@@ -28,7 +28,7 @@ test('without such pods it waits', () => {
   );
 });
 
-test('the first pod of a group that wants to be near itself goes anywhere', () => {
+test('the first pod of a group with affinity to itself can go anywhere', () => {
   const first = pod('p', { labels: { app: 'db' }, spec: near(term('db', zoneKey)) });
   expect(verdict(zones, [], first)).toBe('a1');
 });
@@ -40,14 +40,14 @@ test('one pod must satisfy all terms', () => {
   expect(verdict(zones, [db('b1', { labels: { app: 'db', tier: 'x' } })], pod('p', { spec }))).toBe('b1');
 });
 
-test('a pod keeps out of the zone of the pods it wants away', () => {
+test('anti-affinity keeps a pod out of the zone of the matching pods', () => {
   expect(verdict(zones, [db('b1')], pod('p', { spec: away(term('db', zoneKey)) }))).toBe('a1');
   expect(verdict(zones.slice(1), [db('b1')], pod('p', { spec: away(term('db', zoneKey)) }))).toBe(
     "0/2 nodes are available: 2 node(s) didn't match pod anti-affinity rules.",
   );
 });
 
-test('pods already there can keep it out too, until they are gone', () => {
+test('the anti-affinity of existing pods keeps it out too, until they are gone', () => {
   const lonely = db('b1', { spec: away(term('web', zoneKey)) });
   expect(verdict(zones.slice(1), [lonely], pod('p', { labels: { app: 'web' } }))).toBe(
     "0/2 nodes are available: 2 node(s) didn't satisfy existing pods anti-affinity rules.",
@@ -55,7 +55,7 @@ test('pods already there can keep it out too, until they are gone', () => {
   expect(verdict(zones.slice(1), [lonely], pod('p', { labels: { app: 'api' } }))).toBe('b1');
 });
 
-test('terms mean pods of the own namespace unless they name others', () => {
+test('terms match pods in the same namespace unless they name others', () => {
   const spec = (more: object) => away(term('db', hostKey, more));
   const elsewhere = [pod('x', { labels: { app: 'db' }, namespace: 'other', node: 'a1' })];
   expect(verdict(zones, elsewhere, pod('p', { spec: spec({}) }))).toBe('a1');
@@ -66,7 +66,7 @@ test('terms mean pods of the own namespace unless they name others', () => {
   );
 });
 
-test('mismatchLabelKeys means pods whose value differs from the own one', () => {
+test('mismatchLabelKeys matches pods with a different label value', () => {
   const spec = away(term('db', zoneKey, { labelSelector: {}, mismatchLabelKeys: ['tenant'] }));
   const tenant = (name: string, uid: string) => pod(uid, { labels: { tenant: name }, node: 'a1' });
   const mine = pod('p', { labels: { tenant: 'me' }, spec });

@@ -20,7 +20,7 @@ test.each([
   expect(verdict([node('n1')], [there], pod('p', { hostPorts: [wanted] }))).toBe(says);
 });
 
-test('a pod that goes gives back its own port, not that of another protocol', () => {
+test('a removed pod frees its own port, not that of another protocol', () => {
   const session = createSession();
   session.upsertNode(node('n1'));
   const dns = (uid: string, protocol: string, name?: string): Pod =>

@@ -21,20 +21,20 @@ test.each([
   expect(verdict([node('n1', { extra: { 'example.com/gpu': '2' } })], [], pod('p', asks))).toBe(says);
 });
 
-test('what pods on the node ask for is taken, also beyond its capacity', () => {
+test('the requests of pods on the node are counted, even beyond its capacity', () => {
   const there = [pod('a', { cpu: '3', node: 'n1' }), pod('b', { cpu: '3', node: 'n1' })];
   expect(verdict([node('n1')], there, pod('p', { cpu: '1' }))).toBe('0/1 nodes are available: 1 Insufficient cpu.');
   expect(verdict([node('n1')], there, pod('p', { cpu: '' }))).toBe('n1');
 });
 
-test('a node takes so many pods and no more, whatever they ask for', () => {
+test("a node's pod limit applies regardless of requests", () => {
   const full = [pod('a', { node: 'n1' }), pod('b', { node: 'n1' })];
   expect(verdict([node('n1', { pods: '2' })], full, pod('p', { cpu: '' }))).toBe(
     '0/1 nodes are available: 1 Too many pods.',
   );
 });
 
-test('pods that are done take nothing, pods being deleted take all they had', () => {
+test('finished pods use no resources, and terminating pods use all that they requested', () => {
   const done = { ...pod('a', { cpu: '4', node: 'n1' }), status: { phase: 'Succeeded' } };
   const going = pod('a', { cpu: '4', node: 'n1', terminating: true });
   expect(verdict([node('n1')], [done], pod('p'))).toBe('n1');

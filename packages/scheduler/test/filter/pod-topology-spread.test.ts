@@ -24,7 +24,7 @@ test('a zone may not get further ahead than maxSkew', () => {
   expect(verdict(zones, inA, web(spread({ maxSkew: 2 })))).toBe('a1');
 });
 
-test('when the zone behind is full, the pod waits and the sentence says so', () => {
+test('when the zone with the fewest pods is full, the pod waits and the message says why', () => {
   const full = pod('full', { cpu: '4', node: 'b1' });
   expect(verdict(zones, [on('a1', 'x'), full], web(spread()))).toBe(
     "0/3 nodes are available: 1 Insufficient cpu, 2 node(s) didn't match pod topology spread constraints.",
@@ -40,13 +40,13 @@ test('pods being deleted, of other namespaces or other labels are not counted', 
   expect(verdict(zones, others, web(spread()))).toBe('a1');
 });
 
-test('a node without the label is refused', () => {
+test('a node without the label is rejected', () => {
   expect(verdict([node('n1')], [], web(spread()))).toBe(
     "0/1 nodes are available: 1 node(s) didn't match pod topology spread constraints (missing required label).",
   );
 });
 
-test('with fewer domains than minDomains the fewest pods are taken to be none', () => {
+test('with fewer domains than minDomains, the minimum counts as zero', () => {
   const even = [on('a1', 'x'), on('b1', 'y')];
   expect(verdict(zones, even, web(spread()))).toBe('a1');
   expect(verdict(zones, even, web(spread({ minDomains: 3 })))).toBe(

@@ -28,7 +28,7 @@ test('the first taint that is not tolerated is named, one without a value with n
   );
 });
 
-test('PreferNoSchedule keeps nobody away', () => {
+test('PreferNoSchedule does not reject a node', () => {
   const node1 = node('n1', { taints: [{ key: 'team', value: 'red', effect: 'PreferNoSchedule' }] });
   expect(verdict([node1], [], pod('p'))).toBe('n1');
 });

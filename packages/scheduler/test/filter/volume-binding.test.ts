@@ -35,7 +35,7 @@ test.each([
   expect(placed.get('p') ?? mainClause(refused.get('p')?.message ?? '')).toBe(says);
 });
 
-test('a volume that is made for its pod alone counts as the claim of the pod and the volume', () => {
+test('an ephemeral volume uses the claim named after the pod and the volume', () => {
   const session = zones();
   session.upsertClaim({ ...inZone('b'), name: 'p-scratch' });
   session.upsertPod(pod('p', { spec: { volumes: [{ name: 'scratch', ephemeral: {} }] } }));
@@ -55,7 +55,7 @@ test('a pod that waits for its claim is placed when the claim is bound', () => {
   expect(decide(session).refused.has('q')).toBe(true);
 });
 
-test('a claim that moves leads all there who wait for it, however they differ', () => {
+test("when a claim's node affinity changes, all pods that wait for it follow, whatever their class", () => {
   const session = zones();
   session.upsertClaim(inZone('c'));
   for (const cpu of ['100m', '200m', '300m']) {
@@ -73,7 +73,7 @@ function addUser(session: Session, name: string, claimName: string, state: Volum
   session.upsertPod(pod(name, { spec: { volumes: [{ name: 'data', persistentVolumeClaim: { claimName } }] } }));
 }
 
-test('a node takes as many volumes as its driver says, each counted once; a node without the driver gets no new ones', () => {
+test("a node takes volumes up to its driver's limit, each counted once, and a node without the driver gets no new ones", () => {
   const session = zones();
   session.setNodeDrivers('b1', [{ name: 'disk', volumesMax: 2 }]);
   for (const name of ['p', 'q', 'r']) addUser(session, name, name);

@@ -12,11 +12,11 @@ const sources = new URL('../../src/', import.meta.url).href;
 const histories = { crowded: crowdedHistory, replicated: replicatedHistory, roomy: history };
 const kinds = Object.keys(histories) as Place[0][];
 
-/** Histories of each kind in a round, and rounds before a fault counts as not found. */
+/** The histories of each kind in a round, and the rounds before a fault counts as undetected. */
 const runs = 200;
 const rounds = 20;
 
-/** The scheduler once more: a query makes other modules of the same files. */
+/** Imports a mutated scheduler. The URL query creates separate module instances of the same files. */
 async function withFault({ file, right, wrong }: PlantedFault, at: number): Promise<typeof scheduler> {
   const text = readFileSync(new URL(file, sources), 'utf8');
   expect(text.split(right), `${file} has the text to be replaced exactly once`).toHaveLength(2);
@@ -38,7 +38,7 @@ async function withFault({ file, right, wrong }: PlantedFault, at: number): Prom
   }
 }
 
-/** The first of `count` histories from a place on in which a scheduler differs from the reference. */
+/** The first of `count` histories, from a starting position, in which a scheduler differs from the reference. */
 function firstDifference(
   { createSession }: typeof scheduler,
   [kind, seed, run]: Place,

@@ -1,20 +1,23 @@
 /** One history of the search: its kind, the seed of its round, and its number in that round. */
 export type Place = readonly [kind: 'crowded' | 'replicated' | 'roomy', seed: number, run: number];
 
-/** A fault as somebody could make it: one text in one file below src/ replaced by another. */
+/** A plausible bug: one text in one file below src/ is replaced by another. */
 export interface PlantedFault {
   readonly name: string;
   readonly file: string;
   readonly right: string;
   readonly wrong: string;
-  /** The history that found it is tried first; when that no longer does, the whole search follows and prints another. */
+  /**
+   * The history that detected the fault, which is tried first. If it no longer does, the full search runs and prints
+   * another.
+   */
   readonly foundAt?: Place;
 }
 
-/** In filters, counters, indexes, preemption and trials: where a fault would be silent. */
+/** Faults in filters, counters, indexes, preemption and simulations, where they would be silent. */
 export const plantedFaults: readonly PlantedFault[] = [
   {
-    name: 'a node that is exactly large enough is refused',
+    name: 'a node that is exactly large enough is rejected',
     foundAt: ['crowded', 1, 2],
     file: 'rule/filter/node-resources-fit.ts',
     right: 'as number) < (amounts[at] as number)) return false',
@@ -66,46 +69,46 @@ export const plantedFaults: readonly PlantedFault[] = [
     name: 'anti-affinity of pods already there is ignored',
     foundAt: ['replicated', 1, 116],
     file: 'rule/filter/inter-pod-affinity.ts',
-    right: ', ...foreignTests(context)',
+    right: ', ...existingAntiAffinityTests(context)',
     wrong: '',
   },
   {
     name: 'any pod may be the first of a group it does not belong to',
     foundAt: ['crowded', 1, 166],
     file: 'rule/filter/inter-pod-affinity.ts',
-    right: 'isOwnFriend && counters.every',
+    right: 'matchesItself && counters.every',
     wrong: 'counters.every',
   },
   {
     name: 'a new set of labels does not learn whose terms select it',
     foundAt: ['crowded', 1, 196],
     file: 'topology/topology.ts',
-    right: 'for (const counter of this.#ofAnyone) if (counter.spec.criterion.matches(set)) assign(set, counter);',
+    right: 'for (const counter of this.#ofAnyOwner) if (counter.spec.criterion.matches(set)) assign(set, counter);',
     wrong: '',
   },
   {
-    name: 'the tree of winners is not played again above a winner whose score fell',
+    name: 'the tournament tree is not updated above a winner whose score fell',
     foundAt: ['replicated', 1, 20],
     file: 'ranking/ranking.ts',
     right: 'winners[base + place] === winner && winner !== slot',
     wrong: 'winners[base + place] === winner',
   },
   {
-    name: 'equals are decided against the fixed order',
+    name: 'ties are broken against the fixed order',
     foundAt: ['crowded', 1, 9],
     file: 'ranking/ranking.ts',
     right: '(ranks[left] as number) < (ranks[right] as number) ? left : right',
     wrong: '(ranks[left] as number) > (ranks[right] as number) ? left : right',
   },
   {
-    name: 'a ranking does not notice that answers for untouched nodes changed',
+    name: 'a ranking does not notice that the results for untouched nodes changed',
     foundAt: ['replicated', 3, 17],
     file: 'ranking/pod-class.ts',
-    right: 'turned = true;',
+    right: 'changed = true;',
     wrong: '',
   },
   {
-    name: 'what is known of a node outlives a change of the node',
+    name: 'cached results for a node survive a change of the node',
     foundAt: ['crowded', 1, 27],
     file: 'ranking/facts-table.ts',
     right: 'if (this.#versions[slot] === version) return',
@@ -119,21 +122,21 @@ export const plantedFaults: readonly PlantedFault[] = [
     wrong: 'if ((this.groupOf[slot] as number) >= 0) return true;',
   },
   {
-    name: 'touched nodes are looked at again except the last one',
+    name: 'the last touched node is not re-evaluated',
     foundAt: ['crowded', 1, 6],
     file: 'ranking/ranking.ts',
     right: 'for (let entry = this.#cursor; entry < changes.head; entry += 1) {',
     wrong: 'for (let entry = this.#cursor; entry < changes.head - 1; entry += 1) {',
   },
   {
-    name: 'victims under used-up budgets are spared last',
+    name: 'victims under exhausted budgets are reprieved last',
     foundAt: ['crowded', 5, 163],
     file: 'preemption/victim-search.ts',
     right: 'if (budget.taken > budget.allowed) isViolating = true;',
     wrong: 'if (budget.taken <= budget.allowed) isViolating = true;',
   },
   {
-    name: 'more pods are ended than needed',
+    name: 'more pods are preempted than needed',
     foundAt: ['crowded', 1, 38],
     file: 'preemption/victim-search.ts',
     right: 'if (podClass.admits(slot)) continue;',
@@ -147,14 +150,14 @@ export const plantedFaults: readonly PlantedFault[] = [
     wrong: 'this.#costs[base + 1] = search.count;',
   },
   {
-    name: 'a pod that waits for victims is not told when they are gone',
+    name: 'a nominated pod is not requeued when its victims are gone',
     foundAt: ['crowded', 1, 189],
     file: 'preemption/nominations.ts',
     right: 'if (awaited?.size === 0) ready.push(nominee);',
     wrong: '',
   },
   {
-    name: 'a pod that goes is no reason to look at its node again for those that fitted nowhere',
+    name: 'removing a pod does not retry its node for unschedulable pods',
     foundAt: ['crowded', 1, 30],
     file: 'cluster/cluster.ts',
     right: '    this.nodes.relieved.touch(slot);\n',
@@ -163,7 +166,7 @@ export const plantedFaults: readonly PlantedFault[] = [
   {
     name: 'a what-if question leaves a pod where it was tried',
     foundAt: ['crowded', 1, 1],
-    file: 'plan/trial.ts',
+    file: 'plan/simulation.ts',
     right: 'this.#undo.reverse()',
     wrong: 'this.#undo.slice(1).reverse()',
   },

@@ -5,12 +5,12 @@ import { NodeOrder } from '../../src/node/node-order.ts';
 const capacity = 512;
 const placeOf = (name: string): number => Math.floor(Number(name.slice(1)));
 
-/** The order by its numbers, as those who compare two nodes see it. */
+/** The slots ordered by their ranks. */
 function byRank(order: NodeOrder, slots: readonly number[]): readonly number[] {
   return [...slots].sort((left, right) => (order.ranks[left] as number) - (order.ranks[right] as number));
 }
 
-test('nodes that come one by one, always between the same neighbours, keep their order when numbers run out', () => {
+test('nodes that are always inserted between the same neighbours keep their order when the rank gaps run out', () => {
   const order = new NodeOrder(placeOf);
   const slots: number[] = [];
   for (let slot = 0; slot < 200; slot += 1) {
@@ -24,7 +24,7 @@ test('nodes that come one by one, always between the same neighbours, keep their
   }
 });
 
-test('whatever comes and goes, one by one or many at once, the order is that of the hashes, equals by name', () => {
+test('after any additions and removals, single or in bulk, nodes are ordered by hash and then by name', () => {
   const change = fc.record({ slot: fc.nat(40), hash: fc.nat(20), settles: fc.boolean() });
   fc.assert(
     fc.property(fc.array(change, { maxLength: 120 }), (changes) => {

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { UidIndex } from '../../src/pod/uid-index.ts';
 
-test('finds exactly the pods that are in it, whatever came and went', () => {
+test('finds exactly the pods that it contains, after any additions and removals', () => {
   fc.assert(
     fc.property(fc.array(fc.nat(900), { minLength: 1, maxLength: 2_000 }), (changes) => {
       const uids: string[] = [];

@@ -4,11 +4,11 @@ import { nameOf, podsOn, type ReferenceCluster, uidOf } from './reference-cluste
 import { refusals } from './reference-filters.ts';
 import { selects } from './reference-selectors.ts';
 
-/** What is known of placed pods beyond their objects. */
+/** The scheduler's state for placed pods, beyond their objects. */
 export interface Standing {
-  /** Pods that were chosen to go, or are being deleted. */
+  /** Whether the pod is a victim or is terminating. */
   isGoing(uid: string): boolean;
-  /** Pods that only have the promise of their node. */
+  /** Whether the pod is only nominated for its node. */
   isPromised(uid: string): boolean;
   /** Disruptions that a budget still allows. */
   allowed(budget: DisruptionBudget): number;
@@ -21,11 +21,11 @@ export interface ReferenceRoom {
   readonly node: string;
   /** Uids, sorted. */
   readonly victims: readonly string[];
-  /** Pods without need of eviction that have to go, sorted. */
+  /** Pods that must leave without being evicted, sorted. */
   readonly leaving: readonly string[];
 }
 
-/** The node on which making room costs least, in the documented order; undefined when no preemption helps. */
+/** The node with the cheapest preemption, in the documented order. Undefined if preemption cannot help. */
 export function cheapestRoom(
   cluster: ReferenceCluster,
   pod: Pod,
@@ -92,7 +92,7 @@ function roomOn(
   };
 }
 
-/** Those whose eviction would break a budget if all pods were evicted in this order. */
+/** The pods whose eviction would violate a budget if all pods were evicted in this order. */
 function breakers(pods: readonly Pod[], standing: Standing): readonly Pod[] {
   const left = new Map(standing.budgets.map((budget) => [budget, standing.allowed(budget)]));
   return pods.filter((pod) => {

@@ -7,14 +7,17 @@ import { cheapestRoom, type ReferenceRoom, type Standing } from './reference-pre
 import { scoreOf } from './reference-scores.ts';
 import { selects } from './reference-selectors.ts';
 
-/** Order of equals in these tests: by the number in the name, so that reference and session agree without sharing code. */
+/**
+ * The tie-breaking order in these tests, from the number in the name, so that reference and session agree without
+ * sharing code.
+ */
 export function orderOf(name: string): number {
   return (Number(name.slice(1)) * 7 + 3) % 11;
 }
 
 /**
- * Follows a history beside a session and checks each decision when it is made: the node is the best of those that fit, a refused pod
- * fits nowhere and for the reasons told, victims are the cheapest, and no pod waits that would fit.
+ * Replays a history beside a session and checks each decision: the node is the best that fits, a rejected pod fits on
+ * no node and has the right reasons, the victims are the cheapest, and no pod waits although it fits.
  */
 export class ReferenceScheduler {
   readonly #nodes = new Map<string, Node>();
@@ -25,9 +28,9 @@ export class ReferenceScheduler {
   readonly #session: Session;
   /** Where the session placed pods that the store still shows as pending. */
   readonly #assumed = new Map<string, string>();
-  /** Nodes promised to pods for which others have to go. */
+  /** The nominated nodes of pods that wait for victims. */
   readonly #nominated = new Map<string, string>();
-  /** Nodes that the store says were promised, until the first decision. */
+  /** The nominated nodes from stored pod statuses, until the first decision. */
   readonly #promised = new Map<string, string>();
   /** Victims, with the budgets that their eviction counts against. */
   readonly #doomed = new Map<string, readonly DisruptionBudget[]>();
@@ -177,7 +180,7 @@ export class ReferenceScheduler {
     }
     const room = this.#room(cluster, pod);
     if (room?.node !== node || room.victims.length > 0 || room.leaving.some((each) => !this.#nominated.has(each)))
-      throw new Error(`${uid} went to ${node}, wanted room ${JSON.stringify(room)}`);
+      throw new Error(`${uid} went to ${node}, wanted preemption ${JSON.stringify(room)}`);
     for (const outbid of room.leaving) this.#nominated.delete(outbid);
   }
 
@@ -219,14 +222,14 @@ export class ReferenceScheduler {
     const expected = new Map<string, number>();
     for (const node of cluster.nodes) {
       const against = refusals(cluster, pod, node);
-      if (against.length === 0) throw new Error(`${uid} was refused, but fits on ${nameOf(node)}`);
+      if (against.length === 0) throw new Error(`${uid} was rejected, but fits on ${nameOf(node)}`);
       for (const reason of against) expected.set(reason, (expected.get(reason) ?? 0) + 1);
     }
     const sorted = (counts: ReadonlyMap<string, number>) => JSON.stringify([...counts].sort());
     if (!isPinned(pod) && sorted(expected) !== sorted(reasons))
       throw new Error(`${uid}: reasons ${sorted(reasons)}, wanted ${sorted(expected)}`);
     const room = this.#room(cluster, pod);
-    if (room !== undefined) throw new Error(`${uid} was refused, but there could be room: ${JSON.stringify(room)}`);
+    if (room !== undefined) throw new Error(`${uid} was rejected, but could preempt: ${JSON.stringify(room)}`);
   }
 
   #checkNobodyWaitsInVain(): void {
@@ -237,11 +240,11 @@ export class ReferenceScheduler {
         if (refusals(cluster, pod, node).length === 0) throw new Error(`${uid} waits, but fits on ${nameOf(node)}`);
       this.#checkPromiseIsKept(uid, pod);
       const room = this.#nominated.has(uid) ? undefined : this.#room(cluster, pod);
-      if (room !== undefined) throw new Error(`${uid} waits, but there could be room: ${JSON.stringify(room)}`);
+      if (room !== undefined) throw new Error(`${uid} waits, but could preempt: ${JSON.stringify(room)}`);
     }
   }
 
-  /** Once nobody is leaving the node that was promised, a pod that fits there does not wait. */
+  /** Once no pod is leaving the nominated node, a pod that fits there must not wait. */
   #checkPromiseIsKept(uid: string, pod: Pod): void {
     const promise = this.#nominated.get(uid);
     const cluster = this.#view(uid);
@@ -249,7 +252,7 @@ export class ReferenceScheduler {
     if (node === undefined || refusals(cluster, pod, node).length > 0) return;
     const isLeaving = (other: Pod) => this.#doomed.has(uidOf(other)) || other.metadata.deletionTimestamp !== undefined;
     const here = cluster.placed.filter((other) => other.spec.nodeName === promise);
-    if (!here.some(isLeaving)) throw new Error(`${uid} waits, but ${promise} is free for it as promised`);
+    if (!here.some(isLeaving)) throw new Error(`${uid} waits, but ${promise} is its nominated node and is free`);
   }
 
   #checkCounts(): void {
@@ -288,7 +291,7 @@ export class ReferenceScheduler {
   }
 }
 
-/** Of pods that name a node the session says less about all others. */
+/** For pinned pods, the session reports fewer reasons for the other nodes. */
 function isPinned(pod: Pod): boolean {
   const terms =
     pod.spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms ?? [];

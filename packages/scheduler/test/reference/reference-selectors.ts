@@ -47,7 +47,7 @@ export function matchesNodeAffinity(pod: Pod, node: Node): boolean {
   );
 }
 
-/** Whether a term of pod affinity that `carrier` carries means the pod `other`. */
+/** Whether a pod affinity term of `carrier` matches the pod `other`. */
 export function termMeans(cluster: ReferenceCluster, term: PodAffinityTerm, carrier: Pod, other: Pod): boolean {
   const namespace = other.metadata.namespace ?? '';
   const isInNamespace =

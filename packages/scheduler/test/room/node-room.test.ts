@@ -27,7 +27,7 @@ function withDevices(made: Pod, devices: object): Pod {
 const gpu = (uid: string, count: number): Pod => pod(uid, { requests: { 'berth.dev/gpu': String(count) } });
 const share = (uid: string, milli: number): Pod => pod(uid, { requests: { 'berth.dev/gpu-milli': String(milli) } });
 
-test('what is missing is named, with what was asked for and what is free', () => {
+test('the missing resource is named, with the requested and the free amount', () => {
   const there = [pod('a', { cpu: '2500m', memory: '5Gi', requests: { 'example.com/card': '1' } })];
   expect(whyNot(there, pod('p', { cpu: '1500m', memory: '3Gi' }))).toBe('fits');
   expect(whyNot(there, pod('p', { cpu: '2' }))).toBe('Insufficient cpu: asks for 2, 1500m of 4 is free');
@@ -41,7 +41,7 @@ test('what is missing is named, with what was asked for and what is free', () =>
   expect(whyNot([pod('a'), pod('b'), pod('c')], pod('p'))).toBe('Too many pods: 3 of 3 are there');
 });
 
-test('pods that have ended take nothing, pods that are ending still do', () => {
+test('finished pods use no resources, but terminating pods do', () => {
   const large: PodSketch = { cpu: '4' };
   expect(whyNot([{ ...pod('a', large), status: { phase: 'Failed' } }], pod('p'))).toBe('fits');
   expect(whyNot([pod('a', { ...large, terminating: true })], pod('p'))).toContain('Insufficient cpu');
@@ -59,12 +59,12 @@ test('a cordoned node takes only pods that tolerate it', () => {
   expect(whyNot([], pod('p', { spec: { tolerations: [{ operator: 'Exists' }] } }), cordoned)).toBe('fits');
 });
 
-test('a node that has not said what it has takes nothing', () => {
+test('a node that has not reported its capacity accepts no pods', () => {
   const { status: _, ...silent } = node('n1');
   expect(whyNot([], pod('p'), silent)).toBe('Insufficient cpu: asks for 100m, 0 of 0 is free');
 });
 
-test('devices that were given to a pod are given to nobody else', () => {
+test('devices that are assigned to a pod are not assigned to another', () => {
   const there = [withDevices(gpu('a', 1), { 'berth.dev/gpu': [0] })];
   const wanted = gpu('p', 1);
   expect(whyNot(there, withDevices(wanted, { 'berth.dev/gpu': [1] }))).toBe('fits');
@@ -82,14 +82,14 @@ test('devices that were given to a pod are given to nobody else', () => {
   );
 });
 
-test('a pod that was not told its devices gets those that are free', () => {
+test('a pod without a device assignment gets free devices', () => {
   const there = [withDevices(share('a', 600), { 'berth.dev/gpu': [1] })];
   expect(look(roomy, there, share('p', 300))).toEqual({ kind: 'fits', devices: '{"berth.dev/gpu":[1]}' });
   expect(look(roomy, there, share('p', 500))).toEqual({ kind: 'fits', devices: '{"berth.dev/gpu":[0]}' });
   expect(look(roomy, there, gpu('p', 1))).toEqual({ kind: 'fits', devices: '{"berth.dev/gpu":[0]}' });
 });
 
-test('pods that nobody told their devices keep enough of them', () => {
+test('enough devices are left for other pods without an assignment', () => {
   const untold = [gpu('a', 1)];
   expect(whyNot(untold, withDevices(gpu('p', 1), { 'berth.dev/gpu': [0] }))).toBe('fits');
   expect(whyNot(untold, withDevices(gpu('p', 2), { 'berth.dev/gpu': [0, 1] }))).toBe(

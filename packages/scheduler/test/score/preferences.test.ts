@@ -50,7 +50,7 @@ test('preferred affinity draws, preferred anti-affinity repels, neither forbids'
   expect(verdict(zones.slice(1), [db], pod('p', { spec: wish('podAntiAffinity', 100) }))).toBe('b1');
 });
 
-test('wishes of pods already placed count as well', () => {
+test('the preferences of existing pods count as well', () => {
   const shy = pod('shy', { node: 'b1', spec: wish('podAntiAffinity', 100) });
   expect(verdict(zones, [shy], pod('p', { labels: { app: 'db' } }))).toBe('a1');
   expect(verdict(zones, [shy], pod('p', { labels: { app: 'web' } }))).toBe('b1');

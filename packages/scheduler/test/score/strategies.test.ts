@@ -3,7 +3,7 @@ import { createSession, profile, type Strategy } from '../../src/index.ts';
 import { decide } from '../decisions.ts';
 import { node, pod } from '../objects.ts';
 
-/** Loads n1 with `used` cores and GiB, places pods of 1 core and 4 GiB, and tells which nodes they got. */
+/** Loads n1 with `used` cores and GiB, places pods of 1 core and 4 GiB, and returns their nodes. */
 function place(strategy: Strategy, count: number): readonly string[] {
   const session = createSession({
     profiles: [profile('default-scheduler', strategy)],
@@ -19,7 +19,7 @@ test('pack fills the fullest node first, then the next in the fixed order', () =
   expect(place('pack', 8)).toEqual(['n2', 'n2', 'n2', 'n1', 'n1', 'n1', 'n1', 'n3']);
 });
 
-test('spread goes to the emptiest node, equals in the fixed order', () => {
+test('spread chooses the emptiest node, and breaks ties in the fixed order', () => {
   expect(place('spread', 5)).toEqual(['n1', 'n3', 'n2', 'n1', 'n3']);
 });
 

@@ -32,7 +32,7 @@ test('pods without an owner are packed', () => {
   expect(Object.values(countBy(decide(session).placed.values()))).toEqual([6]);
 });
 
-test('after the loss of a zone its pods run in the other one, for this spread is a wish', () => {
+test('after the loss of a zone its pods run in the other one, because the default spread is only a preference', () => {
   const session = createSession();
   for (const each of cluster) session.upsertNode(each);
   for (const name of ['a1', 'a2']) session.removeNode(name);
@@ -56,7 +56,7 @@ test('ScheduleAnyway constraints replace the spread by owner', () => {
   expect([...decide(session).placed.values()]).toEqual(['a1', 'a2', 'b1', 'b2']);
 });
 
-test('nodes without the label of a wish come last', () => {
+test('nodes without the label of a preferred constraint come last', () => {
   const session = createSession();
   session.upsertNode(node('lost'));
   session.upsertNode(node('a1', { zone: 'a' }));

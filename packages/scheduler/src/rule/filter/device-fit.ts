@@ -1,7 +1,7 @@
 import { type DeviceDemand, unitsPerDevice } from '../../device/device-demand.ts';
 import type { UsageFilter } from '../rule.ts';
 
-/** Whole devices must be free, and a part must be free on one device: parts left on several do not add up. */
+/** Whole devices must be free. A fraction must fit on one device: fractions of several devices do not add up. */
 export const deviceFit: UsageFilter = {
   name: 'DeviceFit',
   scope: 'usage',
@@ -31,12 +31,15 @@ export const deviceFit: UsageFilter = {
   },
 };
 
-/** What is said where too little is free, and where enough is free but not as it is wanted. Made once: it is counted node by node. */
+/**
+ * The reasons for too little capacity, and for enough but fragmented capacity. They are built once, because they are
+ * counted for every node.
+ */
 function shortages({ resource, units }: DeviceDemand): { readonly tooLittle: string; readonly inPieces: string } {
   const tooLittle = `Insufficient ${resource}`;
   const why =
     units === unitsPerDevice
-      ? 'what is free are parts of devices'
+      ? 'only fractions of devices are free'
       : `no single device has ${units}/${unitsPerDevice} free`;
   return { tooLittle, inPieces: `${tooLittle} (${why})` };
 }

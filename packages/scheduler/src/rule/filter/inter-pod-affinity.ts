@@ -4,8 +4,8 @@ import type { Counter } from '../../topology/counter.ts';
 import type { RuleContext, Subject, TopologyFilter, TopologyTest } from '../rule.ts';
 
 /**
- * Required pod affinity and anti-affinity, the pod's own and that of pods already placed. Affinity asks for a pod in the
- * domain that satisfies all terms; the first pod of a group that wants to be near itself may go anywhere.
+ * Required pod affinity and anti-affinity, of this pod and of pods that are already placed. Affinity needs a pod in the
+ * domain that matches all terms. The first pod of a group with affinity to itself may be placed anywhere.
  */
 export const interPodAffinity: TopologyFilter = {
   name: 'InterPodAffinity',
@@ -36,7 +36,7 @@ function required(
   return terms.map((term) => resolveTerm(term, subject.labels, namespaces));
 }
 
-/** Terms of placed pods that want pods like this one away. */
+/** The required anti-affinity terms of placed pods that match this pod. */
 function repellents({ labels }: Subject): readonly Counter[] {
   return labels.heldAgainst.filter(({ spec: { term } }) => term?.wants === 'away' && term.weight === 0);
 }
@@ -87,7 +87,7 @@ function foreignTests({ subject, acquire }: RuleContext): readonly TopologyTest[
   );
 }
 
-/** Refuses the domains in which the counter counts any pod. */
+/** Rejects the domains in which the counter is not zero. */
 function avoid(counter: Counter, refusal: string): TopologyTest {
   return {
     topologyKey: counter.spec.topologyKey,

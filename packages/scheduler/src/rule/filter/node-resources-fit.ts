@@ -1,7 +1,7 @@
 import { podsColumn } from '../../node/resource-table.ts';
 import type { UsageFilter } from '../rule.ts';
 
-/** All that the pod asks for must be left on the node: CPU, memory, pod slots, storage, extended resources. */
+/** The node must have enough free capacity for all requests: CPU, memory, pod slots, storage and extended resources. */
 export const nodeResourcesFit: UsageFilter = {
   name: 'NodeResourcesFit',
   scope: 'usage',
@@ -10,7 +10,7 @@ export const nodeResourcesFit: UsageFilter = {
     const { nodes, resources } = cluster;
     const { columns, amounts } = subject.spec.requests;
     const count = columns.length;
-    // Made once: they are counted node by node.
+    // Built once, because they are counted for every node.
     const texts = columns.map((column) =>
       column === podsColumn ? 'Too many pods' : `Insufficient ${resources.nameOf(column)}`,
     );

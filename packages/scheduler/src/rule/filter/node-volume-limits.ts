@@ -3,8 +3,9 @@ import type { UsageFilter, UsageTest } from '../rule.ts';
 import { volumeBinding } from './volume-binding.ts';
 
 /**
- * A node takes as many volumes of a storage driver as the driver says; one that pods share counts once. A volume that is still to be made needs a
- * node with its driver, since the pod is bound first. A provisioner that no node has may be no driver at all, and limits nothing.
+ * Enforces each CSI driver's volume limit for a node. A volume that pods share counts once. An unprovisioned volume
+ * needs a node with its driver, because the pod is bound first. A provisioner that no node has may not be a CSI driver,
+ * and imposes no limit.
  */
 export const nodeVolumeLimits: UsageFilter = {
   name: 'NodeVolumeLimits',

@@ -4,8 +4,8 @@ import type { RuleContext, TopologyFilter, TopologyTest } from '../rule.ts';
 const refusal = "node(s) didn't match pod topology spread constraints";
 
 /**
- * `topologySpreadConstraints` with `DoNotSchedule`: a domain may not get further than maxSkew ahead of the one with the
- * fewest pods. With fewer domains than minDomains the fewest are taken to be none.
+ * `topologySpreadConstraints` with `DoNotSchedule`: a domain may have at most maxSkew more pods than the one with the
+ * fewest. With fewer domains than minDomains, the minimum counts as zero.
  */
 export const podTopologySpread: TopologyFilter = {
   name: 'PodTopologySpread',

@@ -19,7 +19,7 @@ export const volumeBinding: FactsFilter = {
   },
 };
 
-/** What keeps the pod off every node. */
+/** A reason that prevents the pod from running on any node. */
 function obstacleFor({ spec, labels }: Subject, { claims }: RuleContext['settings']): string | undefined {
   for (const name of spec.claims) {
     const claim = claims.find(labels.namespace, name);

@@ -3,7 +3,7 @@ import type { NamespaceTable } from '../../pod/namespace-table.ts';
 import type { Counter, Criterion } from '../../topology/counter.ts';
 import type { DomainScore, RuleContext, Subject, TopologyScore } from '../rule.ts';
 
-/** What a required affinity of a placed pod weighs for the pods it wants near. */
+/** The weight that a placed pod's required affinity has for the pods that it matches. */
 const requiredWeight = 1;
 
 interface Wish {
@@ -14,8 +14,9 @@ interface Wish {
 }
 
 /**
- * Preferred pod affinity and anti-affinity, the pod's own and that of pods already placed. Nearness saturates (the first
- * friend in a domain is worth half of the weight, many nearly all of it), each pod to keep away from costs the weight.
+ * Preferred pod affinity and anti-affinity, of this pod and of pods that are already placed. Affinity saturates: the
+ * first matching pod in a domain gives half the weight, and many give nearly all of it. For anti-affinity, each
+ * matching pod costs the full weight.
  */
 export const interPodPreference: TopologyScore = {
   name: 'InterPodPreference',
@@ -44,7 +45,7 @@ function wishes({ spec, labels }: Subject, namespaces: NamespaceTable): readonly
   return [...of('affinity', 'near'), ...of('antiAffinity', 'away')];
 }
 
-/** All terms of placed pods that select this one, but for those that forbid. */
+/** All terms of placed pods that match this pod, except required anti-affinity. */
 function wishesOfOthers({ labels }: Subject): readonly Counter[] {
   return labels.heldAgainst.filter(({ spec: { term } }) => term?.wants === 'near' || (term?.weight ?? 0) > 0);
 }

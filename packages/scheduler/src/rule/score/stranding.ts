@@ -3,14 +3,15 @@ import type { NodeTable } from '../../node/node-table.ts';
 import { cpuColumn } from '../../node/resource-table.ts';
 import type { UsageScore } from '../rule.ts';
 
-/** Thousandths of a core that one device needs beside it, or its units are stranded: nobody can use them. */
+/** The millicores that one device needs. Without them, its units are stranded: no pod can use them. */
 const cpuMillisPerDevice = 12_000;
-/** Stranded units that make one point. Coarse on purpose: equals are filled one after the other in the fixed order. */
+/** The stranded units that equal one point. Deliberately coarse, so that tied nodes are filled in the fixed order. */
 const unitsPerPoint = 30;
 
 /**
- * Device units that the free CPU of a node can no longer feed are lost as surely as used ones. The score is the loss that a
- * placement undoes or (below zero) causes; placements that harm nobody are equal.
+ * Device units without enough free CPU on their node are as unavailable as used ones. The score is the reduction in
+ * stranded units that a placement achieves, and is negative if it strands more. Placements that strand nothing are
+ * tied.
  */
 export const stranding: UsageScore = {
   name: 'Stranding',
