@@ -5,9 +5,9 @@ import { objectKey } from './object-key.ts';
 const { certificateSigningRequests, podCertificateRequests } = resources;
 const hourMs = 3_600_000;
 /** How long a request is kept after it was answered. The client has fetched its certificate by then. */
-const answeredMs = hourMs;
+const answeredTtlMs = hourMs;
 /** How long a pending request is kept. */
-const pendingMs = 24 * hourMs;
+const pendingTtlMs = 24 * hourMs;
 
 /** Deletes old CertificateSigningRequests, with the same retention periods as Kubernetes. */
 export const certificateRequestExpiryController: Controller = {
@@ -16,7 +16,7 @@ export const certificateRequestExpiryController: Controller = {
   reconcile(view, key, { wallMs }): Plan {
     const request = view.of(certificateSigningRequests).get(key);
     if (request === undefined || request.metadata.deletionTimestamp !== undefined) return { writes: [] };
-    const leftMs = endMs(request) - wallMs;
+    const leftMs = expiryMs(request) - wallMs;
     if (leftMs > 0) return { writes: [], requeueAfterMs: leftMs };
     const { uid } = request.metadata;
     return { writes: [{ kind: 'delete', resource: certificateSigningRequests.resource, key, uid }] };
@@ -24,7 +24,7 @@ export const certificateRequestExpiryController: Controller = {
 };
 
 /** A node that is still waiting after this time creates a new request. */
-const ofPodMs = hourMs / 4;
+const podRequestTtlMs = hourMs / 4;
 
 /** Deletes old PodCertificateRequests, answered or not, with the same retention period as Kubernetes. */
 export const podCertificateExpiryController: Controller = {
@@ -34,14 +34,14 @@ export const podCertificateExpiryController: Controller = {
     const request = view.of(podCertificateRequests).get(key);
     if (request === undefined || request.metadata.deletionTimestamp !== undefined) return { writes: [] };
     const { creationTimestamp, uid } = request.metadata;
-    const leftMs = (parseTime(creationTimestamp) ?? 0) + ofPodMs - wallMs;
+    const leftMs = (parseTime(creationTimestamp) ?? 0) + podRequestTtlMs - wallMs;
     if (leftMs > 0) return { writes: [], requeueAfterMs: leftMs };
     return { writes: [{ kind: 'delete', resource: podCertificateRequests.resource, key, uid }] };
   },
 };
 
-function endMs({ metadata, status }: Stored<CertificateSigningRequest>): number {
+function expiryMs({ metadata, status }: Stored<CertificateSigningRequest>): number {
   const answers = (status.conditions ?? []).map(({ lastUpdateTime = '' }) => parseTime(lastUpdateTime) ?? 0);
-  if (answers.length > 0) return Math.max(...answers) + answeredMs;
-  return (parseTime(metadata.creationTimestamp) ?? 0) + pendingMs;
+  if (answers.length > 0) return Math.max(...answers) + answeredTtlMs;
+  return (parseTime(metadata.creationTimestamp) ?? 0) + pendingTtlMs;
 }

@@ -56,7 +56,7 @@ export function claimDependents<T extends ApiObject>(
   owner: AnyObject,
   kind: Kind<T>,
   selector: LabelSelector,
-  suits: (dependent: Stored<T>) => boolean = () => true,
+  filter: (dependent: Stored<T>) => boolean = () => true,
 ): Claims<Stored<T>> {
   const terms = labelSelectorTerms(selector);
   const { resource } = kind;
@@ -66,7 +66,7 @@ export function claimDependents<T extends ApiObject>(
 
   const isUsable = isUsableSelector(owner, selector);
   const belongs = (object: Stored<T>): boolean =>
-    (isUsable ? matchesLabels(terms, object.metadata.labels) : isNamedAfter(object, owner)) && suits(object);
+    (isUsable ? matchesLabels(terms, object.metadata.labels) : isNamedAfter(object, owner)) && filter(object);
   const kept = held.filter((object) => isDeleting(object) || belongs(object));
   const strays = kept.length === held.length ? [] : [...new Set(held).difference(new Set(kept))];
   const candidates = isUsable ? dependents.labelled(owner.metadata.namespace ?? '', selector.matchLabels ?? {}) : [];

@@ -63,7 +63,7 @@ export interface View {
    * Since when at least one agent has been connected without interruption, on the clock of `now.monotonicMs`. Undefined
    * while none is connected.
    */
-  agentsHeardSinceMs(): number | undefined;
+  agentsConnectedSinceMs(): number | undefined;
   /** The HTTPS addresses at which pods can reach the servers of this cluster. */
   apiServers(): readonly ApiServerAddress[];
   /** The latest resource usage that the pod's agent measured, if any. */
@@ -238,7 +238,7 @@ export type Write =
   | ({ readonly kind: 'event' } & EventDraft);
 
 /** An assumption of a plan about objects that the preconditions of its writes do not cover. */
-export type Premise = OwnerIsOver | NobodyHolds;
+export type Assumption = OwnerIsOver | NobodyHolds;
 
 /** An owner no longer exists, or is waiting for its dependents to be deleted. */
 export interface OwnerIsOver {
@@ -262,7 +262,7 @@ export interface Plan {
    * Assumptions that span API servers are confirmed by live reads before any write, because the watch of each server
    * can lag independently.
    */
-  readonly premises?: readonly Premise[];
+  readonly premises?: readonly Assumption[];
   /** The owner whose dependents these writes orphan. It gets an event if they have to wait for another API server. */
   readonly orphaning?: AnyObject;
   /** Reconcile this key again after this delay, even if nothing changes. */
@@ -270,7 +270,7 @@ export interface Plan {
 }
 
 /** A write that the registry rejected permanently, that is, not because of a conflict or a missing quorum. */
-export interface Refusal {
+export interface WriteRejection {
   readonly write: Write;
   /** `reason` of the metav1.Status, e.g. `Forbidden`. */
   readonly reason: string;
@@ -294,16 +294,16 @@ export interface Controller {
   }[];
   /**
    * The view and watches include the metadata of objects of extension API servers. The controller may update that
-   * metadata and delete those objects, and must declare its `premises`.
+   * metadata and delete those objects, and must declare its `assumptions`.
    */
   readonly seesExtensions?: true;
   /**
    * The pause before a key is reconciled again, as a multiple of the time that its last reconciliation took. Default:
    * 10. Background controllers use more.
    */
-  readonly restPerPlan?: number;
+  readonly throttleFactor?: number;
   /** Keys that are reconciled at startup even if no object exists. */
-  readonly standingKeys?: readonly ReconcileKey[];
+  readonly initialKeys?: readonly ReconcileKey[];
   /** The keys to reconcile when a node's session changes. */
   nodeSessionKeys?(nodeName: string): readonly ReconcileKey[];
   reconcile(view: View, key: ReconcileKey, now: Now): Plan;
@@ -311,5 +311,5 @@ export interface Controller {
    * Returns the status updates and events that show users why a write was rejected. The key is retried with backoff in
    * any case.
    */
-  refused?(view: View, key: ReconcileKey, now: Now, refusal: Refusal): Plan;
+  rejected?(view: View, key: ReconcileKey, now: Now, rejection: WriteRejection): Plan;
 }

@@ -14,7 +14,7 @@ export const systemPriorityController: Controller = {
       keys: ({ metadata: { name } }) => (Object.hasOwn(systemPriorities, name) ? [name] : []),
     },
   ],
-  standingKeys: Object.keys(systemPriorities),
+  initialKeys: Object.keys(systemPriorities),
   reconcile(view, name): Plan {
     if (view.of(priorityClasses).get(name) !== undefined) return { writes: [] };
     const { apiVersion, kind, resource } = priorityClasses;
@@ -31,7 +31,7 @@ const everyService = 'all';
 export const localApiServiceController: Controller = {
   name: 'local-api-services',
   watches: [apiServices, customResourceDefinitions].map(({ resource }) => ({ resource, keys: () => [everyService] })),
-  standingKeys: [everyService],
+  initialKeys: [everyService],
   reconcile(view, _key, now): Plan {
     const { resource } = apiServices;
     const lastTransitionTime = formatTime(now.wallMs);

@@ -20,7 +20,7 @@ export function eventExpiryController(settings: Pick<ControllerSettings, 'eventL
   return {
     name: 'event-expiry',
     watches: [],
-    standingKeys: [allEvents],
+    initialKeys: [allEvents],
     reconcile(view, _key, now): Plan {
       const dated = view
         .of(resources.events)

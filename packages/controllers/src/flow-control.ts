@@ -27,7 +27,7 @@ const defaults: Readonly<Record<string, readonly FlowObject[]>> = {
 export const defaultFlowsController: Controller = {
   name: 'default-flows',
   watches: Object.keys(defaults).map((resource) => ({ resource, keys: () => [resource] })),
-  standingKeys: Object.keys(defaults),
+  initialKeys: Object.keys(defaults),
   reconcile(view, resource): Plan {
     const writes = (defaults[resource] ?? []).flatMap((wanted): readonly Write[] => {
       const found = view.of(resource).get(wanted.metadata.name ?? '');

@@ -38,15 +38,15 @@ export function wasReadyWhenDisconnected(pod: Stored<Pod>): boolean {
 }
 
 /** The polling interval while no agent is connected, since there is no event to wait for. */
-const lookAgainMs = 5_000;
+const recheckInMs = 5_000;
 
 /**
  * How long to suspend the handling of unreachable nodes. If no agent is connected, a control plane failure is more
  * likely than the failure of every node. Once the first agent reconnects, the others get `graceMs` to follow.
  */
-export function commonSilenceMs(view: View, now: Now, graceMs: number): number {
-  const heardSinceMs = view.agentsHeardSinceMs();
-  return heardSinceMs === undefined ? lookAgainMs : Math.max(0, heardSinceMs + graceMs - now.monotonicMs);
+export function outageDelayMs(view: View, now: Now, graceMs: number): number {
+  const connectedSinceMs = view.agentsConnectedSinceMs();
+  return connectedSinceMs === undefined ? recheckInMs : Math.max(0, connectedSinceMs + graceMs - now.monotonicMs);
 }
 
 /**
@@ -61,13 +61,13 @@ export function presenceOf(pod: Stored<Pod>, view: View, now: Now, settings: Nod
   const tolerated = toleratedMs(pod.spec.tolerations, { key: unreachableTaint, effect: 'NoExecute' });
   if (tolerated === Number.POSITIVE_INFINITY) return { kind: 'waited-for', remainingMs: tolerated };
   const remainingMs = Math.max(
-    remainingPatienceMs(pod, condition, tolerated, view, now, settings),
-    commonSilenceMs(view, now, Math.max(settings.newLeaderGraceMs, tolerated ?? 0)),
+    remainingWaitMs(pod, condition, tolerated, view, now, settings),
+    outageDelayMs(view, now, Math.max(settings.newLeaderGraceMs, tolerated ?? 0)),
   );
   return remainingMs <= 0 ? { kind: 'lost' } : { kind: 'waited-for', remainingMs };
 }
 
-function remainingPatienceMs(
+function remainingWaitMs(
   pod: Stored<Pod>,
   condition: PodCondition,
   tolerated: number | undefined,
@@ -77,12 +77,12 @@ function remainingPatienceMs(
 ): number {
   const session = view.nodeSession(pod.spec.nodeName ?? '');
   if (session === undefined && tolerated === undefined) return 0;
-  const patienceMs = tolerated ?? settings.replaceLostAfterMs;
+  const timeoutMs = tolerated ?? settings.replaceLostAfterMs;
   const sinceWallMs = parseTime(condition.lastTransitionTime ?? '') ?? now.wallMs;
-  const remainingByCondition = remainingDelayMs(sinceWallMs, 1_000 + patienceMs, now);
+  const remainingByCondition = remainingDelayMs(sinceWallMs, 1_000 + timeoutMs, now);
   const remainingBySession =
     session?.connected === false
-      ? session.sinceMonotonicMs + nodeGraceMs(session, settings) + patienceMs - now.monotonicMs
+      ? session.sinceMonotonicMs + nodeGraceMs(session, settings) + timeoutMs - now.monotonicMs
       : Number.POSITIVE_INFINITY;
   return Math.min(remainingByCondition, remainingBySession);
 }

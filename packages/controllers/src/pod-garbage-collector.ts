@@ -4,12 +4,12 @@ import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write } from '.
 import { evictionDelayMs } from './node-lifecycle/eviction-pace.ts';
 import { compareAge, objectKey } from './object-key.ts';
 import { isDeleting } from './ownership.ts';
-import { commonSilenceMs, disconnection } from './pod-disconnection.ts';
+import { disconnection, outageDelayMs } from './pod-disconnection.ts';
 import { isFinished } from './pod-state.ts';
 import type { ControllerSettings } from './settings.ts';
 import { remainingDelayMs } from './stored-time.ts';
 import { toleratedMs, unreachableTaint } from './toleration.ts';
-import { writesAlone } from './volume/claim-sharing.ts';
+import { usesExclusiveClaim } from './volume/claim-sharing.ts';
 
 type Settings = Pick<ControllerSettings, 'lostPodLifetimeMs' | 'terminatedPodsMax'>;
 
@@ -38,9 +38,9 @@ export function podGarbageCollector(settings: Settings): Controller {
 function keysOfPod(object: AnyObject, view: View): readonly ObjectKey[] {
   const pod = object as Stored<Pod>;
   if (isFinished(pod)) return [objectKey(pod), finishedPods];
-  const isCaredFor = view.of(resources.nodes).get(pod.spec.nodeName ?? '') !== undefined;
+  const hasNode = view.of(resources.nodes).get(pod.spec.nodeName ?? '') !== undefined;
   const isWaiting = (pod.spec.nodeName ?? '') === '' && !isDeleting(pod);
-  return isWaiting || (isCaredFor && disconnection(pod) === undefined) ? [] : [objectKey(pod)];
+  return isWaiting || (hasNode && disconnection(pod) === undefined) ? [] : [objectKey(pod)];
 }
 
 function podsOfGoneNode({ metadata }: AnyObject, view: View): readonly ObjectKey[] {
@@ -50,24 +50,24 @@ function podsOfGoneNode({ metadata }: AnyObject, view: View): readonly ObjectKey
 }
 
 function collect(pod: Stored<Pod>, view: View, now: Now, settings: Settings): Plan {
-  const end = { writes: [...failure(pod, now), ...(isRemoved(pod) ? [] : [removal(pod)])] };
+  const deletionPlan = { writes: [...failure(pod, now), ...(isRemoved(pod) ? [] : [removal(pod)])] };
   const nodeName = pod.spec.nodeName ?? '';
-  if (nodeName === '') return isDeleting(pod) ? end : { writes: [] };
+  if (nodeName === '') return isDeleting(pod) ? deletionPlan : { writes: [] };
   // No pod can be bound to a node that does not exist, so this one was deleted.
-  if (view.of(resources.nodes).get(nodeName) === undefined) return end;
+  if (view.of(resources.nodes).get(nodeName) === undefined) return deletionPlan;
   const disconnected = disconnection(pod);
   if (disconnected === undefined) return { writes: [] };
-  if (isRemoved(pod) && !writesAlone(pod, view)) return end;
+  if (isRemoved(pod) && !usesExclusiveClaim(pod, view)) return deletionPlan;
   const tolerated = toleratedMs(pod.spec.tolerations, { key: unreachableTaint, effect: 'NoExecute' });
   // The next user of the pod's volume would be a second writer. Only the node can confirm that the pod has stopped, or
   // an administrator that the node is down.
-  if (tolerated === Number.POSITIVE_INFINITY || writesAlone(pod, view)) return { writes: [] };
+  if (tolerated === Number.POSITIVE_INFINITY || usesExclusiveClaim(pod, view)) return { writes: [] };
   const since = parseTime(disconnected.lastTransitionTime ?? '') ?? now.wallMs;
   const lifetimeMs = Math.max(settings.lostPodLifetimeMs, tolerated ?? 0);
   const remainingMs =
-    Math.max(remainingDelayMs(since, lifetimeMs, now), commonSilenceMs(view, now, lifetimeMs)) ||
+    Math.max(remainingDelayMs(since, lifetimeMs, now), outageDelayMs(view, now, lifetimeMs)) ||
     evictionDelayMs(nodeName, lifetimeMs, view, now);
-  return remainingMs <= 0 ? end : { writes: [], requeueAfterMs: remainingMs };
+  return remainingMs <= 0 ? deletionPlan : { writes: [], requeueAfterMs: remainingMs };
 }
 
 /** Only a finalizer keeps the pod. */

@@ -12,12 +12,12 @@ export function isFinished(pod: Stored<Pod>): boolean {
 /**
  * A pod that fails right after its creation, for example because its node rejects it, is not replaced sooner than this.
  */
-const failureRestMs = 2_000;
+const failureBackoffMs = 2_000;
 
 /** The time until a finished pod can be replaced, or 0. */
-export function restAfterEndMs(pod: Stored<Pod>, now: Now): number {
-  const madeMs = parseTime(pod.metadata.creationTimestamp) ?? 0;
-  return isFinished(pod) ? remainingDelayMs(madeMs, failureRestMs, now) : 0;
+export function replacementDelayMs(pod: Stored<Pod>, now: Now): number {
+  const createdMs = parseTime(pod.metadata.creationTimestamp) ?? 0;
+  return isFinished(pod) ? remainingDelayMs(createdMs, failureBackoffMs, now) : 0;
 }
 
 /** The pod is neither finished nor terminating. */

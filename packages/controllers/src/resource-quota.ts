@@ -22,14 +22,14 @@ const { resourceQuotas } = resources;
 /** Recalculates the usage of each ResourceQuota. Additions were already counted when they were written. */
 export const resourceQuotaController: Controller = {
   name: 'resource-quota',
-  watches: [{ resource: everyKind, keys: quotasBeside }],
+  watches: [{ resource: everyKind, keys: quotasInNamespace }],
   // Every change in the namespace causes a full recount, and few changes affect the totals.
-  restPerPlan: 100,
+  throttleFactor: 100,
   reconcile(view, key): Plan {
     const quota = view.of(resourceQuotas).get(key);
     if (quota === undefined || isDeleting(quota)) return { writes: [] };
     const hard = quota.spec?.hard ?? {};
-    const amounts = holdings(view, quota);
+    const amounts = totalUsage(view, quota);
     // As in Kubernetes, a count of a kind that is not served has no usage, which shows a misspelled name.
     const isCounted = (name: string): boolean =>
       !name.startsWith('count/') || view.kinds().some((kind) => isMeasuredIn(kind, name));
@@ -45,7 +45,7 @@ export const resourceQuotaController: Controller = {
   },
 };
 
-function quotasBeside({ metadata: { namespace } }: AnyObject, view: View): readonly ObjectKey[] {
+function quotasInNamespace({ metadata: { namespace } }: AnyObject, view: View): readonly ObjectKey[] {
   return namespace === undefined ? [] : view.of(resourceQuotas).list(namespace).map(objectKey);
 }
 
@@ -64,7 +64,7 @@ function usageOf(kind: Kind, object: AnyObject): Amounts {
  * Sums the usage of the limited resources. Accumulates in place, because every creation or deletion recounts all
  * objects.
  */
-function holdings(view: View, { metadata, spec = {} }: Stored<ResourceQuota>): Amounts {
+function totalUsage(view: View, { metadata, spec = {} }: Stored<ResourceQuota>): Amounts {
   const names = Object.keys(spec.hard ?? {});
   const held = new Map<string, Quantity>();
   for (const kind of storedKinds(view.kinds())) {

@@ -124,14 +124,14 @@ export function revisionHistory(workload: Workload, view: View, live: ReadonlySe
  * taken.
  */
 function adoptions(workload: Workload, view: View): readonly Write[] {
-  const suits = ({ metadata: { name } }: AnyObject): boolean =>
+  const hasOwnName = ({ metadata: { name } }: AnyObject): boolean =>
     name.slice(0, name.lastIndexOf('-')) === workload.metadata.name;
   return claimDependents(
     view,
     workload,
     controllerRevisions,
     workload.spec.selector,
-    (revision) => controllerOf(revision) !== undefined || suits(revision),
+    (revision) => controllerOf(revision) !== undefined || hasOwnName(revision),
   ).writes;
 }
 

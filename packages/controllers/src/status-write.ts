@@ -1,6 +1,6 @@
 import type { ApiObject, Kind, Stored } from '@berth/api';
 import type { Write } from './controller.ts';
-import { sameValue } from './sameness.ts';
+import { sameValue } from './semantic-equality.ts';
 
 /** Updates the status of an object, unless it is unchanged. */
 export function statusWrites<T extends ApiObject & { readonly status?: object }>(

@@ -14,19 +14,22 @@ export function upgradeDomains({ metadata }: { readonly metadata: ObjectMeta }, 
 
 /**
  * The old replicas that an update may replace now: all of them without upgrade domains, otherwise those in the first
- * domain. `isWell` means that all new replicas are healthy. If not, the next domain has to wait.
+ * domain. `isHealthy` means that all new replicas are healthy. If not, the next domain has to wait.
  */
-export function copiesInTurn<Copy>(
-  copies: readonly Copy[],
+export function replicasToUpdate<Replica>(
+  replicas: readonly Replica[],
   domainOf: DomainOf | undefined,
-  { isWell, nodeOf }: { readonly isWell: boolean; readonly nodeOf: (copy: Copy) => string | undefined },
-): readonly Copy[] {
-  if (domainOf === undefined) return copies;
-  return isWell ? ofFirstDomain(copies, (copy) => domainOf(nodeOf(copy))) : [];
+  { isHealthy, nodeOf }: { readonly isHealthy: boolean; readonly nodeOf: (replica: Replica) => string | undefined },
+): readonly Replica[] {
+  if (domainOf === undefined) return replicas;
+  return isHealthy ? ofFirstDomain(replicas, (replica) => domainOf(nodeOf(replica))) : [];
 }
 
 /** The replicas in the first domain that has any. */
-export function ofFirstDomain<Copy>(copies: readonly Copy[], domainOf: (copy: Copy) => string): readonly Copy[] {
-  const [first] = copies.map(domainOf).sort(compareText);
-  return copies.filter((copy) => domainOf(copy) === first);
+export function ofFirstDomain<Replica>(
+  replicas: readonly Replica[],
+  domainOf: (replica: Replica) => string,
+): readonly Replica[] {
+  const [first] = replicas.map(domainOf).sort(compareText);
+  return replicas.filter((replica) => domainOf(replica) === first);
 }

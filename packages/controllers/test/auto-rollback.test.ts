@@ -10,7 +10,7 @@ const key = 'default/web';
 function monitored(replicas: number, spec: object = {}): Rollout {
   const rollout = new Rollout(replicas, spec);
   annotate(rollout, { 'berth.dev/auto-rollback': '10s' });
-  live(rollout, 5);
+  simulate(rollout, 5);
   return rollout;
 }
 
@@ -23,7 +23,7 @@ function annotate({ cluster }: Rollout, annotations: Readonly<Record<string, str
 /**
  * Simulates ten seconds in each round: deleted pods terminate, and new pods become ready or, with a bad image, crash.
  */
-function live(rollout: Rollout, rounds: number): void {
+function simulate(rollout: Rollout, rounds: number): void {
   const { cluster } = rollout;
   for (let round = 0; round < rounds; round++) {
     rollout.settle();
@@ -60,32 +60,32 @@ function crash({ cluster }: Rollout, { metadata, status }: Loose): void {
   });
 }
 
-const undone = (rollout: Rollout) => condition(rollout.deployment, 'RolledBack');
+const rolledBack = (rollout: Rollout) => condition(rollout.deployment, 'RolledBack');
 const uids = (rollout: Rollout) => rollout.pods.map(({ metadata }) => metadata.uid).sort();
 
 test('a failed rollout is rolled back once, and its template stays in the Deployment', () => {
   const rollout = monitored(4);
   const served = uids(rollout);
   rollout.setImage('bad:1');
-  live(rollout, 6);
+  simulate(rollout, 6);
   expect(rollout.images).toEqual({ 'web:1': 4 });
   expect(uids(rollout).filter((uid) => served.includes(uid)).length).toBeGreaterThanOrEqual(3);
-  expect(undone(rollout)).toMatchObject({ status: 'True', reason: 'Crash' });
+  expect(rolledBack(rollout)).toMatchObject({ status: 'True', reason: 'Crash' });
   expect(rollout.deployment.spec.template?.spec?.containers[0]?.image).toBe('bad:1');
   expect(rollout.cluster.events.filter(({ reason }) => reason === 'RolledBack')).toHaveLength(1);
-  expect(rollout.loops.leftUndone()).toEqual([]);
+  expect(rollout.loops.resyncWrites()).toEqual([]);
   expect(rollout.deployment.status).toMatchObject({ updatedReplicas: 0, availableReplicas: 4 });
 });
 
 test('`kubectl rollout undo` restores the template of the serving revision without touching a pod', () => {
   const rollout = monitored(3);
   rollout.setImage('bad:1');
-  live(rollout, 6);
+  simulate(rollout, 6);
   const served = uids(rollout);
   rollout.setImage('web:1');
-  live(rollout, 3);
+  simulate(rollout, 3);
   expect(uids(rollout)).toEqual(served);
-  expect(undone(rollout)).toBeUndefined();
+  expect(rolledBack(rollout)).toBeUndefined();
   expect(condition(rollout.deployment, 'Progressing')?.reason).toBe('NewReplicaSetAvailable');
 });
 
@@ -97,14 +97,14 @@ test.each([
   (_which, image, next, left) => {
     const rollout = monitored(2);
     rollout.setImage('bad:1');
-    live(rollout, 6);
+    simulate(rollout, 6);
     const set = rollout.cluster
       .all('replicasets.apps')
       .find(({ spec }) => spec.template?.spec?.containers[0]?.image === image);
     const marks = Object.entries(set?.metadata.annotations ?? {}).filter(([name]) => name.startsWith('berth.dev/'));
     annotate(rollout, Object.fromEntries(marks));
     rollout.setImage(next);
-    live(rollout, 6);
+    simulate(rollout, 6);
     expect(rollout.images).toEqual(left);
   },
 );
@@ -112,40 +112,40 @@ test.each([
 test('it can be scaled while the last good revision serves', () => {
   const rollout = monitored(2);
   rollout.setImage('bad:1');
-  live(rollout, 6);
+  simulate(rollout, 6);
   rollout.edit({ replicas: 5 });
-  live(rollout, 3);
+  simulate(rollout, 3);
   expect(rollout.images).toEqual({ 'web:1': 5 });
 });
 
 test('removing the annotation forces the rollout of the failed revision', () => {
   const rollout = monitored(2);
   rollout.setImage('bad:1');
-  live(rollout, 6);
+  simulate(rollout, 6);
   annotate(rollout, { 'berth.dev/auto-rollback': 'false' });
-  live(rollout, 3);
+  simulate(rollout, 3);
   expect(rollout.images['bad:1']).toBeGreaterThan(0);
-  expect(undone(rollout)).toBeUndefined();
+  expect(rolledBack(rollout)).toBeUndefined();
 });
 
 test('the same revision can be tried again after another one', () => {
   const rollout = monitored(2);
   rollout.setImage('bad:1');
-  live(rollout, 6);
+  simulate(rollout, 6);
   rollout.setImage('web:2');
-  live(rollout, 6);
+  simulate(rollout, 6);
   expect(rollout.images).toEqual({ 'web:2': 2 });
   rollout.setImage('bad:1');
   rollout.settle();
   expect(rollout.images['bad:1']).toBeGreaterThan(0);
-  live(rollout, 6);
+  simulate(rollout, 6);
   expect(rollout.images).toEqual({ 'web:2': 2 });
 });
 
 test('the last good revision is also restored with Recreate', () => {
   const rollout = monitored(2, { strategy: { type: 'Recreate' } });
   rollout.setImage('bad:1');
-  live(rollout, 8);
+  simulate(rollout, 8);
   expect(rollout.images).toEqual({ 'web:1': 2 });
 });
 
@@ -155,21 +155,21 @@ test('there is no rollback if the old replicas fail too, or if there is no good 
   rollout.settle();
   for (const pod of rollout.pods) crash(rollout, pod);
   rollout.settle();
-  expect(undone(rollout)).toBeUndefined();
+  expect(rolledBack(rollout)).toBeUndefined();
   const first = new Rollout(1);
   annotate(first, { 'berth.dev/auto-rollback': 'true' });
   first.setImage('bad:1');
-  live(first, 8);
-  expect(undone(first)).toBeUndefined();
+  simulate(first, 8);
+  expect(rolledBack(first)).toBeUndefined();
 });
 
 test('failures after a completed rollout cause no rollback', () => {
   const rollout = monitored(3);
   rollout.setImage('web:2');
-  live(rollout, 6);
+  simulate(rollout, 6);
   expect(rollout.images).toEqual({ 'web:2': 3 });
   for (const pod of rollout.pods) crash(rollout, pod);
-  live(rollout, 3);
-  expect(undone(rollout)).toBeUndefined();
+  simulate(rollout, 3);
+  expect(rolledBack(rollout)).toBeUndefined();
   expect(rollout.images).toEqual({ 'web:2': 3 });
 });

@@ -62,7 +62,7 @@ function use(
     });
 }
 
-function look(): number {
+function evaluate(): number {
   runTwice(cluster, autoscalerController, key);
   return replicas();
 }
@@ -77,7 +77,7 @@ describe('the number of pods', () => {
   test('follows the load, and the decision is recorded with its metric', () => {
     scaled(3);
     use(160);
-    expect(look()).toBe(6);
+    expect(evaluate()).toBe(6);
     expect(cluster.events.at(-1)).toMatchObject({
       reason: 'SuccessfulRescale',
       message: 'New size: 6; reason: cpu resource utilization (percentage of request) above target: 160%, wanted 80%',
@@ -100,12 +100,12 @@ describe('the number of pods', () => {
   test('stays as long as the load is within a tenth of the target, and then nothing is written', () => {
     scaled(4);
     use(82);
-    expect(look()).toBe(4);
+    expect(evaluate()).toBe(4);
     const before = autoscaler().metadata.resourceVersion;
     for (const millis of [76, 85, 80, 87]) {
       cluster.advance(15_000);
       use(millis);
-      expect(look()).toBe(4);
+      expect(evaluate()).toBe(4);
     }
     expect(autoscaler().metadata.resourceVersion).toBe(before);
   });
@@ -118,7 +118,7 @@ describe('the number of pods', () => {
     const scaleDown = { tolerance: '0.5', stabilizationWindowSeconds: 0 };
     scaled(4, { behavior: { scaleUp: { tolerance: '0.05' }, scaleDown } });
     use(millis);
-    expect(look()).toBe(pods);
+    expect(evaluate()).toBe(pods);
   });
 
   test('counts the requests of sidecars, but not of other init containers', () => {
@@ -130,69 +130,69 @@ describe('the number of pods', () => {
     ];
     cluster.edit('pods', 'default/web-1', ({ spec }) => ({ spec: { ...spec, initContainers } }));
     use(480);
-    expect(look()).toBe(3);
+    expect(evaluate()).toBe(3);
   });
 
   test('decreases when no higher recommendation was made within five minutes', () => {
     scaled(10);
     use(80);
-    look();
+    evaluate();
     cluster.advance(minuteMs);
     use(20);
-    expect(look()).toBe(10);
+    expect(evaluate()).toBe(10);
     expect(condition(autoscaler(), 'AbleToScale')?.reason).toBe('ScaleDownStabilized');
     cluster.advance(2 * minuteMs);
     use(40);
-    expect(look()).toBe(10);
+    expect(evaluate()).toBe(10);
     cluster.advance(3 * minuteMs);
     use(20);
     // Ten were recommended more than five minutes ago, and five since then.
-    expect(look()).toBe(5);
+    expect(evaluate()).toBe(5);
   });
 
   test('is limited by its bounds, and the status reports that', () => {
     scaled(5, { maxReplicas: 7 });
     use(800);
-    expect(look()).toBe(7);
+    expect(evaluate()).toBe(7);
     expect(condition(autoscaler(), 'ScalingLimited')).toMatchObject({ status: 'True', reason: 'TooManyReplicas' });
     cluster.edit('horizontalpodautoscalers.autoscaling', key, ({ spec }) => ({ spec: { ...spec, maxReplicas: 4 } }));
     cluster.advance(15_000);
-    expect(look()).toBe(4);
+    expect(evaluate()).toBe(4);
   });
 
   test('increases immediately when the load is higher than first measured, but no faster than the policies allow', () => {
     scaled(4);
     use(100);
-    expect(look()).toBe(5);
+    expect(evaluate()).toBe(5);
     cluster.advance(5_000);
     use(400);
     // Twice the four of fifteen seconds ago.
-    expect(look()).toBe(8);
+    expect(evaluate()).toBe(8);
     cluster.advance(5_000);
-    expect(look()).toBe(8);
+    expect(evaluate()).toBe(8);
   });
 
   test('falls no sooner than fifteen seconds after the last change, whatever the policies allow', () => {
     scaled(3, { behavior: { scaleDown: { stabilizationWindowSeconds: 0 } } });
     use(160);
-    expect(look()).toBe(6);
+    expect(evaluate()).toBe(6);
     cluster.advance(5_000);
     use(20);
-    expect(look()).toBe(6);
+    expect(evaluate()).toBe(6);
     expect(autoscalerController.reconcile(cluster, key, cluster.now)).toEqual({ writes: [], requeueAfterMs: 5_000 });
     cluster.advance(10_000);
-    expect(look()).toBe(1);
+    expect(evaluate()).toBe(1);
   });
 
   test('at most doubles at a time, or goes to four', () => {
     scaled(1);
     use(2_000);
-    expect(look()).toBe(4);
+    expect(evaluate()).toBe(4);
     expect(condition(autoscaler(), 'ScalingLimited')?.reason).toBe('ScaleUpLimit');
-    expect(look()).toBe(4);
+    expect(evaluate()).toBe(4);
     cluster.advance(15_000);
     use(2_000);
-    expect(look()).toBe(8);
+    expect(evaluate()).toBe(8);
   });
 
   test('moves as fast as its own policies allow', () => {
@@ -200,17 +200,17 @@ describe('the number of pods', () => {
     const scaleDown = { stabilizationWindowSeconds: 0, policies: [{ type: 'Percent', value: 50, periodSeconds: 60 }] };
     scaled(4, { behavior: { scaleUp, scaleDown } });
     use(400);
-    expect(look()).toBe(6);
+    expect(evaluate()).toBe(6);
     cluster.advance(30_000);
-    expect(look()).toBe(6);
+    expect(evaluate()).toBe(6);
     cluster.advance(30_000);
     use(1);
-    expect(look()).toBe(3);
+    expect(evaluate()).toBe(3);
   });
 
   test('of a workload at zero is left alone', () => {
     scaled(0);
-    expect(look()).toBe(0);
+    expect(evaluate()).toBe(0);
     expect(condition(autoscaler(), 'ScalingActive')).toMatchObject({ status: 'False', reason: 'ScalingDisabled' });
   });
 });
@@ -222,7 +222,7 @@ describe('pods without usable metrics', () => {
     addPod('new', 1_000, 'False');
     use(100);
     // Three pods are at 100%; with the fourth, which has just begun, it will be 75%.
-    expect(look()).toBe(4);
+    expect(evaluate()).toBe(4);
   });
 
   test('count as busy when scaling down', () => {
@@ -230,13 +230,13 @@ describe('pods without usable metrics', () => {
     scaled(4, { behavior });
     use(20, ['web-1', 'web-2']);
     // Two use 20%, and two are assumed to use their full request: 60% against a target of 80%.
-    expect(look()).toBe(3);
+    expect(evaluate()).toBe(3);
   });
 
   test('prevent scaling if they could reverse its direction', () => {
     scaled(4, { behavior: { scaleDown: { stabilizationWindowSeconds: 0 } } });
     use(60, ['web-1']);
-    expect(look()).toBe(4);
+    expect(evaluate()).toBe(4);
   });
 });
 
@@ -259,7 +259,7 @@ describe('a custom resource as the target', () => {
       status,
     });
     use(160);
-    look();
+    evaluate();
     return cluster.at(names.resource, key).spec;
   }
 
@@ -279,7 +279,7 @@ describe('an autoscaler that cannot work says why', () => {
     [
       'nobody tells the metric',
       { type: 'Pods', pods: { metric: { name: 'queue' }, target: { type: 'AverageValue', averageValue: '10' } } },
-      'unable to get metric queue: no pod of the workload in namespace default tells it; pods are read that have the annotation prometheus.io/scrape',
+      'unable to get metric queue: no pod of the workload in namespace default reports this metric; only pods with the annotation prometheus.io/scrape',
     ],
   ])('%s', (_case, metric, why) => {
     scaled(1, { metrics: [metric] });
@@ -287,7 +287,7 @@ describe('an autoscaler that cannot work says why', () => {
     cluster.edit('pods', 'default/web-1', ({ spec }) => ({
       spec: { ...spec, containers: [{ name: 'web', image: 'i' }] },
     }));
-    expect(look()).toBe(1);
+    expect(evaluate()).toBe(1);
     const active = condition(autoscaler(), 'ScalingActive');
     expect(active).toMatchObject({ status: 'False', reason: `FailedGet${metric.type}Metric` });
     expect(active?.message).toContain(why);
@@ -301,7 +301,7 @@ describe('an autoscaler that cannot work says why', () => {
     const external = { metric: { name: 'queue' }, target: { type: 'AverageValue', averageValue: '10' } };
     scaled(1, { metrics: [{ type: 'External', external }] });
     cluster.metrics.whyUntold = (_namespace, { kind }) => `the adapter has no ${kind} metrics`;
-    look();
+    evaluate();
     expect(condition(autoscaler(), 'ScalingActive')?.message).toMatch(/queue: the adapter has no external metrics$/);
   });
 
@@ -324,7 +324,7 @@ describe('an autoscaler that cannot work says why', () => {
       metadata: { name: 'web-2', namespace: 'default' },
     });
     use(500);
-    expect(look()).toBe(1);
+    expect(evaluate()).toBe(1);
     expect(condition(autoscaler(), 'ScalingActive')?.reason).toBe('AmbiguousSelector');
     expect(metadata.name).toBe('web');
   });
@@ -336,7 +336,7 @@ test('memory can be an absolute target, optionally for a single container', () =
     metrics: [{ type: 'ContainerResource', containerResource: { name: 'memory', container: 'web', target } }],
   });
   use(1);
-  expect(look()).toBe(4);
+  expect(evaluate()).toBe(4);
   expect(autoscaler().status).toMatchObject({
     currentMetrics: [{ containerResource: { container: 'web', current: { averageValue: '33554432' } } }],
   });
@@ -344,7 +344,7 @@ test('memory can be an absolute target, optionally for a single container', () =
 
 describe('custom and external metrics', () => {
   const tell = (metric: string, ...values: readonly number[]): void => {
-    for (const [at, value] of values.entries()) cluster.told.set(`web-${at + 1} ${metric}`, value);
+    for (const [at, value] of values.entries()) cluster.metricValues.set(`web-${at + 1} ${metric}`, value);
   };
   const metric = { name: 'requests' };
 
@@ -352,7 +352,7 @@ describe('custom and external metrics', () => {
     const target = { type: 'AverageValue', averageValue: '750m' };
     scaled(2, { metrics: [{ type: 'Pods', pods: { metric, target } }] });
     tell('requests', 1, 2);
-    expect(look()).toBe(4);
+    expect(evaluate()).toBe(4);
     expect(cluster.events.at(-1)?.message).toBe(
       'New size: 4; reason: pods metric requests above target: 1500m, wanted 750m',
     );
@@ -364,7 +364,7 @@ describe('custom and external metrics', () => {
   test('that a pod does not report are treated conservatively', () => {
     scaled(2, { metrics: [{ type: 'Pods', pods: { metric, target: { type: 'AverageValue', averageValue: '10' } } }] });
     tell('requests', 15);
-    expect(look()).toBe(2);
+    expect(evaluate()).toBe(2);
   });
 
   test.each([
@@ -373,23 +373,23 @@ describe('custom and external metrics', () => {
   ])('of another object have a target %s', (_case, target, pods) => {
     const describedObject = { apiVersion: 'v1', kind: 'Service', name: 'shop' };
     scaled(2, { metrics: [{ type: 'Object', object: { describedObject, metric, target } }] });
-    cluster.told.set('Service/shop requests', 30);
-    expect(look()).toBe(Math.min(pods, 4));
+    cluster.metricValues.set('Service/shop requests', 30);
+    expect(evaluate()).toBe(Math.min(pods, 4));
     cluster.advance(15_000);
-    expect(look()).toBe(target.type === 'Value' ? 6 : 3);
+    expect(evaluate()).toBe(target.type === 'Value' ? 6 : 3);
   });
 
   test('that are external are the sum of all their series', () => {
     const target = { type: 'AverageValue', averageValue: '5' };
     scaled(1, { metrics: [{ type: 'External', external: { metric, target } }] });
     cluster.metrics.external = () => [4, 10];
-    expect(look()).toBe(3);
+    expect(evaluate()).toBe(3);
   });
 
   test('that are external scale a workload up from zero', () => {
     const target = { type: 'AverageValue', averageValue: '5' };
     scaled(0, { minReplicas: 0, metrics: [{ type: 'External', external: { metric, target } }] });
-    cluster.told.set('requests', 14);
-    expect(look()).toBe(3);
+    cluster.metricValues.set('requests', 14);
+    expect(evaluate()).toBe(3);
   });
 });

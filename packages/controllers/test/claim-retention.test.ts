@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { namesOf } from './fixtures.ts';
-import { PlayedNodes, webSelector, webTemplate } from './played-nodes.ts';
+import { SimulatedNodes, webSelector, webTemplate } from './simulated-nodes.ts';
 
 const sets = 'statefulsets.apps';
 const claims = 'persistentvolumeclaims';
 const key = 'default/web';
 
 function start(policy: object) {
-  const nodes = new PlayedNodes(['a1']);
+  const nodes = new SimulatedNodes(['a1']);
   nodes.create('statefulSets', {
     replicas: 2,
     selector: webSelector,

@@ -66,20 +66,20 @@ export class VolumeCluster extends FakeCluster {
 
   settle(): void {
     this.loops.settle();
-    const left = this.loops.leftUndone();
+    const left = this.loops.resyncWrites();
     if (left.length > 0) throw new Error(`a second pass would write: ${left.join('\n')}`);
   }
 
   /** What `kubectl get pvc` shows: status and volume. */
   claim(name: string): string {
     const claim = this.get<Stored<PersistentVolumeClaim>>('persistentvolumeclaims', `default/${name}`);
-    return shown(claim, claim?.spec?.volumeName);
+    return summary(claim, claim?.spec?.volumeName);
   }
 
   /** What `kubectl get pv` shows: status and claim. */
   volume(name: string): string {
     const volume = this.get<Stored<PersistentVolume>>('persistentvolumes', name);
-    return shown(volume, volume?.spec?.claimRef?.name);
+    return summary(volume, volume?.spec?.claimRef?.name);
   }
 
   /** Why a claim has no volume. */
@@ -90,7 +90,7 @@ export class VolumeCluster extends FakeCluster {
   }
 }
 
-function shown(
+function summary(
   object: Stored<PersistentVolume | PersistentVolumeClaim> | undefined,
   other: string | undefined,
 ): string {

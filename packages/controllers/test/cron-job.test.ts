@@ -116,7 +116,7 @@ test('reports why a Job could not be created', () => {
   cluster.advance(5 * minuteMs);
   const [write] = cronJobController.reconcile(cluster, key, cluster.now).writes;
   if (write === undefined) throw new Error('a creation was expected');
-  const plan = cronJobController.refused?.(cluster, key, cluster.now, {
+  const plan = cronJobController.rejected?.(cluster, key, cluster.now, {
     write,
     reason: 'Forbidden',
     message: 'no quota',

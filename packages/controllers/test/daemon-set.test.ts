@@ -37,11 +37,11 @@ function placeOf({ spec }: Loose): string {
   return spec.nodeName ?? required?.nodeSelectorTerms[0]?.matchFields?.[0]?.values?.[0] ?? '';
 }
 
-const living = () => cluster.all('pods').filter(({ metadata }) => metadata.deletionTimestamp === undefined);
-const places = () => living().map(placeOf).sort();
+const active = () => cluster.all('pods').filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+const places = () => active().map(placeOf).sort();
 
 function readyAll(): void {
-  for (const pod of living()) if (pod.status?.phase !== 'Running') makeReady(cluster, pod.metadata.name, placeOf(pod));
+  for (const pod of active()) if (pod.status?.phase !== 'Running') makeReady(cluster, pod.metadata.name, placeOf(pod));
   loops.settle();
 }
 
@@ -91,7 +91,7 @@ test('one term of an affinity is enough, and each pod can go to its node and to 
   }));
   const affinity = { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } } };
   create({ template: template('web:1', { affinity }) });
-  const open = living().map(({ spec }) => {
+  const open = active().map(({ spec }) => {
     const required = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
     return cluster
       .all('nodes')
@@ -104,13 +104,13 @@ test('one term of an affinity is enough, and each pod can go to its node and to 
 
 test('of two pods on one node the older one stays', () => {
   create();
-  const before = living();
+  const before = active();
   const [{ metadata, spec }] = before as [Loose];
   const { labels, namespace, ownerReferences } = metadata;
   cluster.advance(60_000);
   cluster.create('pods', { metadata: { name: 'a-double', namespace, labels, ownerReferences }, spec });
   loops.settle();
-  expect(living()).toEqual(before);
+  expect(active()).toEqual(before);
 });
 
 test('a cordon does not keep it away, a taint that it does not tolerate does', () => {
@@ -129,7 +129,7 @@ test('an update replaces pods one at a time, and unavailable ones immediately', 
   readyAll();
   cluster.edit(resource, key, ({ spec }) => ({ spec: { ...spec, template: template('web:2') } }));
   loops.settle();
-  const old = () => living().filter(({ spec }) => spec.containers?.[0]?.image === 'web:1');
+  const old = () => active().filter(({ spec }) => spec.containers?.[0]?.image === 'web:1');
   expect(old()).toHaveLength(2);
   for (const pod of cluster.all('pods'))
     if (pod.metadata.deletionTimestamp !== undefined) cluster.finishDeletion(`default/${pod.metadata.name}`);
@@ -142,12 +142,12 @@ test('an update replaces pods one at a time, and unavailable ones immediately', 
 test('the next pod of a node is created when the previous one is gone, because both may need the same port', () => {
   create();
   readyAll();
-  const [{ metadata }] = living() as [Loose];
+  const [{ metadata }] = active() as [Loose];
   cluster.edit('pods', `default/${metadata.name}`, () => ({
     metadata: { ...metadata, deletionTimestamp: '2026-01-01T00:00:00Z' },
   }));
   loops.settle();
-  expect(living()).toHaveLength(2);
+  expect(active()).toHaveLength(2);
   cluster.finishDeletion(`default/${metadata.name}`);
   loops.settle();
   expect(places()).toEqual(['n1', 'n2', 'n3']);
@@ -155,10 +155,10 @@ test('the next pod of a node is created when the previous one is gone, because b
 
 test('a pod that its node rejects is created again, with a backoff', () => {
   create();
-  const [{ metadata }] = living() as [Loose];
+  const [{ metadata }] = active() as [Loose];
   cluster.editStatus('pods', `default/${metadata.name}`, { phase: 'Failed', reason: 'NodePorts' });
   loops.settle();
-  const names = () => living().map(({ metadata: { name } }) => name);
+  const names = () => active().map(({ metadata: { name } }) => name);
   expect(names()).toContain(metadata.name);
   cluster.advance(2_000);
   loops.wakeDue();
@@ -177,7 +177,7 @@ test('a pod that waits for a deleted node is deleted', () => {
 test('its name can have any valid length, because pods carry only the revision hash', () => {
   create();
   const revision = cluster.all('controllerrevisions.apps')[0]?.metadata.name;
-  expect(living().map(({ metadata }) => `web-${metadata.labels?.['controller-revision-hash']}`)).toEqual(
+  expect(active().map(({ metadata }) => `web-${metadata.labels?.['controller-revision-hash']}`)).toEqual(
     places().map(() => revision),
   );
 });
@@ -187,9 +187,9 @@ test('with maxSurge, the new pod is available before the old one is deleted', ()
   readyAll();
   cluster.edit(resource, key, ({ spec }) => ({ spec: { ...spec, template: template('web:2') } }));
   loops.settle();
-  expect(living()).toHaveLength(4);
+  expect(active()).toHaveLength(4);
   readyAll();
-  expect(living().filter(({ status }) => status?.phase === 'Running').length).toBeGreaterThanOrEqual(3);
+  expect(active().filter(({ status }) => status?.phase === 'Running').length).toBeGreaterThanOrEqual(3);
 });
 
 test('a second revision of the same template, as out of a backup, changes nothing', () => {
@@ -209,7 +209,7 @@ test.each<[string, readonly object[], readonly string[]]>([
 ])('each pod fits its own node alone, where the template chooses several by %s', (_how, nodeSelectorTerms, chosen) => {
   const nodeAffinity = { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } };
   create({ template: template('web:1', { affinity: { nodeAffinity } }) });
-  const fitting = living().map(({ spec }) => {
+  const fitting = active().map(({ spec }) => {
     const required = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
     return ['n1', 'n2', 'n3'].filter((name) => required === undefined || selectsNode(required, { name, labels: {} }));
   });

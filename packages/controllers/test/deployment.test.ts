@@ -1,7 +1,7 @@
 import { podTemplateHash, resources } from '@berth/api';
 import { expect, test } from 'vitest';
 import { deploymentController } from '../src/deployment/deployment-controller.ts';
-import { gatherFamily } from '../src/deployment/family.ts';
+import { readDeploymentState } from '../src/deployment/deployment-state.ts';
 import { cleanupWrites } from '../src/deployment/revision-history.ts';
 import { condition, replicaSet, settings } from './fixtures.ts';
 import { runTwice } from './loops.ts';
@@ -216,26 +216,23 @@ test.each<[string, object, object, number]>([
   ['is to have a pod', { replicas: 1 }, {}, 0],
   ['still has a pod', {}, { replicas: 1 }, 0],
   ['was not looked at since it changed', {}, { observedGeneration: 0 }, 0],
-])(
-  'a ReplicaSet beyond the limit is deleted only if it has no pods: one that %s',
-  (_what, spec, status, deletions) => {
-    const rollout = new Rollout(1, { revisionHistoryLimit: 1 });
-    for (const image of ['web:1', 'web:2']) {
-      rollout.setImage(image);
-      rollout.complete();
-    }
-    const { cluster } = rollout;
-    const stored = cluster.of(resources.deployments).get(key);
-    if (stored === undefined) throw new Error('the Deployment is gone');
-    const family = gatherFamily(cluster, { ...stored, spec: { ...stored.spec, revisionHistoryLimit: 0 } });
-    const old = family.old.map((set) => ({
-      ...set,
-      spec: { ...set.spec, ...spec },
-      status: { replicas: 0, ...set.status, ...status },
-    }));
-    expect(cleanupWrites({ ...family, old })).toHaveLength(deletions);
-  },
-);
+])('a ReplicaSet beyond the limit is deleted only if it has no pods: one that %s', (_what, spec, status, deletions) => {
+  const rollout = new Rollout(1, { revisionHistoryLimit: 1 });
+  for (const image of ['web:1', 'web:2']) {
+    rollout.setImage(image);
+    rollout.complete();
+  }
+  const { cluster } = rollout;
+  const stored = cluster.of(resources.deployments).get(key);
+  if (stored === undefined) throw new Error('the Deployment is gone');
+  const family = readDeploymentState(cluster, { ...stored, spec: { ...stored.spec, revisionHistoryLimit: 0 } });
+  const old = family.old.map((set) => ({
+    ...set,
+    spec: { ...set.spec, ...spec },
+    status: { replicas: 0, ...set.status, ...status },
+  }));
+  expect(cleanupWrites({ ...family, old })).toHaveLength(deletions);
+});
 
 test('a name collision increments collisionCount and produces another name', () => {
   const rollout = new Rollout(1);
@@ -270,9 +267,9 @@ test('annotations of the Deployment reach the current ReplicaSet, but not what k
 test('a rejected ReplicaSet is reported on the Deployment', () => {
   const rollout = new Rollout(1);
   const [write] = controller.reconcile(rollout.cluster, key, rollout.cluster.now).writes;
-  if (write === undefined || controller.refused === undefined) throw new Error('a creation was expected');
-  const refusal = { write, reason: 'Invalid', message: 'spec.template: Invalid value' };
-  rollout.cluster.apply(controller.refused(rollout.cluster, key, rollout.cluster.now, refusal));
+  if (write === undefined || controller.rejected === undefined) throw new Error('a creation was expected');
+  const rejection = { write, reason: 'Invalid', message: 'spec.template: Invalid value' };
+  rollout.cluster.apply(controller.rejected(rollout.cluster, key, rollout.cluster.now, rejection));
   expect(condition(rollout.deployment, 'Progressing')).toMatchObject({
     status: 'False',
     reason: 'ReplicaSetCreateError',

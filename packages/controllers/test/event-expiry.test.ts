@@ -6,7 +6,7 @@ import { namesOf, settings } from './fixtures.ts';
 import { runTwice } from './loops.ts';
 
 const controller = eventExpiryController(settings);
-const key = controller.standingKeys?.[0] ?? '';
+const key = controller.initialKeys?.[0] ?? '';
 
 function event(cluster: FakeCluster, name: string, ageMs: number): void {
   cluster.create('events', {

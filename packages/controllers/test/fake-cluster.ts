@@ -34,7 +34,7 @@ import type {
   Write,
 } from '../src/controller.ts';
 import { compareText, keyOf, objectKey } from '../src/object-key.ts';
-import { sameValue } from '../src/sameness.ts';
+import { sameValue } from '../src/semantic-equality.ts';
 
 type Fields<T, Other extends string = never> = Partial<Omit<T, Other>>;
 
@@ -74,7 +74,7 @@ export class FakeCluster implements View {
   /** By the name of the pod. */
   readonly usage: Map<string, PodUsage> = new Map();
   /** Metric values by `POD METRIC`, `KIND/NAME METRIC`, or `METRIC` for external metrics. */
-  readonly told: Map<string, number> = new Map();
+  readonly metricValues: Map<string, number> = new Map();
   /** The content that extension API servers have in any namespace. */
   elsewhere: ExtensionContent | undefined = { remaining: [], unavailable: [], failures: [] };
   now: Now = { wallMs: 1_700_000_000_000, monotonicMs: 1_000_000, hearingSinceMonotonicMs: 0 };
@@ -135,7 +135,7 @@ export class FakeCluster implements View {
     return this.#sessions.get(nodeName);
   }
 
-  agentsHeardSinceMs(): number | undefined {
+  agentsConnectedSinceMs(): number | undefined {
     return this.heardSinceMs;
   }
 
@@ -148,9 +148,9 @@ export class FakeCluster implements View {
   }
 
   readonly metrics: MetricReadings = {
-    ofPod: ({ metadata }, { name }) => this.told.get(`${metadata.name} ${name}`),
-    ofObject: (_namespace, object, { name }) => this.told.get(`${object.kind}/${object.name} ${name}`),
-    external: (_namespace, { name }) => [this.told.get(name) ?? []].flat(),
+    ofPod: ({ metadata }, { name }) => this.metricValues.get(`${metadata.name} ${name}`),
+    ofObject: (_namespace, object, { name }) => this.metricValues.get(`${object.kind}/${object.name} ${name}`),
+    external: (_namespace, { name }) => [this.metricValues.get(name) ?? []].flat(),
   };
 
   podUsage({ metadata }: AnyObject): PodUsage | undefined {
@@ -255,7 +255,7 @@ export class FakeCluster implements View {
   apply({ writes }: Plan): void {
     const written = new Map<string, string>();
     for (const write of writes) {
-      const name = this.#carryOut(write, written);
+      const name = this.#execute(write, written);
       if (write.kind === 'event') this.events.push(write);
       else if ('event' in write && write.event !== undefined) {
         this.events.push({ ...write.event, message: write.event.message.replace('{name}', name) });
@@ -263,7 +263,7 @@ export class FakeCluster implements View {
     }
   }
 
-  #carryOut(write: Write, written: Map<string, string>): string {
+  #execute(write: Write, written: Map<string, string>): string {
     switch (write.kind) {
       case 'create':
         return this.create(write.resource, jsonOf(write.object) as NewObject).metadata.name;

@@ -118,16 +118,13 @@ test('a dependent with two owners is released from the one that is deleted in th
   expect(cluster.at('configmaps', 'default/c').metadata.ownerReferences?.map(({ name }) => name)).toEqual(['b']);
 });
 
-test.each(['Background', 'Foreground'] as const)(
-  'an ownership cycle does not block deletion (%s)',
-  (propagation) => {
-    configMap('a', [{ name: 'c', block: true }]);
-    configMap('b', [{ name: 'a', block: true }]);
-    configMap('c', [{ name: 'b', block: true }]);
-    remove('a', propagation);
-    expect(left()).toEqual([]);
-  },
-);
+test.each(['Background', 'Foreground'] as const)('an ownership cycle does not block deletion (%s)', (propagation) => {
+  configMap('a', [{ name: 'c', block: true }]);
+  configMap('b', [{ name: 'a', block: true }]);
+  configMap('c', [{ name: 'b', block: true }]);
+  remove('a', propagation);
+  expect(left()).toEqual([]);
+});
 
 test('an owner of the same name but another uid is not the owner', () => {
   configMap('a');

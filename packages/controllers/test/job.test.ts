@@ -163,7 +163,7 @@ test('reports why a pod could not be created', () => {
   const [object] = pods();
   if (object === undefined) throw new Error('a pod was expected');
   const write = { kind: 'create', resource: 'pods', object } as const;
-  const plan = jobController.refused?.(cluster, key, cluster.now, { write, reason: 'Forbidden', message: 'no quota' });
+  const plan = jobController.rejected?.(cluster, key, cluster.now, { write, reason: 'Forbidden', message: 'no quota' });
   expect(plan?.writes).toMatchObject([
     { type: 'Warning', reason: 'FailedCreate', message: 'Error creating: no quota' },
   ]);
@@ -205,22 +205,19 @@ test.each([
   ['NotIn', { init: 0, c: 42 }, false],
   ['NotIn', { init: 0, c: 1 }, true],
   ['NotIn', { init: 0, c: 42, helper: 1 }, true],
-])(
-  'a rule about codes %s [42] checks every failed container, and no other: %j',
-  (operator, codes, isFatal) => {
-    const world = job({
-      podFailurePolicy: { rules: [{ action: 'FailJob', onExitCodes: { operator, values: [42] } }] },
-    });
-    const [init, ...containerStatuses] = Object.entries(codes).map(([name, exitCode]) => ({
-      name,
-      state: { terminated: { exitCode } },
-    }));
-    const status = { phase: 'Failed', initContainerStatuses: [init], containerStatuses };
-    world.cluster.editStatus('pods', keyOf(world.pods()[0]), status);
-    world.loops.settle();
-    expect(conditionsOf(world).includes('Failed PodFailurePolicy')).toBe(isFatal);
-  },
-);
+])('a rule about codes %s [42] checks every failed container, and no other: %j', (operator, codes, isFatal) => {
+  const world = job({
+    podFailurePolicy: { rules: [{ action: 'FailJob', onExitCodes: { operator, values: [42] } }] },
+  });
+  const [init, ...containerStatuses] = Object.entries(codes).map(([name, exitCode]) => ({
+    name,
+    state: { terminated: { exitCode } },
+  }));
+  const status = { phase: 'Failed', initContainerStatuses: [init], containerStatuses };
+  world.cluster.editStatus('pods', keyOf(world.pods()[0]), status);
+  world.loops.settle();
+  expect(conditionsOf(world).includes('Failed PodFailurePolicy')).toBe(isFatal);
+});
 
 test.each([
   [['Count', 'FailJob'], 1],

@@ -1,12 +1,12 @@
 import { resources } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { disruptionBudgetController } from '../src/disruption/disruption-budget-controller.ts';
-import { accountSecretsController } from '../src/namespace/account-secrets.ts';
+import { accountSecretsController } from '../src/namespace/service-account-secrets.ts';
 import { FakeCluster } from './fake-cluster.ts';
 import { makeReady, namesOf, pod, settings } from './fixtures.ts';
 import { runTwice } from './loops.ts';
-import { PlayedNodes, webSelector, webTemplate } from './played-nodes.ts';
 import { imageOf } from './running-workloads.ts';
+import { SimulatedNodes, webSelector, webTemplate } from './simulated-nodes.ts';
 
 // The expectations in this file are what Kubernetes 1.33 does.
 
@@ -14,7 +14,7 @@ const key = 'default/web';
 const metadata = { name: 'web', namespace: 'default' };
 
 function start(kind: keyof typeof resources, spec: object) {
-  const nodes = new PlayedNodes(['a1', 'b1']);
+  const nodes = new SimulatedNodes(['a1', 'b1']);
   const { cluster } = nodes;
   const { resource } = resources[kind];
   nodes.create(kind, { selector: webSelector, template: webTemplate(), ...spec });
@@ -141,7 +141,7 @@ test.each([
 });
 
 test('an object whose missing owner has a version that is not served stays', () => {
-  const nodes = new PlayedNodes(['a1']);
+  const nodes = new SimulatedNodes(['a1']);
   for (const version of ['v1', 'v1beta1']) {
     const ownerReferences = [{ apiVersion: `apps/${version}`, kind: 'Deployment', name: 'gone', uid: 'gone' }];
     nodes.cluster.create('configmaps', { metadata: { name: version, namespace: 'default', ownerReferences } });

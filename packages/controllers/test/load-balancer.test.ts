@@ -56,7 +56,7 @@ test('a Service gets the addresses of all ready nodes, with one event', () => {
   );
   runTwice(cluster, loadBalancerController, '*load-balancers');
   expect(cluster.events.map(({ reason, message }) => [reason, message])).toEqual([
-    ['EnsuredLoadBalancer', 'Nodes answer at 192.0.2.1, 192.0.2.2'],
+    ['EnsuredLoadBalancer', 'Load balancer is available at 192.0.2.1, 192.0.2.2'],
   ]);
 });
 
@@ -101,7 +101,7 @@ describe('two services that want one port', () => {
     expect(cluster.events.at(-1)).toMatchObject({
       about: { metadata: { name: 'second' } },
       type: 'Warning',
-      message: 'port 80/TCP of the nodes belongs to service default/first',
+      message: 'node port 80/TCP is already used by service default/first',
     });
     cluster.delete('services', 'default/first');
     loops.settle();
@@ -160,6 +160,6 @@ test.each([
   balance('web', { ports: [{ port: 30_080, protocol: 'TCP' }] });
   expect(addressesOf('web')).toEqual([]);
   expect(statusOf('web')?.conditions).toMatchObject([
-    { reason: 'PortInUse', message: 'port 30080/TCP of the nodes belongs to a service in another namespace' },
+    { reason: 'PortInUse', message: 'node port 30080/TCP is already used by a service in another namespace' },
   ]);
 });

@@ -2,28 +2,28 @@ import { type Controller, everyKind, type Plan } from '../src/controller.ts';
 import { Conflict, type FakeCluster } from './fake-cluster.ts';
 
 /** A key that waits for its controller. */
-interface Turn {
+interface WorkItem {
   readonly controller: Controller;
   readonly key: string;
 }
 
-const turnsMax = 10_000;
+const stepsMax = 10_000;
 
 /** Every key that a full resync would enqueue for a controller. */
-function keysOf({ standingKeys = [], watches }: Controller, cluster: FakeCluster): ReadonlySet<string> {
+function keysOf({ initialKeys = [], watches }: Controller, cluster: FakeCluster): ReadonlySet<string> {
   const woken = watches.flatMap((watch) =>
     (watch.resource === everyKind ? cluster.resources : [watch.resource]).flatMap((resource) =>
       cluster.all(resource).flatMap((object) => watch.keys(object, cluster, resource)),
     ),
   );
-  return new Set([...standingKeys, ...woken]);
+  return new Set([...initialKeys, ...woken]);
 }
 
 /** Controllers over a fake cluster, one reconciliation at a time, in an order that the test may choose. */
 export class Loops {
   readonly #cluster: FakeCluster;
   readonly #controllers: readonly Controller[];
-  #waiting: Turn[] = [];
+  #waiting: WorkItem[] = [];
   /** Requeues that controllers have requested, with their due time on the wall clock. */
   readonly #later = new Map<Controller, Map<string, number>>();
 
@@ -39,7 +39,7 @@ export class Loops {
                 for (const key of watch.keys(object, cluster, resource)) this.#wake({ controller, key });
     });
     for (const controller of controllers)
-      for (const key of controller.standingKeys ?? []) this.#wake({ controller, key });
+      for (const key of controller.initialKeys ?? []) this.#wake({ controller, key });
   }
 
   get waiting(): number {
@@ -63,15 +63,15 @@ export class Loops {
 
   /** Reconciles the key at `index` of the queue. Its plan is interrupted after `writesMax` writes. */
   step(index = 0, writesMax?: number): void {
-    const [turn] = this.#waiting.splice(index % this.#waiting.length, 1);
-    if (turn === undefined) return;
+    const [item] = this.#waiting.splice(index % this.#waiting.length, 1);
+    if (item === undefined) return;
     try {
-      const plan = turn.controller.reconcile(this.#cluster, turn.key, this.#cluster.now);
-      this.#remember(turn, plan);
+      const plan = item.controller.reconcile(this.#cluster, item.key, this.#cluster.now);
+      this.#remember(item, plan);
       this.#cluster.apply({ writes: plan.writes.slice(0, writesMax) });
     } catch (error) {
       if (!(error instanceof Conflict)) throw error;
-      this.#wake(turn);
+      this.#wake(item);
     }
   }
 
@@ -84,15 +84,15 @@ export class Loops {
 
   /** Reconciles until the queue is empty. */
   settle(): void {
-    for (let turns = 0; this.#waiting.length > 0; turns += 1) {
-      if (turns > turnsMax)
-        throw new Error(`still busy after ${turnsMax} turns: ${JSON.stringify(this.#waiting[0]?.key)}`);
+    for (let steps = 0; this.#waiting.length > 0; steps += 1) {
+      if (steps > stepsMax)
+        throw new Error(`still busy after ${stepsMax} turns: ${JSON.stringify(this.#waiting[0]?.key)}`);
       this.step();
     }
   }
 
   /** The writes that a full resync would still make. After `settle`, any write means that a watch missed a change. */
-  leftUndone(): readonly string[] {
+  resyncWrites(): readonly string[] {
     return this.#controllers.flatMap((controller) =>
       [...keysOf(controller, this.#cluster)].flatMap((key) =>
         controller
@@ -102,16 +102,16 @@ export class Loops {
     );
   }
 
-  #remember({ controller, key }: Turn, { requeueAfterMs }: Plan): void {
+  #remember({ controller, key }: WorkItem, { requeueAfterMs }: Plan): void {
     const keys = this.#later.get(controller) ?? new Map<string, number>();
     this.#later.set(controller, keys);
     if (requeueAfterMs === undefined) keys.delete(key);
     else keys.set(key, this.#cluster.now.wallMs + requeueAfterMs);
   }
 
-  #wake(turn: Turn): void {
-    const known = this.#waiting.some(({ controller, key }) => controller === turn.controller && key === turn.key);
-    if (!known) this.#waiting.push(turn);
+  #wake(item: WorkItem): void {
+    const known = this.#waiting.some(({ controller, key }) => controller === item.controller && key === item.key);
+    if (!known) this.#waiting.push(item);
   }
 }
 

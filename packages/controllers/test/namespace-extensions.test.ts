@@ -14,36 +14,42 @@ beforeEach(() => {
   cluster.delete('namespaces', 'team');
 });
 
-function look(content: ExtensionContent | undefined) {
+function reconcile(content: ExtensionContent | undefined) {
   cluster.elsewhere = content;
   return runTwice(cluster, namespaceController, 'team');
 }
 
-function told(type: string) {
+function conditionOf(type: string) {
   return condition(cluster.at('namespaces', 'team'), type);
 }
 
 test('a namespace is kept until extension API servers are known to have none of its objects', () => {
-  expect(look(undefined).requeueAfterMs).toBeDefined();
+  expect(reconcile(undefined).requeueAfterMs).toBeDefined();
   expect(cluster.at('namespaces', 'team').status?.phase).toBe('Terminating');
-  look(nothing);
+  reconcile(nothing);
   expect(cluster.get('namespaces', 'team')).toBeUndefined();
 });
 
 test('its conditions report their remaining objects and finalizers', () => {
-  look({ ...nothing, remaining: [{ resource: 'flunders.example.com', count: 2, finalizers: ['a/hold', 'a/hold'] }] });
-  expect(told('NamespaceContentRemaining')?.message).toContain('flunders.example.com has 2 resource instances');
-  expect(told('NamespaceFinalizersRemaining')?.message).toContain('a/hold in 2 resource instances');
+  reconcile({
+    ...nothing,
+    remaining: [{ resource: 'flunders.example.com', count: 2, finalizers: ['a/hold', 'a/hold'] }],
+  });
+  expect(conditionOf('NamespaceContentRemaining')?.message).toContain('flunders.example.com has 2 resource instances');
+  expect(conditionOf('NamespaceFinalizersRemaining')?.message).toContain('a/hold in 2 resource instances');
 });
 
 test('its conditions name an unavailable API until it recovers', () => {
-  look({ ...nothing, unavailable: ['example.com/v1: MissingEndpoints'] });
-  expect(told('NamespaceDeletionDiscoveryFailure')).toMatchObject({
+  reconcile({ ...nothing, unavailable: ['example.com/v1: MissingEndpoints'] });
+  expect(conditionOf('NamespaceDeletionDiscoveryFailure')).toMatchObject({
     status: 'True',
     reason: 'DiscoveryFailed',
     message: expect.stringContaining('example.com/v1: MissingEndpoints'),
   });
-  look({ ...nothing, failures: ['flunders.example.com: it answered 500'] });
-  expect(told('NamespaceDeletionDiscoveryFailure')?.status).toBe('False');
-  expect(told('NamespaceDeletionContentFailure')).toMatchObject({ status: 'True', reason: 'ContentDeletionFailed' });
+  reconcile({ ...nothing, failures: ['flunders.example.com: it answered 500'] });
+  expect(conditionOf('NamespaceDeletionDiscoveryFailure')?.status).toBe('False');
+  expect(conditionOf('NamespaceDeletionContentFailure')).toMatchObject({
+    status: 'True',
+    reason: 'ContentDeletionFailed',
+  });
 });

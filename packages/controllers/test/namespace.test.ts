@@ -3,7 +3,7 @@ import { kinds } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
 import { extensionAuthenticationController } from '../src/namespace/extension-authentication.ts';
 import { namespaceController } from '../src/namespace/namespace-controller.ts';
-import { rootCaController, serviceAccountController } from '../src/namespace/namespace-furniture.ts';
+import { rootCaController, serviceAccountController } from '../src/namespace/namespace-defaults.ts';
 import { systemNamespacesController } from '../src/namespace/system-namespaces.ts';
 import { FakeCluster } from './fake-cluster.ts';
 import { condition, namesOf, namespace, pod, settings } from './fixtures.ts';

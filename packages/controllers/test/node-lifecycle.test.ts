@@ -58,7 +58,7 @@ test('a lost node is Unknown, reports when it disconnected, and is tainted', () 
   expect(condition(lost, 'Ready')).toMatchObject({
     status: 'Unknown',
     reason: 'NodeStatusUnknown',
-    message: `the node's agent has not been heard of since ${silentSince}`,
+    message: `the node's agent has not reported since ${silentSince}`,
     lastTransitionTime: formatTime(cluster.now.wallMs),
   });
   expect(lost.spec.taints).toMatchObject([

@@ -1,19 +1,19 @@
 import { resources } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { condition, namesOf, pod } from './fixtures.ts';
-import { PlayedNodes, toleratesUnreachable, webSelector, webTemplate } from './played-nodes.ts';
+import { SimulatedNodes, toleratesUnreachable, webSelector, webTemplate } from './simulated-nodes.ts';
 
 const threeZones = ['a1', 'b1', 'c1'];
 
-function withReplicas(nodeNames: readonly string[], replicas: number, spec: object = {}): PlayedNodes {
-  const nodes = new PlayedNodes(nodeNames);
+function withReplicas(nodeNames: readonly string[], replicas: number, spec: object = {}): SimulatedNodes {
+  const nodes = new SimulatedNodes(nodeNames);
   nodes.create('replicaSets', { replicas, selector: webSelector, template: webTemplate(), ...spec });
   nodes.create('services', { selector: webSelector.matchLabels, ports: [{ port: 80 }] });
   return nodes;
 }
 
 /** The nodes of the ready endpoints; Endpoints and EndpointSlices have to agree. */
-function servingNodes({ cluster }: PlayedNodes): readonly (string | undefined)[] {
+function servingNodes({ cluster }: SimulatedNodes): readonly (string | undefined)[] {
   const slices = cluster.of(resources.endpointSlices).list();
   const ready = slices.flatMap(({ endpoints = [] }) => endpoints).filter(({ conditions }) => conditions?.ready);
   const { subsets = [] } = cluster.of(resources.endpoints).get('default/web') ?? {};
@@ -90,15 +90,15 @@ test.each([
 
 describe('evictions', () => {
   /** One pod on each node, named after it. */
-  function withPods(nodeNames: readonly string[], spec: object): PlayedNodes {
-    const nodes = new PlayedNodes(nodeNames);
+  function withPods(nodeNames: readonly string[], spec: object): SimulatedNodes {
+    const nodes = new SimulatedNodes(nodeNames);
     for (const nodeName of nodeNames) nodes.cluster.create('pods', pod(nodeName, { spec: { nodeName, ...spec } }));
     nodes.pass(1);
     return nodes;
   }
 
   /** After how many seconds each pod is deleted. */
-  function evictionTimes(nodes: PlayedNodes, seconds: number): Readonly<Record<string, number>> {
+  function evictionTimes(nodes: SimulatedNodes, seconds: number): Readonly<Record<string, number>> {
     const times: Record<string, number> = {};
     const names = namesOf(nodes.pods);
     nodes.pass(seconds, (second) => {

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { configFollowingController } from '../src/config-following.ts';
+import { configRolloutController } from '../src/config-rollout.ts';
 import { podDependencyController } from '../src/order/pod-dependency.ts';
 import { FakeCluster, type Loose } from './fake-cluster.ts';
 import { deployment, pod } from './fixtures.ts';
@@ -9,7 +9,7 @@ let cluster: FakeCluster;
 let loops: Loops;
 beforeEach(() => {
   cluster = new FakeCluster();
-  loops = new Loops(cluster, [configFollowingController, podDependencyController]);
+  loops = new Loops(cluster, [configRolloutController, podDependencyController]);
 });
 
 describe('a pod that depends on others', () => {
@@ -27,20 +27,20 @@ describe('a pod that depends on others', () => {
 
   test('is scheduled when they are available, and reports what it waits for until then', () => {
     gated('deployment/db, job/migrate');
-    expect(waits()).toEqual(['waits for what it depends on: deployment/db does not exist; job/migrate does not exist']);
+    expect(waits()).toEqual(['waiting for dependencies: deployment/db does not exist; job/migrate does not exist']);
     cluster.create('deployments.apps', { ...deployment(2), metadata: { name: 'db', namespace: 'default' } });
     cluster.create('jobs.batch', { metadata: { name: 'migrate', namespace: 'default' }, spec: {} });
     cluster.editStatus('jobs.batch', 'default/migrate', { conditions: [{ type: 'Complete', status: 'True' }] });
     loops.settle();
-    expect(waits()).toEqual(['waits for what it depends on: deployment/db has just been changed']);
+    expect(waits()).toEqual(['waiting for dependencies: deployment/db has a change that its controller has not processed yet']);
     cluster.editStatus('deployments.apps', 'default/db', { observedGeneration: 1, availableReplicas: 0 });
     loops.settle();
-    expect(waits()).toEqual(['waits for what it depends on: deployment/db has 0 of 2 copies']);
+    expect(waits()).toEqual(['waiting for dependencies: deployment/db has 0 of 2 replicas available']);
     expect(gates()).toHaveLength(1);
     cluster.editStatus('deployments.apps', 'default/db', { availableReplicas: 1 });
     loops.settle();
     expect(gates()).toEqual([]);
-    expect(loops.leftUndone()).toEqual([]);
+    expect(loops.resyncWrites()).toEqual([]);
   });
 
   /** A Job with one pod. Returns a function that changes the status of that pod. */
@@ -58,7 +58,7 @@ describe('a pod that depends on others', () => {
   test('with the condition started, gets a node as soon as a pod of the other runs', () => {
     const report = addJob();
     gated('job/db', { 'berth.dev/depends-on-conditions': 'job/db=started' });
-    expect(waits()).toEqual(['waits for what it depends on: job/db has no running pod']);
+    expect(waits()).toEqual(['waiting for dependencies: job/db has no running pod']);
     report({ phase: 'Running' });
     expect(gates()).toEqual([]);
   });
@@ -76,7 +76,7 @@ describe('a pod that depends on others', () => {
   test('waits for an optional workload until that keeps failing, and not for one that is missing', () => {
     const report = addJob();
     gated('job/db, deployment/none', { 'berth.dev/depends-on-optional': 'job/db, deployment/none' });
-    expect(waits()).toEqual(['waits for what it depends on: job/db is not complete']);
+    expect(waits()).toEqual(['waiting for dependencies: job/db is not complete']);
     report({ containerStatuses: [{ name: 'c', restartCount: 2 }] });
     expect(gates()).toEqual([]);
   });
@@ -97,9 +97,9 @@ test('a dependency cycle is reported', () => {
   const spec = { schedulingGates: [{ name: 'berth.dev/depends-on' }] };
   cluster.create('pods', pod('a-1', { ...annotated('b'), spec }));
   loops.settle();
-  const circle = 'a circle: deployment/b > deployment/c > deployment/a > deployment/b; take one of them out';
+  const circle = 'dependency cycle: deployment/b > deployment/c > deployment/a > deployment/b; remove one of these dependencies';
   expect(cluster.events).toMatchObject([
-    { type: 'Warning', message: `waits for what it depends on: deployment/b has 0 of 1 copies (${circle})` },
+    { type: 'Warning', message: `waiting for dependencies: deployment/b has 0 of 1 replicas available (${circle})` },
   ]);
 });
 
@@ -143,7 +143,7 @@ describe('a workload that follows its configuration', () => {
     cluster.edit('configmaps', 'default/settings', () => ({ data: { a: '2' } }));
     loops.settle();
     expect(hash()).not.toBe(first);
-    expect(loops.leftUndone()).toEqual([]);
+    expect(loops.resyncWrites()).toEqual([]);
   });
 
   function refer(spec: object, envFrom: readonly object[]): void {

@@ -18,7 +18,7 @@ const using = (name: string, nodeName?: string) =>
     },
   });
 
-const folder = (name: string, spec: object = {}) =>
+const localVolume = (name: string, spec: object = {}) =>
   volume(
     name,
     {
@@ -116,7 +116,7 @@ test('a claim that named no class gets the default one as soon as there is one',
   expect(cluster.why('data')).toMatch(/no storage class is set$/);
   const annotations = { 'storageclass.kubernetes.io/is-default-class': 'true' };
   cluster.have({ ...storageClass('late'), metadata: { name: 'late', annotations } });
-  expect(cluster.why('data')).toMatch(/class late makes none$/);
+  expect(cluster.why('data')).toMatch(/class late does not provision volumes$/);
 });
 
 test('of several default classes the newest counts, and of those of one second the first by name', () => {
@@ -125,7 +125,7 @@ test('of several default classes the newest counts, and of those of one second t
   cluster.have(named('a'));
   cluster.advance(1_000);
   cluster.have(named('c'), named('b'), named('d'), claim('data', { storageClassName: undefined }));
-  expect(cluster.why('data')).toMatch(/class b makes none$/);
+  expect(cluster.why('data')).toMatch(/class b does not provision volumes$/);
 });
 
 test('a deleted claim is kept while a pod uses it, then its volume is released and retained', () => {
@@ -162,7 +162,7 @@ test('a deleted volume is kept while it is bound', () => {
 });
 
 test('a local volume is deleted with its claim, after the agent has removed the data', () => {
-  cluster.have(node('n1'), folder('f'), claim('data'));
+  cluster.have(node('n1'), localVolume('f'), claim('data'));
   expect(cluster.claim('data')).toBe('Bound f');
   cluster.delete('persistentvolumeclaims', 'default/data');
   cluster.settle();
@@ -171,19 +171,22 @@ test('a local volume is deleted with its claim, after the agent has removed the 
 });
 
 test('a volume that is created again from a backup keeps its data although its claim is missing', () => {
-  cluster.have(node('n1'), folder('f', { claimRef: { namespace: 'default', name: 'data', uid: 'of-the-backup' } }));
+  cluster.have(
+    node('n1'),
+    localVolume('f', { claimRef: { namespace: 'default', name: 'data', uid: 'of-the-backup' } }),
+  );
   expect(cluster.volume('f')).toBe('Failed data');
 });
 
 test('the data of a local volume is kept with the policy Retain, even if its object is deleted', () => {
-  cluster.have(node('n1'), folder('f', { persistentVolumeReclaimPolicy: 'Retain' }));
+  cluster.have(node('n1'), localVolume('f', { persistentVolumeReclaimPolicy: 'Retain' }));
   cluster.delete('persistentvolumes', 'f');
   cluster.settle();
   expect(cluster.volume('f')).toBe('gone');
 });
 
 test('the local volumes of a removed node are not waited for indefinitely', () => {
-  cluster.have(folder('f'));
+  cluster.have(localVolume('f'));
   cluster.delete('persistentvolumes', 'f');
   cluster.settle();
   expect(cluster.volume('f')).toBe('Terminating');
@@ -194,7 +197,7 @@ test('the local volumes of a removed node are not waited for indefinitely', () =
 });
 
 test('a deleted volume whose node does not remove the directory is finalized when that node is removed', () => {
-  cluster.have(node('n1'), folder('f'));
+  cluster.have(node('n1'), localVolume('f'));
   cluster.delete('persistentvolumes', 'f');
   cluster.settle();
   cluster.advance(3_600_000);
@@ -207,14 +210,14 @@ test('a deleted volume whose node does not remove the directory is finalized whe
 });
 
 test('a local volume is expanded when its claim requests more', () => {
-  cluster.have(node('n1'), folder('f'), claim('data'));
+  cluster.have(node('n1'), localVolume('f'), claim('data'));
   cluster.edit('persistentvolumeclaims', 'default/data', ({ spec }) => ({
     spec: { ...spec, resources: { requests: { storage: '3Gi' } } },
   }));
   cluster.settle();
   expect(cluster.at('persistentvolumes', 'f').spec).toMatchObject({ capacity: { storage: '3Gi' } });
   expect(cluster.at('persistentvolumeclaims', 'default/data').status).toMatchObject({ capacity: { storage: '3Gi' } });
-  expect(cluster.events.at(-1)?.message).toBe('the volume has 3Gi now, it had 1Gi');
+  expect(cluster.events.at(-1)?.message).toBe('the volume was expanded from 1Gi to 3Gi');
 });
 
 describe('a bound claim reports what it waits for, since when, until when, and what happens next', () => {
@@ -228,14 +231,14 @@ describe('a bound claim reports what it waits for, since when, until when, and w
   const now = () => formatTime(cluster.now.wallMs);
 
   test('while the node with its data is unreachable, and after that node is removed', () => {
-    cluster.have(node('n1'), folder('f'), claim('data'));
+    cluster.have(node('n1'), localVolume('f'), claim('data'));
     expect(waits()).toBeUndefined();
     silence('Unknown');
     const since = now();
     cluster.advance(60_000);
     cluster.settle();
     expect(waits()).toBe(
-      `for node n1, whose disk has its data, since ${since}; without a time limit: if the node is lost for good, \`berth node remove n1\` and delete the claim`,
+      `for node n1, which stores the volume's data, since ${since}; there is no timeout: if the node is permanently lost, run \`berth node remove n1\` and delete the claim`,
     );
     silence('True');
     expect(waits()).toBeUndefined();
@@ -248,14 +251,14 @@ describe('a bound claim reports what it waits for, since when, until when, and w
     cluster.have(node('n1'), volume('v'), claim('data'), using('data', 'n1'));
     silence('Unknown');
     expect(waits()).toBe(
-      `for node n1, where pod p may still be writing, since ${now()}; without a time limit: if the node is lost for good, \`berth node remove n1\` frees the claim`,
+      `for node n1, where pod p may still be writing, since ${now()}; there is no timeout: if the node is permanently lost, \`berth node remove n1\` frees the claim`,
     );
     silence('True');
     expect(waits()).toBeUndefined();
   });
 
   test('while it is deleted and a pod uses it', () => {
-    cluster.have(node('n1'), folder('f'), claim('data'), using('data', 'n1'));
+    cluster.have(node('n1'), localVolume('f'), claim('data'), using('data', 'n1'));
     cluster.delete('persistentvolumeclaims', 'default/data');
     cluster.settle();
     expect(waits()).toBe(`for pod p to end, since ${now()}; then the claim is deleted, and its data with it`);
@@ -272,8 +275,8 @@ test('a claim that loses its volume says so, and gets no other', () => {
 });
 
 test.each([
-  ['Recycle', 'Recycle is not served: empty the volume, then remove its spec.claimRef'],
-  ['Delete', 'nobody knows how to delete a volume of this kind: remove its data, then the volume'],
+  ['Recycle', 'the reclaim policy Recycle is not supported: empty the volume, then remove its spec.claimRef'],
+  ['Delete', 'no provisioner can delete a volume of this type: remove its data, then delete the volume'],
 ])('a released, manually created volume is not touched with the policy %s', (policy, message) => {
   cluster.have(volume('v', { persistentVolumeReclaimPolicy: policy }), claim('data'));
   cluster.delete('persistentvolumeclaims', 'default/data');

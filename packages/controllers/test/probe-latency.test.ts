@@ -5,16 +5,16 @@ import { FakeCluster } from './fake-cluster.ts';
 import { pod, readyStatus } from './fixtures.ts';
 
 /** The probe latency of a replica in milliseconds, by container. */
-type Copy = Readonly<Record<string, number>>;
+type Replica = Readonly<Record<string, number>>;
 
 /** Every replica has its own node, and has been ready for an hour. */
-function isSlow(fresh: Copy, old: readonly Copy[]): boolean {
+function isSlow(fresh: Replica, old: readonly Replica[]): boolean {
   const cluster = new FakeCluster();
   const status = readyStatus(formatTime(cluster.now.wallMs - 3_600_000));
-  for (const [at, copy] of [fresh, ...old].entries()) {
-    const spec = { nodeName: `n${at}`, containers: Object.keys(copy).map((name) => ({ name })) };
+  for (const [at, replica] of [fresh, ...old].entries()) {
+    const spec = { nodeName: `n${at}`, containers: Object.keys(replica).map((name) => ({ name })) };
     cluster.create('pods', pod(`web-${at}`, { spec, status }));
-    const containers = Object.entries(copy).map(([name, ms]) => {
+    const containers = Object.entries(replica).map(([name, ms]) => {
       const probe = { answers: 5, fastestMs: ms, slowestMs: ms, nodeWasBusy: false };
       return { name, cpuNanocores: 0, memoryBytes: 0, probe };
     });

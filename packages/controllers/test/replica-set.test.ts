@@ -197,9 +197,9 @@ test('with minReadySeconds, a ready pod becomes available later, and the loop re
 test('a rejected creation is reported as ReplicaFailure until the count is right again', () => {
   const { cluster, loops } = clusterWith(1);
   const [write] = controller.reconcile(cluster, key, cluster.now).writes;
-  if (write === undefined || controller.refused === undefined) throw new Error('a creation was expected');
+  if (write === undefined || controller.rejected === undefined) throw new Error('a creation was expected');
   const message = 'pods "web-" is forbidden: exceeded quota';
-  cluster.apply(controller.refused(cluster, key, cluster.now, { write, reason: 'Forbidden', message }));
+  cluster.apply(controller.rejected(cluster, key, cluster.now, { write, reason: 'Forbidden', message }));
   expect(condition(cluster.at('replicasets.apps', key), 'ReplicaFailure')).toMatchObject({
     status: 'True',
     reason: 'FailedCreate',

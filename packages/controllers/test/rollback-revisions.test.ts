@@ -25,9 +25,9 @@ test.each(rolledKinds)(
     expect(latest?.text).toContain('"second"');
     expect(previous?.text).toContain('"image":"v1"');
     expect(condition(workloads.at('web'), 'RolledBack')?.message).toMatch(
-      new RegExp(`revision ${latest?.number} is undone.*revision ${previous?.number}$`),
+      new RegExp(`revision ${latest?.number} failed.*rolling back to revision ${previous?.number}$`),
     );
-    expect(workloads.loops.leftUndone()).toEqual([]);
+    expect(workloads.loops.resyncWrites()).toEqual([]);
   },
 );
 

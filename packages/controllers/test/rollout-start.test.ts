@@ -17,7 +17,7 @@ test.each([
   running.pass(30);
   expect(running.serving('web')).toEqual(serving);
   expect(condition(running.at('web'), 'Waiting')?.message).toContain(
-    'deployment/db has not rolled out its present template',
+    'deployment/db has not rolled out its current template',
   );
   running.release('db', 'v2');
   running.pass(30);

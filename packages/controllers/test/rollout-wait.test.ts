@@ -13,30 +13,30 @@ test('a rollout says what it waits for, since when, until when, and what happens
   const begun = formatTime(rollout.cluster.now.wallMs);
   const deadline = formatTime(rollout.cluster.now.wallMs + 600_000);
   expect(waitOf(rollout)).toBe(
-    `for 4 new copies to become ready, since ${begun}; if nothing moves until ${deadline}, the rollout counts as failed`,
+    `for 4 new replicas to become ready, since ${begun}; if there is no progress by ${deadline}, the rollout counts as failed`,
   );
   rollout.makeReady(3);
   rollout.settle();
-  expect(waitOf(rollout)).toContain('for 1 new copy to become ready');
+  expect(waitOf(rollout)).toContain('for 1 new replica to become ready');
   rollout.complete();
   expect(condition(rollout.deployment, 'Waiting')).toBeUndefined();
 });
 
 describe('what blocks a rollout is reported as soon as it is known, also in the events that `kubectl describe` shows', () => {
-  const told = (rollout: Rollout) =>
+  const eventMessages = (rollout: Rollout) =>
     rollout.cluster.events.filter(({ reason }) => reason === 'RolloutWaiting').map(({ message }) => message);
 
   test('a replica is unschedulable', () => {
     const rollout = new Rollout(1);
     rollout.settle();
-    expect(told(rollout)).toEqual([]);
+    expect(eventMessages(rollout)).toEqual([]);
     const conditions = [
       { type: 'PodScheduled', status: 'False', reason: 'Unschedulable', message: 'Insufficient cpu' },
     ];
     rollout.cluster.editStatus('pods', `default/${rollout.pods[0]?.metadata.name}`, { conditions });
     rollout.settle();
-    expect(waitOf(rollout)).toContain('for a node for 1 new copy: `berth explain` tells what is in the way');
-    expect(told(rollout)).toEqual([`The rollout waits ${waitOf(rollout)}`]);
+    expect(waitOf(rollout)).toContain('for a node for 1 new replica: `berth explain` shows why no node fits');
+    expect(eventMessages(rollout)).toEqual([`The rollout is waiting ${waitOf(rollout)}`]);
   });
 
   test('a replica has an unavailable dependency', () => {
@@ -45,12 +45,12 @@ describe('what blocks a rollout is reported as soon as it is known, also in the 
     const key = `default/${rollout.pods[0]?.metadata.name}`;
     const schedulingGates = [{ name: 'berth.dev/depends-on' }];
     rollout.cluster.edit('pods', key, ({ spec }) => ({ spec: { ...spec, schedulingGates } }));
-    const message = 'waits for what it depends on: deployment/db does not exist';
+    const message = 'waiting for dependencies: deployment/db does not exist';
     rollout.cluster.editStatus('pods', key, {
       conditions: [{ type: 'berth.dev/DependenciesReady', status: 'False', message }],
     });
     rollout.settle();
-    expect(told(rollout)).toEqual([expect.stringContaining(message)]);
+    expect(eventMessages(rollout)).toEqual([expect.stringContaining(message)]);
   });
 });
 
@@ -88,6 +88,6 @@ test('replicas that fail long after a rollout completed are not given its deadli
   rollout.cluster.editStatus('pods', `default/${rollout.pods[0]?.metadata.name}`, { conditions: [] });
   rollout.settle();
   expect(waitOf(rollout)).toBe(
-    `for 1 new copy to become ready, since ${formatTime(rollout.cluster.now.wallMs)}; there is no deadline`,
+    `for 1 new replica to become ready, since ${formatTime(rollout.cluster.now.wallMs)}; there is no deadline`,
   );
 });

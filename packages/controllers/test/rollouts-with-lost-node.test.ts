@@ -1,8 +1,8 @@
 import { resources } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { condition, namesOf } from './fixtures.ts';
-import { PlayedNodes, toleratesUnreachable, webSelector, webTemplate } from './played-nodes.ts';
 import { imageOf } from './running-workloads.ts';
+import { SimulatedNodes, toleratesUnreachable, webSelector, webTemplate } from './simulated-nodes.ts';
 
 const key = 'default/web';
 const rolling = (maxSurge: number, maxUnavailable: number) => ({
@@ -70,7 +70,7 @@ const cases: readonly Case[] = [
 ];
 
 function start({ annotations, kind, spec }: Pick<Case, 'annotations' | 'kind' | 'spec'>, podSpec: object = {}) {
-  const nodes = new PlayedNodes(['a1', 'b1', 'c1']);
+  const nodes = new SimulatedNodes(['a1', 'b1', 'c1']);
   const { resource } = resources[kind];
   nodes.create(
     kind,

@@ -90,16 +90,16 @@ export class RunningWorkloads {
       .sort();
   }
 
-  told(reason: string): readonly string[] {
+  eventMessages(reason: string): readonly string[] {
     return this.cluster.events.filter((event) => event.reason === reason).map(({ message }) => message);
   }
 
-  pass(seconds: number, look: () => void = () => undefined): void {
+  pass(seconds: number, check: () => void = () => undefined): void {
     for (let second = 0; second < seconds; second++) {
       this.loops.settle();
-      for (const pod of this.cluster.all('pods')) this.#play(pod);
+      for (const pod of this.cluster.all('pods')) this.#simulate(pod);
       this.wait(1);
-      look();
+      check();
     }
   }
 
@@ -111,7 +111,7 @@ export class RunningWorkloads {
     this.loops.settle();
   }
 
-  #play(pod: Loose): void {
+  #simulate(pod: Loose): void {
     const { cluster } = this;
     const { deletionTimestamp, name } = pod.metadata;
     const key = `default/${name}`;

@@ -16,12 +16,12 @@ describe.each([
     expect(waitOf(running)).toBeUndefined();
     running.release('web', 'unready');
     running.wait(0);
-    expect(waitOf(running)).toBe('for 3 old copies to end, since 2023-11-14T22:13:35Z; there is no deadline');
+    expect(waitOf(running)).toBe('for 3 old replicas to terminate, since 2023-11-14T22:13:35Z; there is no deadline');
     running.pass(3);
-    expect(waitOf(running)).toMatch(/^for 1 new copy to become ready \(web-/);
-    expect(running.told('RolloutWaiting')).toEqual([]);
+    expect(waitOf(running)).toMatch(/^for 1 new replica to become ready \(web-/);
+    expect(running.eventMessages('RolloutWaiting')).toEqual([]);
     running.pass(30);
-    expect(running.told('RolloutWaiting')).toEqual([`The rollout waits ${waitOf(running)}`]);
+    expect(running.eventMessages('RolloutWaiting')).toEqual([`The rollout is waiting ${waitOf(running)}`]);
     running.release('web', 'v2');
     running.pass(15);
     expect(waitOf(running)).toBeUndefined();
@@ -32,7 +32,7 @@ describe.each([
     running.create('web', { spec: { updateStrategy: { type: 'OnDelete' } } });
     running.release('web', 'v2');
     running.pass(3);
-    expect(waitOf(running)).toContain('for somebody to delete 3 old copies');
+    expect(waitOf(running)).toContain('for the user to delete 3 old replicas');
   });
 
   test('reports once that its pods are rejected', () => {
@@ -43,12 +43,12 @@ describe.each([
     for (const message of ['exceeded quota', 'exceeded quota again'])
       for (const write of controller.reconcile(cluster, 'default/web', cluster.now).writes)
         cluster.apply(
-          controller.refused?.(cluster, 'default/web', cluster.now, { write, reason: 'Forbidden', message }) ?? {
+          controller.rejected?.(cluster, 'default/web', cluster.now, { write, reason: 'Forbidden', message }) ?? {
             writes: [],
           },
         );
-    expect(waitOf(running)).toContain('for pods that may be made: exceeded quota, since');
-    expect(running.told('FailedCreate')).toHaveLength(2);
+    expect(waitOf(running)).toContain('for pod creation to be allowed: exceeded quota, since');
+    expect(running.eventMessages('FailedCreate')).toHaveLength(2);
   });
 
   test('that is deleted without its pods and created again adopts them and its history', () => {
@@ -74,5 +74,5 @@ test('a partition counts from the first ordinal, and is named as what the rollou
   running.release('web', 'v2');
   running.pass(15);
   expect(running.pods('web').map(imageOf)).toEqual(['v1', 'v1', 'v2']);
-  expect(waitOf(running)).toContain('for a lower partition: it keeps 2 old copies');
+  expect(waitOf(running)).toContain('for a lower partition: it keeps 2 old replicas');
 });

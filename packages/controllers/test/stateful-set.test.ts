@@ -35,14 +35,14 @@ function create(spec: object = {}): void {
   loops.settle();
 }
 
-const living = () => cluster.all('pods').filter(({ metadata }) => metadata.deletionTimestamp === undefined);
-const names = () => living().map(({ metadata }) => metadata.name);
+const active = () => cluster.all('pods').filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+const names = () => active().map(({ metadata }) => metadata.name);
 const imageOf = (name: string) => cluster.at('pods', `default/${name}`).spec.containers?.[0]?.image;
 
 /** Simulates one agent action: a deleted pod terminates, or a pod becomes ready. */
 function step(): string {
   const ending = cluster.all('pods').find(({ metadata }) => metadata.deletionTimestamp !== undefined);
-  const waiting = living().find(({ status }) => status?.phase !== 'Running');
+  const waiting = active().find(({ status }) => status?.phase !== 'Running');
   const name = ending?.metadata.name ?? waiting?.metadata.name ?? '';
   if (ending !== undefined) cluster.finishDeletion(`default/${name}`);
   else if (waiting !== undefined) makeReady(cluster, name);

@@ -25,7 +25,7 @@ const using = (name: string, nodeName?: string) =>
 
 function attachments(): readonly string[] {
   loops.settle();
-  expect(loops.leftUndone()).toEqual([]);
+  expect(loops.resyncWrites()).toEqual([]);
   return cluster.all('volumeattachments.storage.k8s.io').map(({ metadata }) => metadata.name);
 }
 

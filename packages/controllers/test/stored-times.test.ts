@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { PlayedNodes, webSelector, webTemplate } from './played-nodes.ts';
+import { SimulatedNodes, webSelector, webTemplate } from './simulated-nodes.ts';
 
 const aheadMs = 400 * 86_400_000;
 
-function setClock({ cluster, loops }: PlayedNodes, byMs: number): void {
+function setClock({ cluster, loops }: SimulatedNodes, byMs: number): void {
   cluster.now = { ...cluster.now, wallMs: cluster.now.wallMs + byMs };
   loops.restart();
 }
@@ -11,7 +11,7 @@ function setClock({ cluster, loops }: PlayedNodes, byMs: number): void {
 test.each(['statefulSets', 'daemonSets', 'jobs'] as const)(
   'a pod of %s that was created while the clock was far ahead is replaced when it fails',
   (kind) => {
-    const nodes = new PlayedNodes(['a1']);
+    const nodes = new SimulatedNodes(['a1']);
     setClock(nodes, aheadMs);
     nodes.create(kind, { selector: webSelector, template: webTemplate() });
     setClock(nodes, -aheadMs);
@@ -22,7 +22,7 @@ test.each(['statefulSets', 'daemonSets', 'jobs'] as const)(
 );
 
 test('a pod that became ready while the clock was far ahead is available', () => {
-  const nodes = new PlayedNodes(['a1']);
+  const nodes = new SimulatedNodes(['a1']);
   setClock(nodes, aheadMs);
   nodes.create('replicaSets', { selector: webSelector, template: webTemplate(), minReadySeconds: 5 });
   setClock(nodes, -aheadMs);

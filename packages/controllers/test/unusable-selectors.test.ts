@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { controllerReference } from '../src/ownership.ts';
 import { namesOf, pod } from './fixtures.ts';
-import { PlayedNodes } from './played-nodes.ts';
+import { SimulatedNodes } from './simulated-nodes.ts';
 
 function template(labels?: object): object {
   return { metadata: { labels }, spec: { containers: [{ name: 'c', image: 'v1' }] } };
@@ -35,7 +35,7 @@ const cases = [
 ] as const;
 
 test.each(cases)('$what runs one pod of its own and leaves all others alone', ({ kind, spec }) => {
-  const nodes = new PlayedNodes(['a1']);
+  const nodes = new SimulatedNodes(['a1']);
   for (const name of ['first', 'second'])
     nodes.cluster.create('pods', pod(name, { metadata: { labels: { app: 'other' } } }));
   nodes.create(kind, spec);
@@ -47,7 +47,7 @@ test.each(cases)('$what runs one pod of its own and leaves all others alone', ({
 test.each([[[]], [[{ type: 'Complete', status: 'True' }]]])(
   'a pod that a Job without a selector had adopted is released, and outlives the Job (conditions %j)',
   (conditions) => {
-    const nodes = new PlayedNodes(['a1']);
+    const nodes = new SimulatedNodes(['a1']);
     const { cluster } = nodes;
     const metadata = { name: 'web', namespace: 'default' };
     const spec = { template: template(web) };

@@ -9,9 +9,9 @@ import { jobController } from '../src/job/job-controller.ts';
 import { replicationControllerOwner } from '../src/replica-set/replica-owner.ts';
 import { replicaSetController } from '../src/replica-set/replica-set-controller.ts';
 import { statefulSetController } from '../src/stateful-set/stateful-set-controller.ts';
+import { type ChaosCluster, nodeNames, type Random } from './chaos-cluster.ts';
 import type { FakeCluster, Loose } from './fake-cluster.ts';
 import { condition, namesOf, settings } from './fixtures.ts';
-import { type Dice, nodeNames, type TroubledCluster } from './troubled-cluster.ts';
 
 /** The guarantees of a workload kind, whatever happens. */
 export interface Contract {
@@ -20,20 +20,20 @@ export interface Contract {
   readonly apiVersion: string;
   readonly controllers: readonly Controller[];
   /** A random desired state. `fixed` determines the immutable fields. */
-  wish(dice: Dice, fixed: number): Wish;
+  desiredState(random: Random, fixed: number): DesiredState;
   /** Creates other objects, and installs checks that run at every step. */
-  prepare?(troubled: TroubledCluster, fixed: number): void;
+  prepare?(chaos: ChaosCluster, fixed: number): void;
   /** Spec fields without which the workload would never converge. */
-  readonly resting?: object;
+  readonly finalSpec?: object;
 }
 
-interface Wish {
+interface DesiredState {
   readonly spec: object;
   /** The fewest pods that must stay ready when a loop or an eviction deletes a ready pod. */
   readonly leastReady: number;
   /** Whether a pod may be deleted regardless of how few are ready. */
   isSpare?(pod: Loose, ready: readonly Loose[]): boolean;
-  atEnd(troubled: TroubledCluster, workload: Loose): void;
+  atEnd(chaos: ChaosCluster, workload: Loose): void;
 }
 
 const selector = { matchLabels: { app: 'web' } };
@@ -45,7 +45,7 @@ function template(image: string, label = 'web', more: object = {}): object {
 
 const jobTemplate = template('job', 'job', { restartPolicy: 'Never' });
 
-function expectCopies(pods: readonly Loose[], count: number, image: string): void {
+function expectReplicas(pods: readonly Loose[], count: number, image: string): void {
   expect(pods.map(({ spec }) => spec.containers?.[0]?.image)).toEqual(Array.from({ length: count }, () => image));
 }
 
@@ -63,13 +63,13 @@ const deployment: Contract = {
   kind: 'Deployment',
   apiVersion: 'apps/v1',
   controllers: [deploymentController(settings), replicaSetController(settings)],
-  wish(dice) {
-    const [replicas, image, maxUnavailable] = [dice.roll(6), `image:${dice.roll(3)}`, dice.roll(2)];
-    const strategy = { type: 'RollingUpdate', rollingUpdate: { maxSurge: 1 + dice.roll(2), maxUnavailable } };
+  desiredState(random) {
+    const [replicas, image, maxUnavailable] = [random.roll(6), `image:${random.roll(3)}`, random.roll(2)];
+    const strategy = { type: 'RollingUpdate', rollingUpdate: { maxSurge: 1 + random.roll(2), maxUnavailable } };
     return {
       spec: { replicas, selector, template: template(image), strategy },
       leastReady: replicas - maxUnavailable,
-      atEnd: ({ pods }) => expectCopies(pods, replicas, image),
+      atEnd: ({ pods }) => expectReplicas(pods, replicas, image),
     };
   },
 };
@@ -79,9 +79,9 @@ const statefulSet: Contract = {
   kind: 'StatefulSet',
   apiVersion: 'apps/v1',
   controllers: [statefulSetController],
-  wish(dice, fixed) {
-    const [replicas, image, maxUnavailable] = [dice.roll(5), `image:${dice.roll(3)}`, 1 + dice.roll(2)];
-    const [start, partition, isOrdered] = [fixed % 3, dice.pick([0, 0, 1]), fixed % 2 === 0];
+  desiredState(random, fixed) {
+    const [replicas, image, maxUnavailable] = [random.roll(5), `image:${random.roll(3)}`, 1 + random.roll(2)];
+    const [start, partition, isOrdered] = [fixed % 3, random.pick([0, 0, 1]), fixed % 2 === 0];
     return {
       spec: {
         replicas,
@@ -102,7 +102,7 @@ const statefulSet: Contract = {
         expect(namesOf(cluster.all('persistentvolumeclaims')).slice(0, replicas)).toEqual(
           names.map((name) => `data-${name}`),
         );
-        expectCopies(pods.slice(partition), Math.max(0, replicas - partition), image);
+        expectReplicas(pods.slice(partition), Math.max(0, replicas - partition), image);
         expectHistory(cluster, image, 1 + 2 * partition);
         const isHeldBack = pods.some(({ spec }) => spec.containers?.[0]?.image !== image);
         expect(condition(workload, 'Waiting')?.reason).toBe(isHeldBack ? 'Partition' : undefined);
@@ -116,8 +116,8 @@ const daemonSet: Contract = {
   kind: 'DaemonSet',
   apiVersion: 'apps/v1',
   controllers: [daemonSetController],
-  wish(dice, fixed) {
-    const [image, maxUnavailable] = [`image:${dice.roll(3)}`, fixed % 3];
+  desiredState(random, fixed) {
+    const [image, maxUnavailable] = [`image:${random.roll(3)}`, fixed % 3];
     const rollingUpdate = { maxUnavailable, maxSurge: maxUnavailable === 0 ? 1 : 0 };
     return {
       spec: { selector, template: template(image), updateStrategy: { rollingUpdate }, revisionHistoryLimit: 1 },
@@ -125,7 +125,7 @@ const daemonSet: Contract = {
       isSpare: (pod, ready) => ready.some(({ spec }) => spec.nodeName === pod.spec.nodeName),
       atEnd({ cluster, pods }, workload) {
         expect(pods.map(({ spec: { nodeName } }) => nodeName).sort()).toEqual(nodeNames);
-        expectCopies(pods, nodeNames.length, image);
+        expectReplicas(pods, nodeNames.length, image);
         expectHistory(cluster, image, 2);
         expect(condition(workload, 'Waiting')).toBeUndefined();
       },
@@ -138,8 +138,8 @@ const job: Contract = {
   kind: 'Job',
   apiVersion: 'batch/v1',
   controllers: [jobController],
-  resting: { suspend: false },
-  wish(dice, fixed) {
+  finalSpec: { suspend: false },
+  desiredState(random, fixed) {
     const completions = 1 + (fixed % 5);
     return {
       spec: {
@@ -148,15 +148,15 @@ const job: Contract = {
         backoffLimit: 100,
         selector: { matchLabels: { app: 'job' } },
         template: jobTemplate,
-        parallelism: 1 + dice.roll(3),
-        suspend: dice.roll(4) === 0,
+        parallelism: 1 + random.roll(3),
+        suspend: random.roll(4) === 0,
       },
       leastReady: 0,
-      atEnd({ cluster, pods, weather }, workload) {
+      atEnd({ cluster, pods, mode }, workload) {
         const { failed, succeeded } = workload.status as JobStatus;
         expect([pods, succeeded, condition(workload, 'Complete')?.status]).toEqual([[], completions, 'True']);
         expect(cluster.all('pods').flatMap(({ metadata }) => metadata.finalizers ?? [])).toEqual([]);
-        if (weather === 'calm') expect(failed, 'pods that the Job itself deletes do not count as failed').toBeUndefined();
+        if (mode === 'calm') expect(failed, 'pods that the Job itself deletes do not count as failed').toBeUndefined();
       },
     };
   },
@@ -169,11 +169,11 @@ const cronJob: Contract = {
   kind: 'CronJob',
   apiVersion: 'batch/v1',
   controllers: [cronJobController, jobController],
-  resting: { suspend: true },
-  prepare(troubled, fixed) {
-    const { cluster } = troubled;
+  finalSpec: { suspend: true },
+  prepare(chaos, fixed) {
+    const { cluster } = chaos;
     const made = new Set<string>();
-    troubled.longestWaitMs = 70_000;
+    chaos.longestWaitMs = 70_000;
     cluster.onChange((resource, before, after) => {
       if (resource !== 'jobs.batch' || before !== undefined || after === undefined) return;
       expect(made, 'each scheduled time creates one Job').not.toContain(after.metadata.name);
@@ -182,11 +182,11 @@ const cronJob: Contract = {
       if (policies[fixed % 3] !== 'Allow') expect(working).toHaveLength(1);
     });
   },
-  wish(dice, fixed) {
-    const kept = 1 + dice.roll(2);
+  desiredState(random, fixed) {
+    const kept = 1 + random.roll(2);
     return {
       spec: {
-        schedule: dice.pick(['* * * * *', '* * * * *', '*/2 * * * *']),
+        schedule: random.pick(['* * * * *', '* * * * *', '*/2 * * * *']),
         concurrencyPolicy: policies[fixed % 3],
         successfulJobsHistoryLimit: kept,
         jobTemplate: { spec: { backoffLimit: 100, template: jobTemplate } },
@@ -210,13 +210,13 @@ const replicationController: Contract = {
     const metadata = { name: 'web', namespace: 'default' };
     cluster.create('poddisruptionbudgets.policy', { metadata, spec: { selector, minAvailable: 1 + (fixed % 2) } });
   },
-  wish(dice, fixed) {
-    const [replicas, minAvailable] = [2 + dice.roll(3), 1 + (fixed % 2)];
+  desiredState(random, fixed) {
+    const [replicas, minAvailable] = [2 + random.roll(3), 1 + (fixed % 2)];
     return {
       spec: { replicas, selector: selector.matchLabels, template: template('image') },
       leastReady: minAvailable,
       atEnd({ cluster, pods }) {
-        expectCopies(pods, replicas, 'image');
+        expectReplicas(pods, replicas, 'image');
         const status = { currentHealthy: replicas, disruptionsAllowed: replicas - minAvailable };
         expect(cluster.all('poddisruptionbudgets.policy')).toMatchObject([{ status }]);
       },

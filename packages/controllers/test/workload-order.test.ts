@@ -33,7 +33,7 @@ describe.each(rolledKinds)('of the kind %s, web depends on api, and api on db', 
     remove(['db', 'api', 'web'], propagation);
     running.wait(30);
     expect(left()).toEqual(['db', 'api']);
-    expect(running.told('WaitingForDependents')[0]).toContain(`depend on ${kind.toLowerCase()}/db`);
+    expect(running.eventMessages('WaitingForDependents')[0]).toContain(`depend on ${kind.toLowerCase()}/db`);
     running.pass(1);
     expect(left()).toEqual(['db']);
     running.pass(2);
@@ -105,7 +105,7 @@ describe.each(rolledKinds)('of the kind %s, web depends on api, and api on db', 
     running.release('api', 'v2');
     pass();
     expect(running.serving('api')).not.toContain('v2');
-    expect(condition(running.at('api'), 'Waiting')?.message).toContain('/db has not rolled out its present template');
+    expect(condition(running.at('api'), 'Waiting')?.message).toContain('/db has not rolled out its current template');
     running.release('db', 'v2');
     pass();
     expect(running.serving('api')).toEqual(['v2', 'v2', 'v2']);

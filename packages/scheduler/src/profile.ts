@@ -48,7 +48,7 @@ export const standardFilters: readonly Filter[] = [
   gangDomain,
 ];
 
-const wishes: readonly { readonly rule: Score; readonly weight: number }[] = [
+const preferenceScores: readonly { readonly rule: Score; readonly weight: number }[] = [
   { rule: toleratedTaints, weight: 3 },
   { rule: preferredNodeAffinity, weight: 2 },
   { rule: topologyBalance, weight: 2 },
@@ -74,7 +74,7 @@ const standardSpread: readonly DefaultSpread[] = [
 export function profile(schedulerName: string, strategy: Strategy): Profile {
   return {
     schedulerName,
-    rules: { filters: standardFilters, scores: [...wishes, ...strategies[strategy]] },
+    rules: { filters: standardFilters, scores: [...preferenceScores, ...strategies[strategy]] },
     defaultSpread: standardSpread,
   };
 }

@@ -57,11 +57,11 @@ test('unschedulable pods are rejected as usual, and gangs stay whole', () => {
   };
   for (const uid of ['g1', 'g2', 'g3']) session.upsertPod(gang(uid));
   session.upsertPod(pod('big', { cpu: '2' }));
-  const refused: string[] = [];
+  const rejected: string[] = [];
   session.scheduleBatch({
     placed: () => undefined,
     preempting: () => undefined,
-    unschedulable: (uid) => refused.push(uid),
+    unschedulable: (uid) => rejected.push(uid),
   });
-  expect(refused).toEqual(['g1', 'g2', 'g3']);
+  expect(rejected).toEqual(['g1', 'g2', 'g3']);
 });

@@ -5,26 +5,26 @@ export interface Decisions {
   /** Node by uid of the pod. */
   readonly placed: Map<string, string>;
   /** The rejection by pod uid. */
-  readonly refused: Map<string, Refusal>;
+  readonly rejected: Map<string, Refusal>;
   /** The nominated node and the victims, by pod uid. */
-  readonly promised: Map<string, { readonly node: string; readonly victims: readonly string[] }>;
+  readonly nominated: Map<string, { readonly node: string; readonly victims: readonly string[] }>;
   /** In the order in which they were decided. */
   readonly order: string[];
 }
 
 export function decide(session: Session, limit = 1_000_000): Decisions {
-  const decisions: Decisions = { placed: new Map(), refused: new Map(), promised: new Map(), order: [] };
+  const decisions: Decisions = { placed: new Map(), rejected: new Map(), nominated: new Map(), order: [] };
   const sink: DecisionSink = {
     placed(uid, node) {
       decisions.placed.set(uid, node);
       decisions.order.push(uid);
     },
     preempting(uid, node, victims) {
-      decisions.promised.set(uid, { node, victims });
+      decisions.nominated.set(uid, { node, victims });
       decisions.order.push(uid);
     },
     unschedulable(uid, refusal) {
-      decisions.refused.set(uid, refusal);
+      decisions.rejected.set(uid, refusal);
       decisions.order.push(uid);
     },
   };

@@ -57,19 +57,19 @@ test.each([
     what: 'a smaller request',
     nodes: [node('n1', { cpu: '2' })],
     pods: [pod('there', { cpu: '500m', node: 'n1' })],
-    text: 'would fit on n1 if it asked for at most 1500m cpu',
+    text: 'would fit on n1 if it requested at most 1500m cpu',
   },
   {
     what: 'a node without its taint',
     nodes: [node('n1', { taints: [{ key: 'team', value: 'red', effect: 'NoSchedule' }] })],
     pods: [],
-    text: 'would fit on n1 if the node lost the taint team=red:NoSchedule',
+    text: 'would fit on n1 if the node did not have the taint team=red:NoSchedule',
   },
   {
     what: 'a node uncordoned and a neighbour less',
     nodes: [node('n1', { unschedulable: true, pods: '1' })],
     pods: [pod('there', { node: 'n1' })],
-    text: 'would fit on n1 if the node were uncordoned and default/there left the node',
+    text: 'would fit on n1 if the node were uncordoned and default/there were evicted from the node',
   },
 ])('suggested: $what', ({ nodes, pods, text }) => {
   const session = load(nodes, [...pods, pod('p', { cpu: '2' })]);

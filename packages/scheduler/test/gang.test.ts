@@ -30,7 +30,7 @@ test('the pods of a gang wait until all are there, then all are placed', () => {
   session.upsertPod(member('p2', 'job', 3, { cpu: '1' }));
   const first = decide(session);
   expect(first.placed.size).toBe(0);
-  expect(first.refused.get('p1')?.message).toBe('waits for the other pods of gang "default/job": it needs 3 at once.');
+  expect(first.rejected.get('p1')?.message).toBe('waiting for the other pods of gang "default/job": it needs 3 at once.');
   session.upsertPod(member('p3', 'job', 3, { cpu: '1' }));
   expect([...decide(session).placed.keys()]).toEqual(['p1', 'p2', 'p3']);
 });
@@ -41,7 +41,7 @@ test('no pod of a gang is placed without capacity for all, and other pods may us
   session.upsertPod(pod('single', { cpu: '1' }));
   const first = decide(session);
   expect([...first.placed.keys()]).toEqual(['single']);
-  expect(first.refused.get('p2')?.message).toBe('gang "default/job" needs 3 pod(s) placed at once, at most 1 fit.');
+  expect(first.rejected.get('p2')?.message).toBe('gang "default/job" needs 3 pod(s) placed at once, at most 1 fit.');
   expect(session.hasWork).toBe(false);
   session.upsertNode(node('a3', { cpu: '1' }));
   expect(decide(session).placed.size).toBe(0);
@@ -58,7 +58,7 @@ test('a gang that requires one zone gets the zone with the least sufficient capa
 test('a gang waits if no zone is large enough, although the cluster is', () => {
   const session = cluster({ a: 2, b: 2 });
   for (let at = 0; at < 3; at += 1) session.upsertPod(member(`p${at}`, 'job', 3, { cpu: '1', topology: zoneKey }));
-  expect(decide(session).refused.get('p0')?.message).toContain(`placed at once in one ${zoneKey}`);
+  expect(decide(session).rejected.get('p0')?.message).toContain(`placed at once in one ${zoneKey}`);
 });
 
 test('a recreated pod joins the others in their zone', () => {

@@ -14,9 +14,9 @@ test.each([
   { clusters: 'too little room for pods of several priorities', histories: crowdedHistory },
 ])('$clusters: every decision is the one that the slow reference makes, whatever happens', ({ histories }) => {
   fc.assert(
-    fc.property(histories, (happenings) => {
+    fc.property(histories, (events) => {
       const reference = new ReferenceScheduler(createSession({ nodeOrder: orderOf }));
-      for (const happening of happenings) reference.happen(happening);
+      for (const happening of events) reference.applyEvent(happening);
     }),
     { numRuns },
   );

@@ -17,7 +17,7 @@ test('a higher-priority pod is nominated for the node of a lower-priority one, a
   const session = cluster(1);
   session.upsertPod(ranked('low', 0, { node: 'n1' }));
   session.upsertPod(ranked('high', 10));
-  expect(decide(session).promised.get('high')).toEqual({ node: 'n1', victims: ['low'] });
+  expect(decide(session).nominated.get('high')).toEqual({ node: 'n1', victims: ['low'] });
   expect(session.hasWork).toBe(false);
   session.upsertPod(ranked('low', 0, { node: 'n1', terminating: true }));
   expect(decide(session).order).toEqual([]);
@@ -30,12 +30,12 @@ test('a pod does not preempt pods of equal priority, or with preemptionPolicy Ne
   session.upsertPod(ranked('there', 10, { node: 'n1' }));
   session.upsertPod(ranked('equal', 10));
   session.upsertPod(ranked('polite', 20, { spec: { preemptionPolicy: 'Never' } }));
-  const { refused } = decide(session);
-  expect(refused.get('equal')?.message).toBe(
+  const { rejected } = decide(session);
+  expect(rejected.get('equal')?.message).toBe(
     '0/1 nodes are available: 1 Insufficient cpu. ' +
       'preemption: 0/1 nodes are available: 1 No preemption victims found for incoming pod.',
   );
-  expect(refused.get('polite')?.message).toBe(
+  expect(rejected.get('polite')?.message).toBe(
     '0/1 nodes are available: 1 Insufficient cpu. preemption: not eligible due to preemptionPolicy=Never.',
   );
 });
@@ -47,7 +47,7 @@ test('nodes where preemption cannot help are counted separately', () => {
   session.upsertPod(ranked('there', 0, { node: 'n3' }));
   session.upsertPod(ranked('top', 20, { node: 'n3' }));
   session.upsertPod(ranked('p', 10, { cpu: '1500m' }));
-  expect(decide(session).refused.get('p')?.message).toBe(
+  expect(decide(session).rejected.get('p')?.message).toBe(
     '0/3 nodes are available: 1 node(s) were unschedulable, 2 Insufficient cpu. preemption: 0/3 nodes are available: ' +
       '1 Insufficient cpu, 2 Preemption is not helpful for scheduling.',
   );
@@ -106,7 +106,7 @@ test.each([
   });
   for (const each of pods) session.upsertPod(each);
   session.upsertPod(ranked('high', 10));
-  expect([...(decide(session).promised.get('high')?.victims ?? [])].sort()).toEqual(victims);
+  expect([...(decide(session).nominated.get('high')?.victims ?? [])].sort()).toEqual(victims);
 });
 
 test('the victims on a node are the less important and newer pods, and no more than needed', () => {
@@ -117,7 +117,7 @@ test('the victims on a node are the less important and newer pods, and no more t
   session.upsertPod(ranked('young', 1, { ...half, created: '2026-01-01T00:00:09Z' }));
   session.upsertPod(ranked('least', 0, half));
   session.upsertPod(ranked('high', 10, { cpu: '500m' }));
-  expect([...(decide(session).promised.get('high')?.victims ?? [])].sort()).toEqual(['least', 'young']);
+  expect([...(decide(session).nominated.get('high')?.victims ?? [])].sort()).toEqual(['least', 'young']);
 });
 
 test('a nomination reserves capacity against pods of the same priority, but not against higher ones', () => {
@@ -128,14 +128,14 @@ test('a nomination reserves capacity against pods of the same priority, but not 
   session.removePod('low');
   session.upsertPod(ranked('other', 10, { created: '2020-01-01T00:00:00Z' }));
   const first = decide(session);
-  expect([first.placed.get('high'), first.refused.has('other')]).toEqual(['n1', true]);
+  expect([first.placed.get('high'), first.rejected.has('other')]).toEqual(['n1', true]);
   const contested = cluster(1);
   contested.upsertPod(ranked('low', 0, { node: 'n1' }));
   contested.upsertPod(ranked('high', 10));
   decide(contested);
   contested.upsertPod(ranked('highest', 20));
   const second = decide(contested);
-  expect(second.promised.get('highest'), 'the victim is going already').toEqual({ node: 'n1', victims: [] });
+  expect(second.nominated.get('highest'), 'the victim is going already').toEqual({ node: 'n1', victims: [] });
   contested.removePod('low');
   expect(decide(contested).placed.get('highest')).toBe('n1');
 });
@@ -144,8 +144,8 @@ test('several preemptors choose different nodes', () => {
   const session = cluster(3);
   for (const at of [1, 2, 3]) session.upsertPod(ranked(`low${at}`, 0, { node: `n${at}` }));
   for (const at of [1, 2, 3]) session.upsertPod(ranked(`high${at}`, 10));
-  const { promised } = decide(session);
-  expect([...promised.values()].map(({ node: name }) => name)).toEqual(['n1', 'n2', 'n3']);
+  const { nominated } = decide(session);
+  expect([...nominated.values()].map(({ node: name }) => name)).toEqual(['n1', 'n2', 'n3']);
 });
 
 test('a nominated pod takes capacity that becomes free elsewhere', () => {
@@ -170,9 +170,9 @@ test('a budget is used up by victims that are not gone yet', () => {
   session.upsertPod(ranked('other', 5, { node: 'n3' }));
   session.upsertPod(ranked('first', 10));
   session.upsertPod(ranked('second', 10));
-  const { promised } = decide(session);
-  expect(promised.get('first')?.victims).toEqual(['db1']);
-  expect(promised.get('second')?.victims).toEqual(['other']);
+  const { nominated } = decide(session);
+  expect(nominated.get('first')?.victims).toEqual(['db1']);
+  expect(nominated.get('second')?.victims).toEqual(['other']);
 });
 
 test('a victim that is gone counts against its budget until the store has counted it', () => {
@@ -187,16 +187,16 @@ test('a victim that is gone counts against its budget until the store has counte
   session.upsertPod(ranked('db1', 0, { node: 'n1', labels: { app: 'db' } }));
   session.upsertPod(ranked('db2', 0, { node: 'n2', labels: { app: 'db' } }));
   session.upsertPod(ranked('first', 10));
-  expect(decide(session).promised.get('first')?.victims).toEqual(['db1']);
+  expect(decide(session).nominated.get('first')?.victims).toEqual(['db1']);
   session.removePod('db1');
   session.upsertNode(node('n3', { cpu: '1' }));
   session.upsertPod(ranked('other', 5, { node: 'n3' }));
   expect(decide(session).placed.get('first')).toBe('n1');
   session.upsertPod(ranked('second', 10));
-  expect(decide(session).promised.get('second')?.victims).toEqual(['other']);
+  expect(decide(session).nominated.get('second')?.victims).toEqual(['other']);
   budget(1);
   session.upsertPod(ranked('third', 10));
-  expect(decide(session).promised.get('third')?.victims).toEqual(['db2']);
+  expect(decide(session).nominated.get('third')?.victims).toEqual(['db2']);
 });
 
 test('a pod with preemptionPolicy Never does not affect the result for otherwise identical pods', () => {
@@ -204,8 +204,8 @@ test('a pod with preemptionPolicy Never does not affect the result for otherwise
   session.upsertPod(ranked('there', 0, { node: 'n1' }));
   session.upsertPod(ranked('polite', 10, { spec: { preemptionPolicy: 'Never' } }));
   session.upsertPod(ranked('urgent', 10));
-  const { promised, refused } = decide(session);
-  expect([[...refused.keys()], [...promised.keys()]]).toEqual([['polite'], ['urgent']]);
+  const { nominated, rejected } = decide(session);
+  expect([[...rejected.keys()], [...nominated.keys()]]).toEqual([['polite'], ['urgent']]);
 });
 
 test('anti-affinity and spread are resolved by preempting the pods that they match', () => {
@@ -221,7 +221,7 @@ test('anti-affinity and spread are resolved by preempting the pods that they mat
   };
   session.upsertPod(ranked('noisy', 0, { node: 'n1', labels: { app: 'noisy' }, cpu: '100m' }));
   session.upsertPod(ranked('quiet', 10, { spec: { affinity: away } }));
-  expect(decide(session).promised.get('quiet')).toEqual({ node: 'n1', victims: ['noisy'] });
+  expect(decide(session).nominated.get('quiet')).toEqual({ node: 'n1', victims: ['noisy'] });
 });
 
 test('a new scheduler honours the nominated node in the status of a pod', () => {

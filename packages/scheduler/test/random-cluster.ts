@@ -4,7 +4,7 @@ import type { DisruptionBudget } from '../src/index.ts';
 import { hostKey, node, pod, zoneKey } from './objects.ts';
 
 /** One thing that happens to a cluster. */
-export type Happening =
+export type ClusterEvent =
   | { readonly kind: 'node'; readonly node: Node }
   | { readonly kind: 'node-gone'; readonly name: string }
   | { readonly kind: 'pod'; readonly pod: Pod }
@@ -86,12 +86,12 @@ const term: fc.Arbitrary<PodAffinityTerm> = record<PodAffinityTerm>({
   mismatchLabelKeys: optional(fc.constant(['tier']), 6),
 });
 const terms = fc.array(term, { maxLength: 2 });
-const wishes = fc.array(fc.record({ weight: fc.integer({ min: 1, max: 100 }), podAffinityTerm: term }), {
+const preferredTerms = fc.array(fc.record({ weight: fc.integer({ min: 1, max: 100 }), podAffinityTerm: term }), {
   maxLength: 2,
 });
 const podAffinity = record<NonNullable<Affinity['podAffinity']>>({
   requiredDuringSchedulingIgnoredDuringExecution: optional(terms),
-  preferredDuringSchedulingIgnoredDuringExecution: optional(wishes),
+  preferredDuringSchedulingIgnoredDuringExecution: optional(preferredTerms),
 });
 const nodeTerm = fc.oneof(
   fc
@@ -157,7 +157,7 @@ export const somePod: fc.Arbitrary<Pod> = fc
     created: fc.constantFrom('2026-01-01T00:00:00Z', '2026-01-01T00:00:01Z', '2025-12-31T23:59:59Z'),
     priority: fc.constantFrom(0, 0, 0, 5, 10),
     preemptionPolicy: optional(fc.constant('Never'), 4),
-    promise: optional(fc.constantFrom(...nodeNames), 9),
+    nominated: optional(fc.constantFrom(...nodeNames), 9),
     nodeSelector: optional(fc.constantFrom({ disk: 'ssd' }, { [zoneKey]: 'a' }), 6),
     affinity: optional(affinity, 2),
     tolerations: optional(fc.array(toleration, { maxLength: 2 }), 3),
@@ -169,7 +169,7 @@ export const somePod: fc.Arbitrary<Pod> = fc
       widgets,
       priority,
       preemptionPolicy,
-      promise,
+      nominated,
       nodeSelector,
       affinity,
       tolerations,
@@ -192,7 +192,7 @@ export const somePod: fc.Arbitrary<Pod> = fc
         spec: present(spec),
       });
       const isPending = made.spec.nodeName === undefined;
-      return promise === undefined || !isPending ? made : { ...made, status: { nominatedNodeName: promise } };
+      return nominated === undefined || !isPending ? made : { ...made, status: { nominatedNodeName: nominated } };
     },
   );
 
@@ -204,32 +204,32 @@ const budget: fc.Arbitrary<DisruptionBudget> = fc
     status: { disruptionsAllowed },
   }));
 
-const schedule: fc.Arbitrary<Happening> = fc.constantFrom(1, 100, 100).map((limit) => ({ kind: 'schedule', limit }));
+const schedule: fc.Arbitrary<ClusterEvent> = fc.constantFrom(1, 100, 100).map((limit) => ({ kind: 'schedule', limit }));
 
-function happening(
+function clusterEvent(
   someNode: fc.Arbitrary<Node>,
   somePod: fc.Arbitrary<Pod>,
   nodeWeight: number,
-): fc.Arbitrary<Happening> {
+): fc.Arbitrary<ClusterEvent> {
   const uid = fc.constantFrom(...podNames);
   const relabelled = fc
     .tuple(uid, app)
-    .map(([name, to]): Happening => ({ kind: 'pod-relabelled', uid: name, app: to }));
+    .map(([name, to]): ClusterEvent => ({ kind: 'pod-relabelled', uid: name, app: to }));
   const namespace = fc
     .tuple(fc.constantFrom('one', 'two'), fc.constantFrom('red', 'blue'))
-    .map(([name, team]): Happening => ({ kind: 'namespace', name, team }));
+    .map(([name, team]): ClusterEvent => ({ kind: 'namespace', name, team }));
   return fc.oneof(
-    { weight: nodeWeight, arbitrary: someNode.map((made): Happening => ({ kind: 'node', node: made })) },
-    { weight: 1, arbitrary: fc.constantFrom(...nodeNames).map((name): Happening => ({ kind: 'node-gone', name })) },
-    { weight: 14, arbitrary: somePod.map((made): Happening => ({ kind: 'pod', pod: made })) },
-    { weight: 3, arbitrary: uid.map((name): Happening => ({ kind: 'pod-gone', uid: name })) },
-    { weight: 1, arbitrary: uid.map((name): Happening => ({ kind: 'pod-terminating', uid: name })) },
-    { weight: 1, arbitrary: uid.map((name): Happening => ({ kind: 'binding-failed', uid: name })) },
+    { weight: nodeWeight, arbitrary: someNode.map((made): ClusterEvent => ({ kind: 'node', node: made })) },
+    { weight: 1, arbitrary: fc.constantFrom(...nodeNames).map((name): ClusterEvent => ({ kind: 'node-gone', name })) },
+    { weight: 14, arbitrary: somePod.map((made): ClusterEvent => ({ kind: 'pod', pod: made })) },
+    { weight: 3, arbitrary: uid.map((name): ClusterEvent => ({ kind: 'pod-gone', uid: name })) },
+    { weight: 1, arbitrary: uid.map((name): ClusterEvent => ({ kind: 'pod-terminating', uid: name })) },
+    { weight: 1, arbitrary: uid.map((name): ClusterEvent => ({ kind: 'binding-failed', uid: name })) },
     { weight: 1, arbitrary: relabelled },
     { weight: 1, arbitrary: namespace },
-    { weight: 2, arbitrary: budget.map((made): Happening => ({ kind: 'budget', budget: made })) },
-    { weight: 3, arbitrary: fc.constant<Happening>({ kind: 'victims-gone' }) },
-    { weight: 2, arbitrary: fc.constant<Happening>({ kind: 'questions' }) },
+    { weight: 2, arbitrary: budget.map((made): ClusterEvent => ({ kind: 'budget', budget: made })) },
+    { weight: 3, arbitrary: fc.constant<ClusterEvent>({ kind: 'victims-gone' }) },
+    { weight: 2, arbitrary: fc.constant<ClusterEvent>({ kind: 'questions' }) },
     { weight: 5, arbitrary: schedule },
   );
 }
@@ -237,12 +237,12 @@ function happening(
 /** Begins with a few nodes, so that most pods have a choice; ends with a decision on whatever waits. */
 function historyOf(
   nodes: fc.Arbitrary<readonly Node[]>,
-  each: fc.Arbitrary<Happening>,
-): fc.Arbitrary<readonly Happening[]> {
+  each: fc.Arbitrary<ClusterEvent>,
+): fc.Arbitrary<readonly ClusterEvent[]> {
   return fc
     .tuple(nodes, fc.array(each, { minLength: 5, maxLength: 50 }))
     .map(([first, later]) => [
-      ...first.map((made): Happening => ({ kind: 'node', node: made })),
+      ...first.map((made): ClusterEvent => ({ kind: 'node', node: made })),
       ...later,
       { kind: 'schedule', limit: 1000 },
     ]);
@@ -251,10 +251,10 @@ function historyOf(
 const fewNodes = fc.array(someNode, { minLength: 2, maxLength: 6 });
 
 /** All kinds of rules, on nodes with spare capacity. */
-export const history: fc.Arbitrary<readonly Happening[]> = historyOf(fewNodes, happening(someNode, somePod, 6));
+export const history: fc.Arbitrary<readonly ClusterEvent[]> = historyOf(fewNodes, clusterEvent(someNode, somePod, 6));
 
 /** The same with many pods of few kinds, as controllers create them. */
-export const replicatedHistory: fc.Arbitrary<readonly Happening[]> = fc
+export const replicatedHistory: fc.Arbitrary<readonly ClusterEvent[]> = fc
   .array(somePod, { minLength: 1, maxLength: 3 })
   .chain((templates) => {
     const replica = fc.tuple(fc.constantFrom(...podNames), fc.constantFrom(...templates)).map(
@@ -269,7 +269,7 @@ export const replicatedHistory: fc.Arbitrary<readonly Happening[]> = fc
         return { apiVersion: 'v1', kind: 'Pod', metadata: named, spec };
       },
     );
-    return historyOf(fewNodes, happening(someNode, replica, 2));
+    return historyOf(fewNodes, clusterEvent(someNode, replica, 2));
   });
 
 const smallNode: fc.Arbitrary<Node> = fc
@@ -289,7 +289,7 @@ const importantPod: fc.Arbitrary<Pod> = fc
   });
 
 /** Too little capacity for pods of several priorities. */
-export const crowdedHistory: fc.Arbitrary<readonly Happening[]> = historyOf(
+export const crowdedHistory: fc.Arbitrary<readonly ClusterEvent[]> = historyOf(
   fc.array(smallNode, { minLength: 1, maxLength: 3 }),
-  happening(smallNode, importantPod, 1),
+  clusterEvent(smallNode, importantPod, 1),
 );

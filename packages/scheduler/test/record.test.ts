@@ -12,7 +12,7 @@ test('any decision can be reproduced from the objects of its revision and the de
   );
   fc.assert(
     fc.property(scene, ([nodes, somePods]) => {
-      const pods = [...new Map(somePods.map((each) => [each.metadata.uid, unhurried(each)])).values()];
+      const pods = [...new Map(somePods.map((each) => [each.metadata.uid, withoutPreemption(each)])).values()];
       const load = () => {
         const session = createSession();
         for (const each of nodes as readonly Node[]) session.upsertNode(each);
@@ -36,7 +36,7 @@ test('any decision can be reproduced from the objects of its revision and the de
 });
 
 /** Disables preemption and nominations, which are separate decisions. */
-function unhurried(pod: Pod): Pod {
+function withoutPreemption(pod: Pod): Pod {
   const { status: _, ...rest } = pod;
   return { ...rest, spec: { ...pod.spec, priority: 0 } };
 }

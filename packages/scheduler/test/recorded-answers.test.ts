@@ -44,29 +44,29 @@ describe('a pod has the same effective requests as in Kubernetes', () => {
 
 describe('a pod has the same priority as in Kubernetes', () => {
   test.each(answered.filter((each) => each.node === undefined))('$name', ({ pod: asked, priority }) => {
-    const pushedOut = (other: number): boolean => {
+    const preempts = (other: number): boolean => {
       const session = createSession({ nodeOrder: () => 0 });
       session.upsertNode(node('n1', { pods: '1' }));
       session.upsertPod(pod('there', { node: 'n1', spec: { priority: other } }));
       session.upsertPod({ ...asked, metadata: { ...asked.metadata, uid: 'asked' } });
-      return decide(session).promised.has('asked');
+      return decide(session).nominated.has('asked');
     };
-    expect([pushedOut(priority - 1), pushedOut(priority)]).toEqual([true, false]);
+    expect([preempts(priority - 1), preempts(priority)]).toEqual([true, false]);
   });
 });
 
 describe('a node accepts the same pods as in Kubernetes', () => {
   test.each(answered.filter((each) => each.node !== undefined))('$name', ({ pod: asked, selected, taint, ...each }) => {
-    const refusal = selected
+    const reason = selected
       ? taint && `node(s) had untolerated taint {${taint.key}: ${taint.value}}`
       : "node(s) didn't match Pod's node affinity/selector";
-    const says = refusal === undefined ? 'n1' : `0/1 nodes are available: 1 ${refusal}.`;
+    const says = reason === undefined ? 'n1' : `0/1 nodes are available: 1 ${reason}.`;
     expect(verdict([{ ...node('n1'), ...each.node }], [], asked)).toBe(says);
   });
 });
 
 // Berth's scheduler never sees the pods that Kubernetes' scheduler fails on: validation rejects them.
 test.each(cases.filter(({ out }) => 'error' in out))('rejected at creation: $name', ({ in: asked }) => {
-  const faults = validateCreate(resources.pods, asked.pod).map(({ path }) => path);
-  expect(faults).toContainEqual(expect.stringMatching(/^spec\.affinity\.nodeAffinity\..*\.values$/));
+  const errors = validateCreate(resources.pods, asked.pod).map(({ path }) => path);
+  expect(errors).toContainEqual(expect.stringMatching(/^spec\.affinity\.nodeAffinity\..*\.values$/));
 });

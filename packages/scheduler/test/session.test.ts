@@ -17,7 +17,7 @@ test('higher priority is served first, then the older pod, then the one known fi
 test('without any node, the message is that of Kubernetes', () => {
   const session = createSession();
   session.upsertPod(pod('p'));
-  expect(decide(session).refused.get('p')?.message).toBe('no nodes available to schedule pods');
+  expect(decide(session).rejected.get('p')?.message).toBe('no nodes available to schedule pods');
 });
 
 test('the message counts nodes for each reason, sorted by text', () => {
@@ -25,7 +25,7 @@ test('the message counts nodes for each reason, sorted by text', () => {
   for (const name of ['n1', 'n2', 'n3']) session.upsertNode(node(name));
   session.upsertNode(node('n4', { taints: [{ key: 'node.kubernetes.io/unreachable', effect: 'NoSchedule' }] }));
   session.upsertPod(pod('p', { cpu: '64' }));
-  const refusal = decide(session).refused.get('p');
+  const refusal = decide(session).rejected.get('p');
   expect(mainClause(refusal?.message ?? '')).toBe(
     '0/4 nodes are available: 1 node(s) had untolerated taint {node.kubernetes.io/unreachable: }, 3 Insufficient cpu.',
   );
@@ -36,7 +36,7 @@ test('the nearest miss is the node that fails the fewest rules, with all its rea
   session.upsertNode(node('far', { unschedulable: true, cpu: '1' }));
   session.upsertNode(node('near', { cpu: '2', memory: '1Gi' }));
   session.upsertPod(pod('p', { cpu: '3', memory: '2Gi' }));
-  expect(decide(session).refused.get('p')?.diagnosis.nearest).toEqual({
+  expect(decide(session).rejected.get('p')?.diagnosis.nearest).toEqual({
     node: 'near',
     reasons: ['Insufficient cpu', 'Insufficient memory'],
   });
@@ -84,25 +84,25 @@ test('the stored node of a pod overrides the node that the session chose', () =>
 });
 
 test.each([
-  { what: 'a node comes', happen: (session: ReturnType<typeof createSession>) => session.upsertNode(node('n2')) },
-  { what: 'a pod goes', happen: (session: ReturnType<typeof createSession>) => session.removePod('big') },
+  { what: 'a node comes', applyEvent: (session: ReturnType<typeof createSession>) => session.upsertNode(node('n2')) },
+  { what: 'a pod goes', applyEvent: (session: ReturnType<typeof createSession>) => session.removePod('big') },
   {
     what: 'the node grows',
-    happen: (session: ReturnType<typeof createSession>) => session.upsertNode(node('n1', { cpu: '8' })),
+    applyEvent: (session: ReturnType<typeof createSession>) => session.upsertNode(node('n1', { cpu: '8' })),
   },
   {
     what: 'a pod is done',
-    happen: (session: ReturnType<typeof createSession>) =>
+    applyEvent: (session: ReturnType<typeof createSession>) =>
       session.upsertPod({ ...pod('big', { cpu: '4', node: 'n1' }), status: { phase: 'Failed' } }),
   },
-])('an unschedulable pod is placed when $what', ({ happen }) => {
+])('an unschedulable pod is placed when $what', ({ applyEvent }) => {
   const session = createSession();
   session.upsertNode(node('n1'));
   session.upsertPod(pod('big', { cpu: '4', node: 'n1' }));
   session.upsertPod(pod('p', { cpu: '1' }));
-  expect(decide(session).refused.has('p')).toBe(true);
+  expect(decide(session).rejected.has('p')).toBe(true);
   expect(session.hasWork).toBe(false);
-  happen(session);
+  applyEvent(session);
   expect(session.hasWork).toBe(true);
   expect(decide(session).placed.has('p')).toBe(true);
 });
@@ -112,10 +112,10 @@ test('waiting pods are reported again only when they were retried', () => {
   session.upsertNode(node('n1', { cpu: '1' }));
   for (let at = 0; at < 100; at += 1) session.upsertPod(pod(`p${at}`, { cpu: '1' }));
   const first = decide(session);
-  expect([first.placed.size, first.refused.size]).toEqual([1, 99]);
+  expect([first.placed.size, first.rejected.size]).toEqual([1, 99]);
   session.removePod('p0');
   const second = decide(session);
-  expect([second.placed.size, second.refused.size]).toEqual([1, 0]);
+  expect([second.placed.size, second.rejected.size]).toEqual([1, 0]);
 });
 
 test('a review reports new reasons once, and only where they changed', () => {
@@ -146,7 +146,7 @@ test('pods of a removed node count nowhere, and are back when the node is', () =
   session.removeNode('n1');
   session.upsertNode(node('n1', { cpu: '1' }));
   session.upsertPod(pod('b', { cpu: '1' }));
-  expect(mainClause(decide(session).refused.get('b')?.message ?? '')).toBe(
+  expect(mainClause(decide(session).rejected.get('b')?.message ?? '')).toBe(
     '0/1 nodes are available: 1 Insufficient cpu.',
   );
 });

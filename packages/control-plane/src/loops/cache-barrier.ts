@@ -2,7 +2,7 @@ import { revision } from '@berth/store';
 import type { LoopCache } from './loop-ports.ts';
 
 /** An object that another client deleted first, so that the revision of the deletion is unknown. */
-export interface Departed {
+export interface DeletedObject {
   readonly resource: string;
   readonly key: string;
   readonly uid: string;
@@ -12,7 +12,7 @@ export interface Departed {
 export interface PlanWrites {
   /** The highest revision among the responses, or 0 if there was none. */
   readonly revision: number;
-  readonly departed: readonly Departed[];
+  readonly deleted: readonly DeletedObject[];
 }
 
 /**
@@ -25,28 +25,28 @@ export async function untilSeen(
   signal: AbortSignal,
 ): Promise<void> {
   if (written.revision > 0) await cache.waitFor(revision(written.revision), signal);
-  for (const departed of written.departed) await untilDeparted(cache, departed, signal);
+  for (const deleted of written.deleted) await untilDeleted(cache, deleted, signal);
 }
 
-async function untilDeparted(
+async function untilDeleted(
   cache: Pick<LoopCache, 'of' | 'onChange'>,
-  departed: Departed,
+  deleted: DeletedObject,
   signal: AbortSignal,
 ): Promise<void> {
-  const isOver = (): boolean => {
-    return cache.of(departed.resource).get(departed.key)?.metadata.uid !== departed.uid;
+  const isGone = (): boolean => {
+    return cache.of(deleted.resource).get(deleted.key)?.metadata.uid !== deleted.uid;
   };
-  if (isOver()) return;
+  if (isGone()) return;
   const { promise, resolve, reject } = Promise.withResolvers<void>();
-  const giveUp = (): void => reject(signal.reason);
+  const abort = (): void => reject(signal.reason);
   using _changes = cache.onChange(() => {
-    if (isOver()) resolve();
+    if (isGone()) resolve();
   });
-  signal.addEventListener('abort', giveUp, { once: true });
-  if (signal.aborted) giveUp();
+  signal.addEventListener('abort', abort, { once: true });
+  if (signal.aborted) abort();
   try {
     await promise;
   } finally {
-    signal.removeEventListener('abort', giveUp);
+    signal.removeEventListener('abort', abort);
   }
 }

@@ -5,25 +5,25 @@ import {
   everyKind,
   type Now,
   type Plan,
-  type Refusal,
   type View,
   type Write,
+  type WriteRejection,
 } from '@berth/controllers';
 import { controllerCause, type ObjectChange, type Trigger, type WriteContext } from '@berth/registry';
 import type { Fence } from '@berth/store';
 import type { World } from '@berth/world';
 import type { Logger } from 'pino';
-import type { AwakeWatch } from './awake-watch.ts';
 import { untilSeen } from './cache-barrier.ts';
 import type { LoopMetrics, ReconcileResult } from './loop-metrics.ts';
 import type { LoopCache, LoopExtensions, LoopRegistry } from './loop-ports.ts';
 import { PlanExecution, type PlanOutcome } from './plan-execution.ts';
 import { RetryBackoff } from './retry-backoff.ts';
+import type { StallDetector } from './stall-detector.ts';
 import { WakeReasons, type WokenBy, wokenByChange } from './wake-reasons.ts';
 import { WorkQueue } from './work-queue.ts';
 
 /** The state that all loops share during one leadership term. */
-export interface Reign {
+export interface Leadership {
   readonly registry: LoopRegistry;
   readonly cache: LoopCache;
   readonly view: View;
@@ -34,11 +34,11 @@ export interface Reign {
   readonly log: Logger;
   readonly metrics: LoopMetrics;
   /** Started with the leadership term. */
-  readonly awake: Pick<AwakeWatch, 'sinceMonotonicMs'>;
+  readonly stallDetector: Pick<StallDetector, 'sinceMonotonicMs'>;
   /** Aborted when the leadership term ends. */
   readonly signal: AbortSignal;
   /** Records an event. Best effort, and never blocks. */
-  announce(loop: string, event: EventDraft): void;
+  emitEvent(loop: string, event: EventDraft): void;
   /** Resolves when the cache contains every write that was acknowledged to any client before the call. */
   catchUp(): Promise<void>;
   /** Called when the store reports that another server is the leader. */
@@ -62,21 +62,21 @@ const slowKeysMax = 256;
  * After an expensive reconciliation, such as a Service with thousands of pods, the key pauses for ten times as long.
  * Changes accumulate and are handled together, so the key uses at most a tenth of the CPU however many changes arrive.
  */
-const usualRestPerPlan = 10;
-const shortestRestMs = 10;
-const longestRestMs = 2_000;
+const defaultThrottleFactor = 10;
+const minThrottleMs = 10;
+const maxThrottleMs = 2_000;
 
 /**
  * The maximum backoff after transient errors (conflicts, an unavailable store), so that work resumes soon after they
  * clear.
  */
-const passingDelayMs = 1_000;
+const transientBackoffMaxMs = 1_000;
 
 /**
  * The maximum backoff for a plan with unconfirmed assumptions. It waits for another API server, which may be down for a
  * long time, and each attempt may cost requests.
  */
-const doubtDelayMs = 8_000;
+const unconfirmedBackoffMaxMs = 8_000;
 
 /**
  * Runs one controller: takes keys from its queue, asks for a plan, executes it, and repeats until there is nothing to
@@ -85,27 +85,27 @@ const doubtDelayMs = 8_000;
 export class ControlLoop implements AsyncDisposable {
   readonly name: string;
   readonly #controller: Controller;
-  readonly #reign: Reign;
+  readonly #leadership: Leadership;
   readonly #queue: WorkQueue;
   readonly #backoff = new RetryBackoff();
   readonly #reasons = new WakeReasons();
   readonly #watches = new Map<string, KeysOf[]>();
-  readonly #inWork = new Set<Promise<void>>();
+  readonly #inProgress = new Set<Promise<void>>();
   readonly #onArrival: () => void;
-  #shownDepth = 0;
+  #reportedDepth = 0;
   /** The number of keys in progress whose writes are slow. */
   #slowKeys = 0;
 
   /** `onArrival` is called when there is something to `step`. */
-  constructor(controller: Controller, reign: Reign, onArrival: () => void) {
+  constructor(controller: Controller, leadership: Leadership, onArrival: () => void) {
     this.name = controller.name;
     this.#controller = controller;
-    this.#reign = reign;
+    this.#leadership = leadership;
     this.#onArrival = onArrival;
-    this.#queue = new WorkQueue(reign.world, onArrival);
+    this.#queue = new WorkQueue(leadership.world, onArrival);
     for (const { resource, keys } of controller.watches)
       this.#watches.set(resource, [...(this.#watches.get(resource) ?? []), keys]);
-    this.#wake(controller.standingKeys ?? [], { weight: 0 });
+    this.#wake(controller.initialKeys ?? [], { weight: 0 });
   }
 
   /**
@@ -114,14 +114,14 @@ export class ControlLoop implements AsyncDisposable {
    */
   offer(change: OfferedChange): void {
     const { after, before, resource } = change;
-    const { view } = this.#reign;
+    const { view } = this.#leadership;
     const reason = wokenByChange(change);
     for (const watched of [resource, everyKind])
       for (const keys of this.#watches.get(watched) ?? []) {
         if (before !== undefined) this.#wake(keys(before, view, resource), reason);
         if (after !== undefined) this.#wake(keys(after, view, resource), reason);
       }
-    this.#showDepth();
+    this.#reportDepth();
   }
 
   nodeSessionChanged(nodeName: string): void {
@@ -130,60 +130,63 @@ export class ControlLoop implements AsyncDisposable {
 
   /** Reconciles one key. Returns false if the queue is empty or the concurrency limit is reached. */
   step(): boolean {
-    if (this.#reign.signal.aborted || this.#queue.working - Math.min(this.#slowKeys, slowKeysMax) >= concurrency)
+    if (this.#leadership.signal.aborted || this.#queue.working - Math.min(this.#slowKeys, slowKeysMax) >= concurrency)
       return false;
     const key = this.#queue.take();
     if (key === undefined) return false;
-    this.#showDepth();
-    this.#look(key);
+    this.#reportDepth();
+    this.#reconcile(key);
     return true;
   }
 
   /** Stops taking keys, and resolves when the writes in progress have finished. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#queue[Symbol.dispose]();
-    await Promise.all(this.#inWork);
-    this.#showDepth();
+    await Promise.all(this.#inProgress);
+    this.#reportDepth();
   }
 
   #wake(keys: readonly string[], reason: WokenBy): void {
-    if (this.#reign.signal.aborted) return;
+    if (this.#leadership.signal.aborted) return;
     for (const key of keys) {
       this.#reasons.note(key, reason);
       this.#queue.add(key);
     }
   }
 
-  #look(key: string): void {
-    const { clock } = this.#reign.world;
+  #reconcile(key: string): void {
+    const { clock } = this.#leadership.world;
     const reason = this.#reasons.take(key);
     const startedMs = clock.monotonicMs();
     const plan = this.#plan(key);
     const planMs = clock.monotonicMs() - startedMs;
-    this.#reign.metrics.planSeconds.observe({ loop: this.name }, planMs / 1000);
+    this.#leadership.metrics.planSeconds.observe({ loop: this.name }, planMs / 1000);
     if (plan === undefined || plan.writes.length === 0) {
       this.#finish(key, reason, { result: plan === undefined ? 'faulty' : 'idle', planMs, ...requeueOf(plan) });
       return;
     }
-    const patience = this.#noticeSlowWrites();
-    const work = this.#carryOut(key, plan, reason.trigger)
+    const slowWriteTimer = this.#trackSlowWrites();
+    const work = this.#runPlan(key, plan, reason.trigger)
       .catch((error: unknown): ReconcileResult => {
-        if (!this.#reign.signal.aborted)
-          this.#reign.log.error({ loop: this.name, key, err: error }, 'a reconciliation was aborted by an unexpected error');
+        if (!this.#leadership.signal.aborted)
+          this.#leadership.log.error(
+            { loop: this.name, key, err: error },
+            'a reconciliation was aborted by an unexpected error',
+          );
         return 'unknown';
       })
       .then((result) => {
-        patience[Symbol.dispose]();
+        slowWriteTimer[Symbol.dispose]();
         this.#finish(key, reason, { result, planMs, ...requeueOf(plan) });
       })
-      .finally(() => this.#inWork.delete(work));
-    this.#inWork.add(work);
+      .finally(() => this.#inProgress.delete(work));
+    this.#inProgress.add(work);
   }
 
   /** Dispose of the result when the writes have finished. */
-  #noticeSlowWrites(): Disposable {
+  #trackSlowWrites(): Disposable {
     let isSlow = false;
-    const timer = this.#reign.world.timers.after(slowWriteMs, () => {
+    const timer = this.#leadership.world.timers.after(slowWriteMs, () => {
       isSlow = true;
       this.#slowKeys += 1;
       this.#onArrival();
@@ -199,19 +202,19 @@ export class ControlLoop implements AsyncDisposable {
   /** Returns undefined if the controller throws. That is a bug, and must not stop the other loops. */
   #plan(key: string): Plan | undefined {
     try {
-      return this.#controller.reconcile(this.#reign.view, key, this.#now());
+      return this.#controller.reconcile(this.#leadership.view, key, this.#now());
     } catch (error) {
-      this.#reign.log.error({ loop: this.name, key, err: error }, 'a controller failed');
+      this.#leadership.log.error({ loop: this.name, key, err: error }, 'a controller failed');
       return undefined;
     }
   }
 
-  async #carryOut(key: string, plan: Plan, trigger: Trigger | undefined): Promise<ReconcileResult> {
-    const { catchUp, extensions, log } = this.#reign;
+  async #runPlan(key: string, plan: Plan, trigger: Trigger | undefined): Promise<ReconcileResult> {
+    const { catchUp, extensions, log } = this.#leadership;
     const doubt = extensions && (await extensions.doubt(plan, catchUp));
     if (doubt !== undefined) {
       log.debug({ loop: this.name, key }, doubt.why);
-      if (doubt.event !== undefined) this.#reign.announce(this.name, doubt.event);
+      if (doubt.event !== undefined) this.#leadership.emitEvent(this.name, doubt.event);
       return 'doubted';
     }
     const outcome = await this.#execute(plan, trigger);
@@ -220,21 +223,24 @@ export class ControlLoop implements AsyncDisposable {
       case 'moot':
         return outcome.kind;
       case 'refused':
-        log.warn({ loop: this.name, key, reason: outcome.refusal.reason }, outcome.refusal.message);
-        await this.#noteRefusal(key, outcome.refusal, trigger);
+        log.warn({ loop: this.name, key, reason: outcome.rejection.reason }, outcome.rejection.message);
+        await this.#reportRejection(key, outcome.rejection, trigger);
         return 'refused';
       case 'conflict':
         log.debug({ loop: this.name, key, err: outcome.error }, 'a write conflicted with a concurrent change');
         return 'conflict';
       case 'unavailable':
-        log.warn({ loop: this.name, key, err: outcome.error }, 'a write failed because the API is temporarily unavailable');
+        log.warn(
+          { loop: this.name, key, err: outcome.error },
+          'a write failed because the API is temporarily unavailable',
+        );
         return 'unavailable';
       case 'unknown':
         log.warn({ loop: this.name, key, err: outcome.error }, 'the outcome of a write is unknown');
-        await this.#reign.catchUp();
+        await this.#leadership.catchUp();
         return 'unknown';
       case 'fenced':
-        this.#reign.end();
+        this.#leadership.end();
         return 'fenced';
       default:
         return unreachable(outcome);
@@ -243,15 +249,15 @@ export class ControlLoop implements AsyncDisposable {
 
   /** Executes a plan and waits until the cache contains its writes. */
   async #execute(plan: Plan, trigger: Trigger | undefined): Promise<PlanOutcome> {
-    const { cache, extensions, fence, metrics, registry, signal } = this.#reign;
+    const { cache, extensions, fence, metrics, registry, signal } = this.#leadership;
     const execution = new PlanExecution({
       registry,
       extensions,
       context: this.#context(fence, trigger),
       onWritten: (write, name) => {
         metrics.writes.inc({ loop: this.name, kind: write.kind });
-        const event = announcementOf(write, name);
-        if (event !== undefined) this.#reign.announce(this.name, event);
+        const event = eventOf(write, name);
+        if (event !== undefined) this.#leadership.emitEvent(this.name, event);
       },
     });
     const outcome = await execution.run(plan);
@@ -259,18 +265,18 @@ export class ControlLoop implements AsyncDisposable {
     return outcome;
   }
 
-  async #noteRefusal(key: string, refusal: Refusal, trigger: Trigger | undefined): Promise<void> {
-    const plan = this.#controller.refused?.(this.#reign.view, key, this.#now(), refusal);
+  async #reportRejection(key: string, rejection: WriteRejection, trigger: Trigger | undefined): Promise<void> {
+    const plan = this.#controller.rejected?.(this.#leadership.view, key, this.#now(), rejection);
     if (plan === undefined || plan.writes.length === 0) return;
     const outcome = await this.#execute(plan, trigger);
-    if (outcome.kind === 'fenced') this.#reign.end();
+    if (outcome.kind === 'fenced') this.#leadership.end();
   }
 
-  #finish(key: string, reason: WokenBy, { planMs, requeueAfterMs, result }: Look): void {
-    this.#reign.metrics.reconciliations.inc({ loop: this.name, result });
-    const { aborted } = this.#reign.signal;
-    const restMs = Math.min(planMs * (this.#controller.restPerPlan ?? usualRestPerPlan), longestRestMs);
-    this.#queue.done(key, restMs < shortestRestMs || aborted ? 0 : restMs);
+  #finish(key: string, reason: WokenBy, { planMs, requeueAfterMs, result }: ReconcileOutcome): void {
+    this.#leadership.metrics.reconciliations.inc({ loop: this.name, result });
+    const { aborted } = this.#leadership.signal;
+    const throttleMs = Math.min(planMs * (this.#controller.throttleFactor ?? defaultThrottleFactor), maxThrottleMs);
+    this.#queue.done(key, throttleMs < minThrottleMs || aborted ? 0 : throttleMs);
     if (aborted) return;
     // Other keys may have been waiting only because of the concurrency limit.
     if (this.#queue.depth > 0) this.#onArrival();
@@ -282,17 +288,17 @@ export class ControlLoop implements AsyncDisposable {
       return;
     }
     this.#reasons.note(key, reason);
-    const mayLast = result === 'refused' || result === 'faulty';
-    const longestMs = result === 'doubted' ? doubtDelayMs : passingDelayMs;
-    this.#queue.addAfter(key, this.#backoff.nextDelayMs(key, mayLast ? undefined : longestMs));
+    const mayPersist = result === 'refused' || result === 'faulty';
+    const longestMs = result === 'doubted' ? unconfirmedBackoffMaxMs : transientBackoffMaxMs;
+    this.#queue.addAfter(key, this.#backoff.nextDelayMs(key, mayPersist ? undefined : longestMs));
   }
 
   #now(): Now {
-    const { clock } = this.#reign.world;
+    const { clock } = this.#leadership.world;
     return {
       wallMs: clock.wallMs(),
       monotonicMs: clock.monotonicMs(),
-      hearingSinceMonotonicMs: this.#reign.awake.sinceMonotonicMs,
+      hearingSinceMonotonicMs: this.#leadership.stallDetector.sinceMonotonicMs,
     };
   }
 
@@ -304,26 +310,26 @@ export class ControlLoop implements AsyncDisposable {
     };
   }
 
-  #showDepth(): void {
+  #reportDepth(): void {
     const { depth } = this.#queue;
-    if (depth === this.#shownDepth) return;
-    this.#shownDepth = depth;
-    this.#reign.metrics.queueDepth.set({ loop: this.name }, depth);
+    if (depth === this.#reportedDepth) return;
+    this.#reportedDepth = depth;
+    this.#leadership.metrics.queueDepth.set({ loop: this.name }, depth);
   }
 }
 
 /** The outcome of one reconciliation. */
-interface Look {
+interface ReconcileOutcome {
   readonly result: ReconcileResult;
   readonly planMs: number;
   readonly requeueAfterMs?: number;
 }
 
-function requeueOf(plan: Plan | undefined): Pick<Look, 'requeueAfterMs'> {
+function requeueOf(plan: Plan | undefined): Pick<ReconcileOutcome, 'requeueAfterMs'> {
   return plan?.requeueAfterMs === undefined ? {} : { requeueAfterMs: plan.requeueAfterMs };
 }
 
-function announcementOf(write: Write, name: string): EventDraft | undefined {
+function eventOf(write: Write, name: string): EventDraft | undefined {
   if (write.kind === 'event') return write;
   const event = 'event' in write ? write.event : undefined;
   return event === undefined || write.kind !== 'create'

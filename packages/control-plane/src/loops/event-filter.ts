@@ -7,9 +7,9 @@ const similarMax = 10;
 const similarWindowMs = 600_000;
 const burst = 25;
 const refillMs = 300_000;
-const remembered = 4_096;
+const cacheSize = 4_096;
 /** These reasons have their own rate limit, so that the many pod events of a rollout do not suppress its outcome. */
-const countedApart: ReadonlySet<string> = new Set(['RolledBack', 'RolloutWaiting']);
+const separatelyLimited: ReadonlySet<string> = new Set(['RolledBack', 'RolloutWaiting']);
 
 interface Similar {
   readonly messages: Set<string>;
@@ -28,8 +28,8 @@ interface Bucket {
  */
 export class EventFilter {
   readonly #clock: Clock;
-  readonly #similar = new BoundedMap<string, Similar>(remembered);
-  readonly #buckets = new BoundedMap<string, Bucket>(remembered);
+  readonly #similar = new BoundedMap<string, Similar>(cacheSize);
+  readonly #buckets = new BoundedMap<string, Bucket>(cacheSize);
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -39,7 +39,7 @@ export class EventFilter {
   admit(report: EventReport): EventReport | undefined {
     const combined = this.#combine(report);
     const source = sourceOf(report);
-    return this.#takeToken(countedApart.has(report.reason) ? `${source} ${report.reason}` : source)
+    return this.#takeToken(separatelyLimited.has(report.reason) ? `${source} ${report.reason}` : source)
       ? combined
       : undefined;
   }

@@ -116,8 +116,8 @@ class RegistryEventRecorder implements EventRecorder {
         metrics.eventsRecorded.inc();
         return;
       } catch (error) {
-        const mayPass = failureOf(error) === 'unavailable' || failureOf(error) === 'conflict';
-        if (!mayPass || attempt === attemptsMax || this.#closing.signal.aborted) {
+        const isTransient = failureOf(error) === 'unavailable' || failureOf(error) === 'conflict';
+        if (!isTransient || attempt === attemptsMax || this.#closing.signal.aborted) {
           log.debug({ err: error, reason: pending.report.reason }, 'failed to write an event');
           this.#drop('failed', pending.count);
           return;
@@ -131,7 +131,7 @@ class RegistryEventRecorder implements EventRecorder {
     const { registry } = this.#options;
     const context = contextOf(pending.report);
     const known = this.#written.get(key);
-    if (known !== undefined && (await this.#raise(known, pending, context))) return;
+    if (known !== undefined && (await this.#incrementCount(known, pending, context))) return;
     const event = this.#eventOf(pending);
     const { name, namespace } = event.metadata as { readonly name: string; readonly namespace: string };
     await registry.create(events, namespace, event, context);
@@ -139,7 +139,11 @@ class RegistryEventRecorder implements EventRecorder {
   }
 
   /** Returns false if the event no longer exists. */
-  async #raise(known: ObjectName, { report, count, lastMs }: Pending, context: WriteContext): Promise<boolean> {
+  async #incrementCount(
+    known: ObjectName,
+    { report, count, lastMs }: Pending,
+    context: WriteContext,
+  ): Promise<boolean> {
     try {
       await this.#options.registry.modify(
         events,

@@ -1,14 +1,14 @@
 import { ApiError, unreachable } from '@berth/api';
-import type { AnyObject, Plan, Refusal, Resource, Write } from '@berth/controllers';
+import type { AnyObject, Plan, Resource, Write, WriteRejection } from '@berth/controllers';
 import type { ChangedPart, DeleteRequest, ObjectName, WriteContext, Written } from '@berth/registry';
-import type { Departed, PlanWrites } from './cache-barrier.ts';
+import type { DeletedObject, PlanWrites } from './cache-barrier.ts';
 import type { LoopExtensions, LoopRegistry } from './loop-ports.ts';
 import { failureOf, type WriteFailure } from './write-outcome.ts';
 
 /** The outcome of a plan. Every outcome except `done` stops at the first failed write. */
 export type PlanOutcome =
   | { readonly kind: 'done' }
-  | { readonly kind: 'refused'; readonly refusal: Refusal }
+  | { readonly kind: 'refused'; readonly rejection: WriteRejection }
   | { readonly kind: Exclude<WriteFailure, 'refused'>; readonly error: unknown };
 
 export interface PlanExecutionOptions {
@@ -21,14 +21,14 @@ export interface PlanExecutionOptions {
 
 type DeleteWrite = Write & { readonly kind: 'delete' };
 
-const sideBySideMax = 64;
+const concurrencyMax = 64;
 
 /** Executes one plan, once. */
 export class PlanExecution {
   readonly #options: PlanExecutionOptions;
   /** By uid: the resourceVersion that a later write of this plan to the same object builds on. */
   readonly #versions = new Map<string, string>();
-  readonly #departed: Departed[] = [];
+  readonly #deleted: DeletedObject[] = [];
   #revision = 0;
 
   constructor(options: PlanExecutionOptions) {
@@ -37,44 +37,44 @@ export class PlanExecution {
 
   /** The writes that the cache must contain before the key is reconciled again. */
   get written(): PlanWrites {
-    return { revision: this.#revision, departed: this.#departed };
+    return { revision: this.#revision, deleted: this.#deleted };
   }
 
   async run({ writes }: Plan): Promise<PlanOutcome> {
-    for (const neighbours of runsOf(writes)) {
+    for (const independent of runsOf(writes)) {
       // Slow start with batches of 1, 2, 4 …: if the first write is rejected, the others probably would be too.
-      for (let at = 0, size = 1; at < neighbours.length; at += size, size = Math.min(sideBySideMax, size * 2)) {
-        const failure = await this.#sideBySide(neighbours.slice(at, at + size));
+      for (let at = 0, size = 1; at < independent.length; at += size, size = Math.min(concurrencyMax, size * 2)) {
+        const failure = await this.#executeBatch(independent.slice(at, at + size));
         if (failure !== undefined) return failure;
       }
     }
     return { kind: 'done' };
   }
 
-  async #sideBySide(writes: readonly Write[]): Promise<PlanOutcome | undefined> {
+  async #executeBatch(writes: readonly Write[]): Promise<PlanOutcome | undefined> {
     const outcomes = await Promise.all(writes.map((write) => this.#attempt(write)));
     return outcomes.find((outcome) => outcome !== undefined);
   }
 
   async #attempt(write: Write): Promise<PlanOutcome | undefined> {
     try {
-      const written = await this.#carryOut(write);
+      const written = await this.#execute(write);
       this.#options.onWritten(write, written);
       return undefined;
     } catch (error) {
       const failure = failureOf(error);
       if (failure !== 'refused') return { kind: failure, error };
       const { reason, message } = error as { readonly reason: string; readonly message: string };
-      return { kind: 'refused', refusal: { write, reason, message } };
+      return { kind: 'refused', rejection: { write, reason, message } };
     }
   }
 
   /** Returns the object's name. */
-  async #carryOut(write: Write): Promise<string> {
+  async #execute(write: Write): Promise<string> {
     const { registry, context } = this.#options;
     switch (write.kind) {
       case 'create':
-        return this.#note(
+        return this.#recordWrite(
           await registry.create(
             registry.kinds.of(write.resource),
             write.object.metadata.namespace,
@@ -114,13 +114,13 @@ export class PlanExecution {
       kind.isCustom === true
         ? await registry.modify(kind, nameOf(object), part, (now) => ({ ...now, metadata: latest.metadata }), context)
         : await registry.replace(kind, nameOf(object), part, latest, context);
-    return this.#note(written, object.metadata);
+    return this.#recordWrite(written, object.metadata);
   }
 
   async #finalize(namespace: AnyObject): Promise<string> {
     const { registry, context } = this.#options;
     const { written } = await registry.finalizeNamespace(namespace.metadata.name, this.#latest(namespace), context);
-    return this.#note(written);
+    return this.#recordWrite(written);
   }
 
   async #delete(write: DeleteWrite): Promise<string> {
@@ -139,8 +139,8 @@ export class PlanExecution {
         if (error instanceof ApiError && error.reason === 'NotFound') return undefined;
         throw error;
       });
-    if (outcome === undefined) this.#departed.push({ resource, key, uid });
-    else this.#note(outcome.written, { name, uid });
+    if (outcome === undefined) this.#deleted.push({ resource, key, uid });
+    else this.#recordWrite(outcome.written, { name, uid });
     return name;
   }
 
@@ -155,7 +155,7 @@ export class PlanExecution {
   }
 
   /** Callers that know the name and uid pass them, which avoids parsing the object. */
-  #note(
+  #recordWrite(
     written: Written,
     { name, uid }: Pick<AnyObject['metadata'], 'name' | 'uid'> = written.object().metadata,
   ): string {
@@ -178,7 +178,7 @@ function runsOf(writes: readonly Write[]): readonly (readonly Write[])[] {
   let uids = new Set<string>();
   for (const write of writes) {
     const uid = uidOf(write);
-    if (before === undefined || !areNeighbours(before, write) || (uid !== undefined && uids.has(uid))) {
+    if (before === undefined || !canRunTogether(before, write) || (uid !== undefined && uids.has(uid))) {
       runs.push([]);
       uids = new Set();
     }
@@ -189,7 +189,7 @@ function runsOf(writes: readonly Write[]): readonly (readonly Write[])[] {
   return runs;
 }
 
-function areNeighbours(left: Write, right: Write): boolean {
+function canRunTogether(left: Write, right: Write): boolean {
   return left.kind === right.kind && resourceOf(left) === resourceOf(right);
 }
 

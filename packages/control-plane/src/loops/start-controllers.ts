@@ -11,13 +11,13 @@ import { type ObjectChange, selectionOf } from '@berth/registry';
 import type { Fence } from '@berth/store';
 import type { World } from '@berth/world';
 import type { Logger } from 'pino';
-import { AwakeWatch } from './awake-watch.ts';
 import { clusterView } from './cluster-view.ts';
-import { ControlLoop, type Reign } from './control-loop.ts';
+import { ControlLoop, type Leadership } from './control-loop.ts';
 import type { EventReport, RecordEvent } from './event-report.ts';
+import { LoopDispatcher } from './loop-dispatcher.ts';
 import type { LoopMetrics } from './loop-metrics.ts';
 import type { ApiServers, LoopCache, LoopExtensions, LoopRegistry, NodeSessions, PodUsages } from './loop-ports.ts';
-import { LoopTurns } from './loop-turns.ts';
+import { StallDetector } from './stall-detector.ts';
 
 export interface ControllersOptions {
   readonly registry: LoopRegistry;
@@ -60,37 +60,40 @@ const catchUpRetryMs = 200;
  */
 export function startControllers(options: ControllersOptions): AsyncDisposable {
   const { cache, extensions, log, registry, sessions, world } = options;
-  const ending = new AbortController();
+  const stopping = new AbortController();
   const view = clusterView(options);
-  const awake = new AwakeWatch(world, options.agentsComeFromMs);
-  const reign: Reign = {
+  const stallDetector = new StallDetector(world, options.agentsComeFromMs);
+  const leadership: Leadership = {
     ...options,
     view,
     extensions: undefined,
-    awake,
-    signal: ending.signal,
-    announce: (loop, event) => options.recordEvent(reportOf(loop, event)),
-    catchUp: () => catchUp(options, ending.signal),
+    stallDetector,
+    signal: stopping.signal,
+    emitEvent: (loop, event) => options.recordEvent(reportOf(loop, event)),
+    catchUp: () => catchUp(options, stopping.signal),
     end() {
-      if (ending.signal.aborted) return;
+      if (stopping.signal.aborted) return;
       log.info('another server is the leader: stopping the control loops');
-      ending.abort(new Error('another server is the leader'));
+      stopping.abort(new Error('another server is the leader'));
     },
   };
   const loops: ControlLoop[] = [];
-  const turns = new LoopTurns(world, loops);
+  const dispatcher = new LoopDispatcher(world, loops);
   const listening = new DisposableStack();
   const running = run().catch((error: unknown) => {
-    if (!ending.signal.aborted) log.error({ err: error }, 'failed to start the control loops');
+    if (!stopping.signal.aborted) log.error({ err: error }, 'failed to start the control loops');
   });
 
   async function run(): Promise<void> {
-    await reign.catchUp();
-    const wide: Reign = { ...reign, extensions, view: extensions?.widen(view) ?? view };
+    await leadership.catchUp();
+    const withExtensions: Leadership = { ...leadership, extensions, view: extensions?.widen(view) ?? view };
     for (const controller of options.controllers ?? allControllers(options.settings)) {
-      const loop = new ControlLoop(controller, controller.seesExtensions ? wide : reign, () => turns.wake());
+      const loop = new ControlLoop(controller, controller.seesExtensions ? withExtensions : leadership, () =>
+        dispatcher.wake(),
+      );
       loops.push(loop);
-      if (controller.seesExtensions && extensions !== undefined) listening.use(offerExtensions(wide, extensions, loop));
+      if (controller.seesExtensions && extensions !== undefined)
+        listening.use(offerExtensions(withExtensions, extensions, loop));
     }
     listening.use(
       cache.onChange((change) => {
@@ -103,12 +106,12 @@ export function startControllers(options: ControllersOptions): AsyncDisposable {
         for (const loop of loops) loop.nodeSessionChanged(nodeName);
       }),
     );
-    const offer = (kinds: readonly Kind[]): Promise<void> => offerObjects(reign, resourcesOf(kinds), loops);
+    const offer = (kinds: readonly Kind[]): Promise<void> => offerObjects(leadership, resourcesOf(kinds), loops);
     // The stored objects of a newly served kind are also new to these loops.
     listening.use(
       registry.kinds.onChange((added) => {
         offer(added).catch((error: unknown) => {
-          if (!ending.signal.aborted) log.error({ err: error }, 'failed to enqueue the objects of a new kind');
+          if (!stopping.signal.aborted) log.error({ err: error }, 'failed to enqueue the objects of a new kind');
         });
       }),
     );
@@ -117,12 +120,12 @@ export function startControllers(options: ControllersOptions): AsyncDisposable {
 
   return {
     async [Symbol.asyncDispose]() {
-      ending.abort(new Error('the control loops are stopped'));
+      stopping.abort(new Error('the control loops are stopped'));
       await running;
       listening.dispose();
-      turns[Symbol.dispose]();
+      dispatcher[Symbol.dispose]();
       await Promise.all(loops.map((loop) => loop[Symbol.asyncDispose]()));
-      awake[Symbol.dispose]();
+      stallDetector[Symbol.dispose]();
     },
   };
 }
@@ -147,7 +150,7 @@ function resourcesOf(kinds: readonly Kind[]): readonly Resource[] {
  * Once a kind is listed, any object may turn out to have lost an owner of that kind. One pass covers all kinds that
  * were listed during the previous pass.
  */
-function offerExtensions(reign: Reign, extensions: LoopExtensions, loop: ControlLoop): Disposable {
+function offerExtensions(leadership: Leadership, extensions: LoopExtensions, loop: ControlLoop): Disposable {
   let passes = Promise.resolve();
   let isDue = false;
   const offerAll = (): void => {
@@ -156,10 +159,11 @@ function offerExtensions(reign: Reign, extensions: LoopExtensions, loop: Control
     passes = passes
       .then(() => {
         isDue = false;
-        return offerObjects(reign, [...resourcesOf(reign.view.kinds()), ...extensions.resources], [loop]);
+        return offerObjects(leadership, [...resourcesOf(leadership.view.kinds()), ...extensions.resources], [loop]);
       })
       .catch((error: unknown) => {
-        if (!reign.signal.aborted) reign.log.error({ err: error }, 'failed to enqueue the dependents of a new kind');
+        if (!leadership.signal.aborted)
+          leadership.log.error({ err: error }, 'failed to enqueue the dependents of a new kind');
       });
   };
   const listening = new DisposableStack();
@@ -171,7 +175,7 @@ function offerExtensions(reign: Reign, extensions: LoopExtensions, loop: Control
 
 /** Enqueues the existing objects. Works in time slices, because there may be a hundred thousand of them. */
 async function offerObjects(
-  { signal, view, world }: Reign,
+  { signal, view, world }: Leadership,
   offered: readonly Resource[],
   loops: readonly ControlLoop[],
 ): Promise<void> {

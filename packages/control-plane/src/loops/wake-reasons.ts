@@ -17,12 +17,12 @@ export function wokenByChange({
   revision,
 }: Pick<ObjectChange, 'before' | 'after'> & { readonly revision?: number }): WokenBy {
   if (revision === undefined) return { weight: 0 };
-  const isTelling =
+  const isSignificant =
     before === undefined ||
     after === undefined ||
     before.metadata.generation !== after.metadata.generation ||
     before.metadata.deletionTimestamp !== after.metadata.deletionTimestamp;
-  return { weight: isTelling ? 2 : 1, trigger: { kind: 'change', revision } };
+  return { weight: isSignificant ? 2 : 1, trigger: { kind: 'change', revision } };
 }
 
 /** Tracks why each queued key was enqueued, so that its writes can record their cause. */

@@ -17,8 +17,8 @@ export class WorkQueue implements Disposable {
   readonly #onArrival: () => void;
   readonly #waiting = new Set<string>();
   readonly #working = new Set<string>();
-  readonly #resting = new Map<string, Disposable>();
-  readonly #again = new Set<string>();
+  readonly #throttled = new Map<string, Disposable>();
+  readonly #dirty = new Set<string>();
   readonly #delayed = new Map<string, Delayed>();
 
   /** `onArrival` is called when there is something to take. */
@@ -37,8 +37,8 @@ export class WorkQueue implements Disposable {
   }
 
   add(key: string): void {
-    if (this.#working.has(key) || this.#resting.has(key)) {
-      this.#again.add(key);
+    if (this.#working.has(key) || this.#throttled.has(key)) {
+      this.#dirty.add(key);
       return;
     }
     this.#waiting.add(key);
@@ -70,28 +70,28 @@ export class WorkQueue implements Disposable {
   }
 
   /** Marks a key as processed. It is not returned again for `throttleMs`. */
-  done(key: string, restMs = 0): void {
+  done(key: string, throttleMs = 0): void {
     this.#working.delete(key);
-    if (restMs > 0)
-      this.#resting.set(
+    if (throttleMs > 0)
+      this.#throttled.set(
         key,
-        this.#world.timers.after(restMs, () => this.#rested(key)),
+        this.#world.timers.after(throttleMs, () => this.#release(key)),
       );
-    else this.#rested(key);
+    else this.#release(key);
   }
 
-  #rested(key: string): void {
-    this.#resting.delete(key);
-    if (this.#again.delete(key)) this.add(key);
+  #release(key: string): void {
+    this.#throttled.delete(key);
+    if (this.#dirty.delete(key)) this.add(key);
   }
 
   /** Drops all waiting keys. Keys in progress are not affected. */
   [Symbol.dispose](): void {
     for (const { timer } of this.#delayed.values()) timer[Symbol.dispose]();
-    for (const timer of this.#resting.values()) timer[Symbol.dispose]();
-    this.#resting.clear();
+    for (const timer of this.#throttled.values()) timer[Symbol.dispose]();
+    this.#throttled.clear();
     this.#delayed.clear();
     this.#waiting.clear();
-    this.#again.clear();
+    this.#dirty.clear();
   }
 }

@@ -41,7 +41,7 @@ const failures: Readonly<Record<StatusReason, WriteFailure>> = {
 export function failureOf(error: unknown): WriteFailure {
   if (isFenced(error)) return 'fenced';
   if (!(error instanceof ApiError)) return 'unknown';
-  return isNamespaceGoing(error) ? 'moot' : failures[error.reason];
+  return isNamespaceTerminating(error) ? 'moot' : failures[error.reason];
 }
 
 /** The registry wraps the store's error. */
@@ -52,6 +52,6 @@ function isFenced(error: unknown): boolean {
   return false;
 }
 
-function isNamespaceGoing({ status }: ApiError): boolean {
+function isNamespaceTerminating({ status }: ApiError): boolean {
   return status.details?.causes?.some(({ reason }) => reason === 'NamespaceTerminating') === true;
 }

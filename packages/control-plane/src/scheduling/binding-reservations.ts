@@ -10,13 +10,13 @@ import {
 import { devicesAnnotation, NodeRoom } from '@berth/scheduler';
 import type { Revision } from '@berth/store';
 import {
-  endReservations,
   forgetReservations,
+  invalidateReservations,
   type Reservation,
+  type ReservationKeys,
   ReservationQueue,
-  type Turns,
-  turnsIn,
-  turnsRange,
+  reservationKeysIn,
+  reservationRange,
 } from './reservation-queue.ts';
 
 type StateReader = AdmissionRequest['reader'];
@@ -40,7 +40,7 @@ export function nodeCapacity(cache: CapacityCache): AdmissionStep {
       const pod = draft as ObjectDraft & Stored<Pod>;
       const { nodeName = '' } = pod.spec ?? {};
       if ((operation === 'create' || operation === 'resize') && nodeName !== '')
-        companions.also(endReservations(nodeName, pod.metadata.uid));
+        companions.also(invalidateReservations(nodeName, pod.metadata.uid));
       if (operation !== 'bind') return;
       const answer = await reservations.take(nodeName, pod, reader);
       if (answer.kind === 'full') throw conflict(bindings, pod.metadata.name, answer.why);
@@ -110,7 +110,7 @@ class BindingReservations {
     }
   }
 
-  #newQueue(nodeName: string, turns: Turns): ReservationQueue {
+  #newQueue(nodeName: string, turns: ReservationKeys): ReservationQueue {
     const queue = new ReservationQueue(nodeName, turns, () => {
       if (this.#queues.get(nodeName) === queue) this.#queues.delete(nodeName);
     });
@@ -118,10 +118,10 @@ class BindingReservations {
   }
 
   /** Waits for the cache to reach the reader's revision. */
-  async #catchUp(nodeName: string, reader: StateReader): Promise<Turns> {
-    const { kvs, revision } = await reader.range(turnsRange(nodeName));
+  async #catchUp(nodeName: string, reader: StateReader): Promise<ReservationKeys> {
+    const { kvs, revision } = await reader.range(reservationRange(nodeName));
     await this.#cache.waitFor(revision);
-    return turnsIn(nodeName, kvs);
+    return reservationKeysIn(nodeName, kvs);
   }
 
   #reserve(nodeName: string, pod: Stored<Pod>, queue: ReservationQueue): ReservationAnswer {
@@ -135,7 +135,7 @@ class BindingReservations {
     if (room.kind === 'short') return { kind: 'full', why: `the pod does not fit on node ${nodeName}: ${room.why}` };
     this.#queues.set(nodeName, queue);
     const reservation = queue.enter(
-      told(pod, room.devices),
+      withDevices(pod, room.devices),
       uid,
       {
         key: storageKey(nodes, { name: nodeName }),
@@ -158,7 +158,7 @@ class BindingReservations {
 }
 
 /** Returns a copy, because footprints are cached by object identity and this pod was checked without its devices. */
-function told(pod: Stored<Pod>, devices: string | undefined): Stored<Pod> {
+function withDevices(pod: Stored<Pod>, devices: string | undefined): Stored<Pod> {
   if (devices === undefined) return pod;
   const annotations = { ...pod.metadata.annotations, [devicesAnnotation]: devices };
   return { ...pod, metadata: { ...pod.metadata, annotations } };

@@ -32,7 +32,7 @@ export interface BindingWriterOptions {
  */
 export class BindingWriter {
   readonly #options: BindingWriterOptions;
-  readonly #onTheirWay = new Set<Promise<void>>();
+  readonly #inFlight = new Set<Promise<void>>();
   readonly #pauses = new Map<string, Disposable>();
   /** Failures in a row, by uid. */
   readonly #failures = new Map<string, number>();
@@ -43,14 +43,14 @@ export class BindingWriter {
   }
 
   /** How many more may be started. */
-  get vacancies(): number {
-    return Math.max(0, bindingsMax - this.#onTheirWay.size);
+  get freeSlots(): number {
+    return Math.max(0, bindingsMax - this.#inFlight.size);
   }
 
   /** `devices` is the value for the pod's devices annotation. */
   bind(pod: Pod, node: string, devices?: string): void {
-    const writing = this.#write(pod, node, devices).finally(() => this.#onTheirWay.delete(writing));
-    this.#onTheirWay.add(writing);
+    const writing = this.#write(pod, node, devices).finally(() => this.#inFlight.delete(writing));
+    this.#inFlight.add(writing);
   }
 
   /** Forgets the failures of a pod that has a node, or is gone. */
@@ -62,7 +62,7 @@ export class BindingWriter {
 
   /** Resolves when all bindings that are currently in flight have finished. */
   async idle(): Promise<void> {
-    await Promise.all(this.#onTheirWay);
+    await Promise.all(this.#inFlight);
   }
 
   async close(): Promise<void> {
@@ -85,11 +85,11 @@ export class BindingWriter {
     } catch (cause) {
       const error = cause instanceof Error ? cause : new Error(String(cause));
       onResult({ pod, node, outcome: outcomeOf(error), durationMs: world.clock.monotonicMs() - startMs, error });
-      this.#giveBack(uid);
+      this.#releaseAfterBackoff(uid);
     }
   }
 
-  #giveBack(uid: string): void {
+  #releaseAfterBackoff(uid: string): void {
     const failures = (this.#failures.get(uid) ?? 0) + 1;
     this.#failures.set(uid, failures);
     const pauseMs = Math.min(retryMs * 2 ** (failures - 1), retryMsMax);

@@ -26,7 +26,7 @@ const { csiNodes, persistentVolumeClaims, persistentVolumes, pods, storageClasse
 export class ClaimFeed {
   readonly #cache: Pick<ObjectCache, 'of'>;
   /** The last state sent to the scheduler, by namespace and name. */
-  readonly #told = new Map<string, VolumeClaim>();
+  readonly #sent = new Map<string, VolumeClaim>();
 
   constructor(cache: Pick<ObjectCache, 'of'>) {
     this.#cache = cache;
@@ -34,9 +34,9 @@ export class ClaimFeed {
 
   /** The full state, for a newly started scheduler. */
   restart(): readonly ClusterChange[] {
-    this.#told.clear();
+    this.#sent.clear();
     const drivers = this.#cache.of(csiNodes).list().map(driversChange);
-    return [...drivers, ...this.#look(this.#cache.of(persistentVolumeClaims).list())];
+    return [...drivers, ...this.#refresh(this.#cache.of(persistentVolumeClaims).list())];
   }
 
   /** The claim changes that an object change causes. Usually none. */
@@ -44,15 +44,17 @@ export class ClaimFeed {
     switch (resource) {
       case persistentVolumeClaims.resource:
         return [
-          ...(after === undefined ? this.#forget(key) : this.#lookAt([key])),
-          ...this.#look(
+          ...(after === undefined ? this.#forget(key) : this.#refreshKeys([key])),
+          ...this.#refresh(
             [before, after].flatMap((claim) => this.#membersOf(claim as Stored<PersistentVolumeClaim> | undefined)),
           ),
         ];
       case persistentVolumes.resource:
-        return this.#lookAt([before, after].flatMap((volume) => this.#claimsOf(volume as Stored<PersistentVolume>)));
+        return this.#refreshKeys(
+          [before, after].flatMap((volume) => this.#claimsOf(volume as Stored<PersistentVolume>)),
+        );
       case storageClasses.resource:
-        return this.#look(this.#unbound());
+        return this.#refresh(this.#unbound());
       case csiNodes.resource:
         return [
           after === undefined
@@ -72,7 +74,7 @@ export class ClaimFeed {
     const pod = after ?? before;
     if (held === holds || pod === undefined) return [];
     const claims = podClaims(pod).flatMap(({ name }) => this.#find(`${pod.metadata.namespace}/${name}`));
-    return this.#look(claims.filter((claim) => claimSharing(claim) !== 'everywhere'));
+    return this.#refresh(claims.filter((claim) => claimSharing(claim) !== 'everywhere'));
   }
 
   /** The first claim of a volume group that is bound decides the node of the others. */
@@ -101,24 +103,24 @@ export class ClaimFeed {
     return claim === undefined ? [] : [claim];
   }
 
-  #lookAt(keys: readonly string[]): readonly ClusterChange[] {
-    return this.#look([...new Set(keys)].flatMap((key) => this.#find(key)));
+  #refreshKeys(keys: readonly string[]): readonly ClusterChange[] {
+    return this.#refresh([...new Set(keys)].flatMap((key) => this.#find(key)));
   }
 
-  #look(claims: readonly Stored<PersistentVolumeClaim>[]): readonly ClusterChange[] {
+  #refresh(claims: readonly Stored<PersistentVolumeClaim>[]): readonly ClusterChange[] {
     return claims.flatMap((stored): readonly ClusterChange[] => {
       const claim = claimView(this.#cache, stored);
       const key = `${claim.namespace}/${claim.name}`;
-      const before = this.#told.get(key);
+      const before = this.#sent.get(key);
       if (before !== undefined && deepEqual(before, claim)) return [];
-      this.#told.set(key, claim);
+      this.#sent.set(key, claim);
       return [{ kind: 'claim', claim }];
     });
   }
 
   #forget(key: string): readonly ClusterChange[] {
-    const told = this.#told.get(key);
-    this.#told.delete(key);
-    return told === undefined ? [] : [{ kind: 'claim-gone', namespace: told.namespace, name: told.name }];
+    const sent = this.#sent.get(key);
+    this.#sent.delete(key);
+    return sent === undefined ? [] : [{ kind: 'claim-gone', namespace: sent.namespace, name: sent.name }];
   }
 }

@@ -8,12 +8,12 @@ import type { ObjectCache } from '@berth/registry';
 export function claimHolder(
   cache: Pick<ObjectCache, 'of'>,
   { metadata: { name, namespace } }: Stored<PersistentVolumeClaim>,
-  asking?: string,
+  excludedUid?: string,
 ): Stored<Pod> | undefined {
   return cache
     .of(resources.pods)
     .by('claim', `${namespace}/${name}`)
-    .find((pod) => pod.metadata.uid !== asking && holdsClaims(pod));
+    .find((pod) => pod.metadata.uid !== excludedUid && holdsClaims(pod));
 }
 
 export function holdsClaims({ spec, status }: Pod): boolean {

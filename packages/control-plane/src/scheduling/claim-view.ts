@@ -10,7 +10,13 @@ import {
   volumeFolder,
   volumePlacementOf,
 } from '@berth/api';
-import { claimSharing, classOf, folderFault, freeVolumes, isProvisionedOutside } from '@berth/controllers';
+import {
+  claimSharing,
+  classOf,
+  freeVolumes,
+  isProvisionedExternally,
+  localProvisioningError,
+} from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
 import type { VolumeClaim } from '@berth/scheduler';
 import { claimHolder } from './claim-holder.ts';
@@ -18,7 +24,7 @@ import { requiredNode } from './volume-groups.ts';
 
 type VolumeCache = Pick<ObjectCache, 'of'>;
 /** A claim's constraints on nodes, without its name. */
-type Reach = Omit<VolumeClaim, 'namespace' | 'name'>;
+type NodeConstraint = Omit<VolumeClaim, 'namespace' | 'name'>;
 
 const { persistentVolumes, storageClasses } = resources;
 
@@ -26,48 +32,52 @@ const { persistentVolumes, storageClasses } = resources;
  * A claim as the scheduler reads it: which nodes can run its pods, and why others cannot. `excludedUid` is the pod that
  * a question is about, which must not count as holding the claim.
  */
-export function claimView(cache: VolumeCache, claim: Stored<PersistentVolumeClaim>, asking?: string): VolumeClaim {
+export function claimView(cache: VolumeCache, claim: Stored<PersistentVolumeClaim>, excludedUid?: string): VolumeClaim {
   const { name, namespace = '' } = claim.metadata;
   const driver = driverOf(cache, claim);
-  return { namespace, name, ...reachOf(cache, claim, asking), ...(driver === undefined ? {} : { driver }) };
+  return { namespace, name, ...constraintOf(cache, claim, excludedUid), ...(driver === undefined ? {} : { driver }) };
 }
 
 function driverOf(cache: VolumeCache, claim: PersistentVolumeClaim): string | undefined {
   const { volumeName } = claim.spec ?? {};
   if (volumeName !== undefined) return cache.of(persistentVolumes).get(volumeName)?.spec?.csi?.driver;
   const storageClass = cache.of(storageClasses).get(classOf(claim));
-  return storageClass !== undefined && isProvisionedOutside(storageClass) ? storageClass.provisioner : undefined;
+  return storageClass !== undefined && isProvisionedExternally(storageClass) ? storageClass.provisioner : undefined;
 }
 
-function reachOf(cache: VolumeCache, claim: Stored<PersistentVolumeClaim>, asking: string | undefined): Reach {
+function constraintOf(
+  cache: VolumeCache,
+  claim: Stored<PersistentVolumeClaim>,
+  excludedUid: string | undefined,
+): NodeConstraint {
   const { metadata, spec, status } = claim;
   if (metadata.deletionTimestamp !== undefined)
     return { state: 'pending', reason: `persistentvolumeclaim "${metadata.name}" is being deleted` };
   if (status?.phase === 'Lost')
     return { state: 'pending', reason: `persistentvolumeclaim "${metadata.name}" has lost its volume` };
-  if (spec?.volumeName === undefined) return unboundReach(cache, claim);
+  if (spec?.volumeName === undefined) return unboundConstraint(cache, claim);
   const volume = status?.phase === 'Bound' ? cache.of(persistentVolumes).get(spec.volumeName) : undefined;
-  return volume === undefined ? { state: 'pending' } : boundReach(cache, claim, volume, asking);
+  return volume === undefined ? { state: 'pending' } : boundConstraint(cache, claim, volume, excludedUid);
 }
 
-function boundReach(
+function boundConstraint(
   cache: VolumeCache,
   claim: Stored<PersistentVolumeClaim>,
   volume: Stored<PersistentVolume>,
-  asking: string | undefined,
-): Reach {
+  excludedUid: string | undefined,
+): NodeConstraint {
   const { name } = claim.metadata;
   const sharing = claimSharing(claim);
-  const folder = volumeFolder(volume);
+  const local = volumeFolder(volume);
   // A local volume is on one node, so pods on different nodes cannot use it concurrently.
-  const isWatched = sharing === 'one-pod' || (sharing === 'one-node' && folder === undefined);
-  const holder = isWatched ? claimHolder(cache, claim, asking) : undefined;
+  const isExclusive = sharing === 'one-pod' || (sharing === 'one-node' && local === undefined);
+  const holder = isExclusive ? claimHolder(cache, claim, excludedUid) : undefined;
   const place = nodesOf(volume);
   if (holder === undefined) {
     const reason =
-      folder === undefined
+      local === undefined
         ? undefined
-        : `node(s) had volume node affinity conflict: claim "${name}" is stored on node ${folder.nodeName}`;
+        : `node(s) had volume node affinity conflict: claim "${name}" is stored on node ${local.nodeName}`;
     return { state: 'bound', ...place, ...(reason === undefined ? {} : { reason }) };
   }
   if (sharing === 'one-pod') {
@@ -81,14 +91,14 @@ function boundReach(
 }
 
 /** With `WaitForFirstConsumer`, a claim can go to any node where a volume exists or can be provisioned. */
-function unboundReach(cache: VolumeCache, claim: Stored<PersistentVolumeClaim>): Reach {
+function unboundConstraint(cache: VolumeCache, claim: Stored<PersistentVolumeClaim>): NodeConstraint {
   const storageClass = cache.of(storageClasses).get(classOf(claim));
   if (storageClass?.volumeBindingMode !== 'WaitForFirstConsumer') return { state: 'pending' };
   if (storageClass.provisioner === folderDriver) {
-    const reason = folderFault(storageClass, claim);
-    return reason === undefined ? directoryReach(cache, claim, storageClass) : { state: 'pending', reason };
+    const reason = localProvisioningError(storageClass, claim);
+    return reason === undefined ? localVolumeConstraint(cache, claim, storageClass) : { state: 'pending', reason };
   }
-  if (isProvisionedOutside(storageClass)) return { state: 'waiting', ...topologyOf(storageClass) };
+  if (isProvisionedExternally(storageClass)) return { state: 'waiting', ...topologyOf(storageClass) };
   const places = freeVolumes(claim, cache.of(persistentVolumes).list()).map((volume) => nodesOf(volume).nodeAffinity);
   if (places.some((place) => place === undefined)) return { state: 'waiting' };
   const nodeSelectorTerms = places.flatMap((place) => place?.nodeSelectorTerms ?? []);
@@ -97,21 +107,25 @@ function unboundReach(cache: VolumeCache, claim: Stored<PersistentVolumeClaim>):
 }
 
 /** Where a directory can be created: the class and `berth.dev/volume-placement` may both limit that. */
-function directoryReach(cache: VolumeCache, claim: Stored<PersistentVolumeClaim>, storageClass: StorageClass): Reach {
+function localVolumeConstraint(
+  cache: VolumeCache,
+  claim: Stored<PersistentVolumeClaim>,
+  storageClass: StorageClass,
+): NodeConstraint {
   const allowed = topologyOf(storageClass);
   const placement = volumePlacementOf(claim);
   if (placement === undefined) return { state: 'waiting', ...allowed };
   const node = requiredNode(cache, claim);
   const { requests, requirements = [] } = node === undefined ? placement : {};
-  const room = requests === undefined ? {} : { groupRequests: requests };
-  if (node === undefined && requirements.length === 0) return { state: 'waiting', ...allowed, ...room };
+  const groupCapacity = requests === undefined ? {} : { groupRequests: requests };
+  if (node === undefined && requirements.length === 0) return { state: 'waiting', ...allowed, ...groupCapacity };
   const nodeSelectorTerms = (allowed.nodeAffinity?.nodeSelectorTerms ?? [{}]).map(({ matchExpressions = [] }) => ({
     matchExpressions: [...matchExpressions, ...requirements],
     ...(node !== undefined && { matchFields: [{ key: 'metadata.name', operator: 'In', values: [node] }] }),
   }));
   const why = node === undefined ? 'lacked a label that its volume group needs' : `were not ${node}, where its data is`;
   const reason = `node(s) could not hold claim "${claim.metadata.name}": they ${why}`;
-  return { state: 'waiting', nodeAffinity: { nodeSelectorTerms }, reason, ...room };
+  return { state: 'waiting', nodeAffinity: { nodeSelectorTerms }, reason, ...groupCapacity };
 }
 
 function nodesOf({ spec }: PersistentVolume): { readonly nodeAffinity?: NodeSelector } {

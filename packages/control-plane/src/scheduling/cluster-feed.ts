@@ -11,7 +11,7 @@ export type SchedulingCache = Pick<ObjectCache, 'of' | 'onChange'>;
 
 export interface FeedListener {
   /** Called when there are new changes. */
-  onNews(): void;
+  onChanges(): void;
   /** The pod has a node. */
   onAssigned(uid: string): void;
   onGone(uid: string): void;
@@ -27,7 +27,7 @@ export class ClusterFeed implements Disposable {
   readonly #claims: ClaimFeed;
   readonly #following: Disposable;
   /** By kind and identity, in the order in which the objects first changed. */
-  readonly #news = new Map<string, ClusterChange>();
+  readonly #changes = new Map<string, ClusterChange>();
   /** As the cache has them, by uid. */
   readonly #pods = new Map<string, Pod>();
 
@@ -40,7 +40,7 @@ export class ClusterFeed implements Disposable {
   }
 
   get isEmpty(): boolean {
-    return this.#news.size === 0;
+    return this.#changes.size === 0;
   }
 
   /** The pod as the cache has it, while it has no node. */
@@ -55,29 +55,29 @@ export class ClusterFeed implements Disposable {
 
   /** Queues the full state again, for a newly started scheduler. */
   restart(): void {
-    this.#news.clear();
+    this.#changes.clear();
     this.#pods.clear();
     for (const each of this.#cache.of('namespaces').list()) this.#put('namespaces', undefined, each);
     for (const each of this.#cache.of('nodes').list()) this.#put('nodes', undefined, each);
     for (const each of this.#cache.of(budgetResource).list()) this.#put(budgetResource, undefined, each);
     this.#putClaims(this.#claims.restart());
     for (const each of this.#cache.of('pods').list()) this.#put('pods', undefined, each);
-    this.#listener.onNews();
+    this.#listener.onChanges();
   }
 
   /** Reports that a pod's binding failed. */
   release(uid: string): void {
-    this.#news.set(`released ${uid}`, { kind: 'released', uid });
-    this.#listener.onNews();
+    this.#changes.set(`released ${uid}`, { kind: 'released', uid });
+    this.#listener.onChanges();
   }
 
   /** Removes and returns up to `count` of the oldest changes. */
   take(count: number): readonly ClusterChange[] {
     const taken: ClusterChange[] = [];
-    for (const [key, change] of this.#news) {
+    for (const [key, change] of this.#changes) {
       if (taken.length === count) break;
       taken.push(change);
-      this.#news.delete(key);
+      this.#changes.delete(key);
     }
     return taken;
   }
@@ -88,12 +88,12 @@ export class ClusterFeed implements Disposable {
 
   #follow(change: ObjectChange): void {
     const { resource, before, after } = change;
-    const known = this.#news.size;
+    const known = this.#changes.size;
     const isReplaced = before !== undefined && after !== undefined && before.metadata.uid !== after.metadata.uid;
     if (before !== undefined && (after === undefined || isReplaced)) this.#remove(resource, before);
     if (after !== undefined) this.#put(resource, isReplaced ? undefined : before, after);
     this.#putClaims(this.#claims.follow(change));
-    if (this.#news.size > 0 && known === 0) this.#listener.onNews();
+    if (this.#changes.size > 0 && known === 0) this.#listener.onChanges();
   }
 
   #put(resource: string, before: object | undefined, after: object): void {
@@ -101,21 +101,21 @@ export class ClusterFeed implements Disposable {
     else if (resource === 'pods') this.#putPod(before as Pod | undefined, after as Pod);
     else if (resource === 'namespaces') this.#putNamespace(after as Namespace);
     else if (resource === budgetResource)
-      this.#news.set(`budget ${keyOf(after)}`, budgetChange(after as DisruptionBudget));
+      this.#changes.set(`budget ${keyOf(after)}`, budgetChange(after as DisruptionBudget));
   }
 
   #putClaims(changes: readonly ClusterChange[]): void {
     for (const change of changes) {
-      if (change.kind === 'drivers') this.#news.set(`drivers ${change.nodeName}`, change);
-      if (change.kind === 'claim') this.#news.set(`claim ${change.claim.namespace}/${change.claim.name}`, change);
-      if (change.kind === 'claim-gone') this.#news.set(`claim ${change.namespace}/${change.name}`, change);
+      if (change.kind === 'drivers') this.#changes.set(`drivers ${change.nodeName}`, change);
+      if (change.kind === 'claim') this.#changes.set(`claim ${change.claim.namespace}/${change.claim.name}`, change);
+      if (change.kind === 'claim-gone') this.#changes.set(`claim ${change.namespace}/${change.name}`, change);
     }
   }
 
   #putNode(before: Node | undefined, after: Node): void {
     const node = slimNode(after);
     if (before !== undefined && deepEqual(slimNode(before), node)) return;
-    this.#news.set(`node ${node.metadata.name}`, { kind: 'node', node });
+    this.#changes.set(`node ${node.metadata.name}`, { kind: 'node', node });
   }
 
   #putPod(before: Pod | undefined, after: Pod): void {
@@ -124,24 +124,24 @@ export class ClusterFeed implements Disposable {
     this.#pods.set(uid, after);
     if (isAssigned(after)) this.#listener.onAssigned(uid);
     if (before !== undefined && deepEqual(schedulingView(before), pod)) return;
-    this.#news.set(`pod ${uid}`, { kind: 'pod', pod });
+    this.#changes.set(`pod ${uid}`, { kind: 'pod', pod });
   }
 
   #putNamespace(namespace: Namespace): void {
     const name = namespace.metadata.name ?? '';
-    this.#news.set(`namespace ${name}`, { kind: 'namespace', name, labels: labelsOfNamespace(namespace) });
+    this.#changes.set(`namespace ${name}`, { kind: 'namespace', name, labels: labelsOfNamespace(namespace) });
   }
 
   #remove(resource: string, gone: object): void {
     const { namespace = '', name = '', uid = '' } = (gone as Pod).metadata;
-    if (resource === 'nodes') this.#news.set(`node ${name}`, { kind: 'node-gone', name });
-    else if (resource === 'namespaces') this.#news.set(`namespace ${name}`, { kind: 'namespace-gone', name });
+    if (resource === 'nodes') this.#changes.set(`node ${name}`, { kind: 'node-gone', name });
+    else if (resource === 'namespaces') this.#changes.set(`namespace ${name}`, { kind: 'namespace-gone', name });
     else if (resource === budgetResource)
-      this.#news.set(`budget ${namespace}/${name}`, { kind: 'budget-gone', namespace, name });
+      this.#changes.set(`budget ${namespace}/${name}`, { kind: 'budget-gone', namespace, name });
     else if (resource === 'pods') {
       this.#pods.delete(uid);
       this.#listener.onGone(uid);
-      this.#news.set(`pod ${uid}`, { kind: 'pod-gone', uid });
+      this.#changes.set(`pod ${uid}`, { kind: 'pod-gone', uid });
     }
   }
 }

@@ -22,7 +22,7 @@ export class EvictionWriter {
   /** Pauses before another try, by uid of the victim. */
   readonly #pauses = new Map<string, Disposable>();
   /** The uids of victims whose deletion is in progress or written. */
-  readonly #under = new Set<string>();
+  readonly #evicting = new Set<string>();
   #isClosed = false;
 
   constructor(options: EvictionWriterOptions) {
@@ -31,14 +31,14 @@ export class EvictionWriter {
 
   evict(victim: Pod, preemptor: Pod, node: string): void {
     const { uid = '' } = victim.metadata;
-    if (this.#under.has(uid)) return;
-    this.#under.add(uid);
+    if (this.#evicting.has(uid)) return;
+    this.#evicting.add(uid);
     this.#try(victim, preemptor, node, retryMs);
   }
 
   /** The pod is gone. */
   forget(uid: string): void {
-    this.#under.delete(uid);
+    this.#evicting.delete(uid);
     this.#pauses.get(uid)?.[Symbol.dispose]();
     this.#pauses.delete(uid);
   }
@@ -71,7 +71,7 @@ export class EvictionWriter {
       // Gone already, or another pod of the same name.
       if (error instanceof ApiError && (error.reason === 'NotFound' || error.reason === 'Conflict')) return;
       onFailed(victim, error);
-      if (this.#isClosed || !this.#under.has(uid)) return;
+      if (this.#isClosed || !this.#evicting.has(uid)) return;
       const again = (): void => {
         this.#pauses.delete(uid);
         this.#try(victim, preemptor, node, Math.min(pauseMs * 2, retryMsMax));

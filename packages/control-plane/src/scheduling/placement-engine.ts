@@ -33,7 +33,7 @@ export interface Placement {
   readonly devices?: string;
 }
 
-export interface Refused {
+export interface Unschedulable {
   readonly uid: string;
   /** The message for the event and the condition. */
   readonly message: string;
@@ -47,12 +47,12 @@ export interface Preempting {
   readonly victims: readonly string[];
 }
 
-export interface EngineAnswer {
+export interface StepResult {
   readonly placed: readonly Placement[];
   readonly preempting: readonly Preempting[];
-  readonly refused: readonly Refused[];
+  readonly rejected: readonly Unschedulable[];
   /** Errors for invalid objects that were skipped. */
-  readonly faults: readonly string[];
+  readonly errors: readonly string[];
   /** Whether there is more to decide. */
   readonly hasWork: boolean;
   /** The numbers of pending and of unschedulable pods. */
@@ -76,5 +76,5 @@ export const standardSchedulers: readonly SchedulerChoice[] = [
 /** Runs the scheduler's session, in a worker thread or in the calling thread. */
 export interface PlacementEngine extends AsyncDisposable {
   /** One call at a time; rejects when the session is lost. */
-  step(request: StepRequest): Promise<EngineAnswer>;
+  step(request: StepRequest): Promise<StepResult>;
 }

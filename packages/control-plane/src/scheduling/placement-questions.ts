@@ -80,9 +80,9 @@ export class PlacementQuestions {
   }
 
   /** How many more pods like this one fit; undefined when there is no such pod. */
-  async headroom(namespace: string, name: string, copiesMax: number): Promise<Answered<Headroom> | undefined> {
+  async headroom(namespace: string, name: string, replicasMax: number): Promise<Answered<Headroom> | undefined> {
     const pod = this.#options.cache.of(pods).get(`${namespace}/${name}`);
-    return pod === undefined ? undefined : this.#ask((session) => session.headroom(unplaced(pod), copiesMax));
+    return pod === undefined ? undefined : this.#ask((session) => session.headroom(unplaced(pod), replicasMax));
   }
 
   /** What would become of the pods of these nodes if all of them were lost together; `stranded` are `namespace/name`. */
@@ -106,11 +106,11 @@ export class PlacementQuestions {
   }
 
   /** `excludedUid` is the pod that the question is about, if any. */
-  #ask<T>(question: (session: Session) => T, asking?: string): Promise<Answered<T>> {
+  #ask<T>(question: (session: Session) => T, excludedUid?: string): Promise<Answered<T>> {
     const asked = this.#busy.then(async () => {
       const { cache, schedulers, timers } = this.#options;
       const { revision } = cache;
-      const changes = this.#snapshot(asking);
+      const changes = this.#snapshot(excludedUid);
       const session = sessionFor(schedulers);
       for (let from = 0; from < changes.length; from += sliceLength) {
         if (from > 0) await timers.sleep(0);
@@ -122,7 +122,7 @@ export class PlacementQuestions {
     return asked;
   }
 
-  #snapshot(asking: string | undefined): readonly ClusterChange[] {
+  #snapshot(excludedUid: string | undefined): readonly ClusterChange[] {
     const { cache } = this.#options;
     return [
       ...cache
@@ -147,7 +147,7 @@ export class PlacementQuestions {
       ...cache
         .of(resources.persistentVolumeClaims)
         .list()
-        .map((claim): ClusterChange => ({ kind: 'claim', claim: claimView(cache, claim, asking) })),
+        .map((claim): ClusterChange => ({ kind: 'claim', claim: claimView(cache, claim, excludedUid) })),
       ...cache
         .of(pods)
         .list()

@@ -17,12 +17,12 @@ export function withPendingStatus(current: Stored<Pod>, uid: string, wanted: Pen
   const conditions = status?.conditions ?? [];
   const before = conditions.find(({ type }) => type === 'PodScheduled');
   const { generation } = current.metadata;
-  const isSaid =
+  const isUnchanged =
     before?.status === 'False' &&
     before.reason === 'Unschedulable' &&
     before.message === wanted.message &&
     before.observedGeneration === generation;
-  if (isSaid && (status?.nominatedNodeName ?? '') === (wanted.nominatedNodeName ?? '')) return undefined;
+  if (isUnchanged && (status?.nominatedNodeName ?? '') === (wanted.nominatedNodeName ?? '')) return undefined;
   const since = before?.status === 'False' ? before.lastTransitionTime : undefined;
   const condition: PodCondition = {
     type: 'PodScheduled',
@@ -34,6 +34,6 @@ export function withPendingStatus(current: Stored<Pod>, uid: string, wanted: Pen
   };
   const others = conditions.filter(({ type }) => type !== 'PodScheduled');
   const { nominatedNodeName: _, ...rest } = status ?? {};
-  const promise = wanted.nominatedNodeName === undefined ? {} : { nominatedNodeName: wanted.nominatedNodeName };
-  return { ...current, status: { ...rest, ...promise, conditions: [...others, condition] } };
+  const nomination = wanted.nominatedNodeName === undefined ? {} : { nominatedNodeName: wanted.nominatedNodeName };
+  return { ...current, status: { ...rest, ...nomination, conditions: [...others, condition] } };
 }

@@ -2,7 +2,7 @@ import type { Pod } from '@berth/api';
 import { type Compare, type KeyRange, type KeyValue, type Operation, prefixRange, type Revision } from '@berth/store';
 
 /** The two store keys of a node: `opening` identifies the current queue, and `turn` counts its bindings. */
-export interface Turns {
+export interface ReservationKeys {
   readonly opening: KeyValue | undefined;
   readonly turn: KeyValue | undefined;
 }
@@ -27,11 +27,11 @@ export interface Reservation extends Condition {
 const text = new TextEncoder();
 
 /** Where the keys of a node are. */
-export function turnsRange(nodeName: string): KeyRange {
+export function reservationRange(nodeName: string): KeyRange {
   return prefixRange(`/berth/scheduling/turns/${nodeName}/`);
 }
 
-export function turnsIn(nodeName: string, kvs: readonly KeyValue[]): Turns {
+export function reservationKeysIn(nodeName: string, kvs: readonly KeyValue[]): ReservationKeys {
   const find = (wanted: string): KeyValue | undefined => kvs.find(({ key }) => key === wanted);
   return { opening: find(keyOf(nodeName, 'opening')), turn: find(keyOf(nodeName, 'turn')) };
 }
@@ -40,13 +40,13 @@ export function turnsIn(nodeName: string, kvs: readonly KeyValue[]): Turns {
  * Invalidates all in-flight bindings to the node, so that they check its capacity again. `owner` is stored only for
  * debugging.
  */
-export function endReservations(nodeName: string, owner: string): Operation {
+export function invalidateReservations(nodeName: string, owner: string): Operation {
   return { kind: 'put', key: keyOf(nodeName, 'opening'), value: text.encode(owner) };
 }
 
 /** Deletes the keys of a node that is being deleted. */
 export function forgetReservations(nodeName: string): Operation {
-  return { kind: 'delete', ...turnsRange(nodeName) };
+  return { kind: 'delete', ...reservationRange(nodeName) };
 }
 
 function keyOf(nodeName: string, name: 'opening' | 'turn'): string {
@@ -65,14 +65,14 @@ export class ReservationQueue {
   /** Resolves when the queue is open, or never will be. */
   readonly opened: Promise<void>;
   readonly #nodeName: string;
-  readonly #turns: Turns;
+  readonly #turns: ReservationKeys;
   readonly #settleAnswer: () => void;
   readonly #onEnd: () => void;
   #opening: Revision | undefined;
   #nextTurn: number;
 
   /** `onEnd` is called, possibly more than once, when no further binding may join. */
-  constructor(nodeName: string, turns: Turns, onEnd: () => void) {
+  constructor(nodeName: string, turns: ReservationKeys, onEnd: () => void) {
     const answered = Promise.withResolvers<void>();
     this.opened = answered.promise;
     this.#settleAnswer = answered.resolve;
@@ -87,7 +87,7 @@ export class ReservationQueue {
   }
 
   /** Whether the stored keys match this queue's next position. Not meaningful while bindings are in flight. */
-  isAt({ opening, turn }: Turns): boolean {
+  isAt({ opening, turn }: ReservationKeys): boolean {
     return this.#opening === opening?.modRevision && this.#nextTurn === (turn?.version ?? 0);
   }
 
@@ -124,7 +124,7 @@ export class ReservationQueue {
     };
     return {
       compare: [unchanged('opening', opening), unchanged('turn', turn)],
-      success: [endReservations(this.#nodeName, owner)],
+      success: [invalidateReservations(this.#nodeName, owner)],
     };
   }
 

@@ -15,8 +15,9 @@ export function parseSchedulers(text: string): readonly SchedulerChoice[] {
   const root = fieldsOf('the file', valueIn(text), ['profiles']);
   const { profiles } = root;
   if (!Array.isArray(profiles) || profiles.length === 0)
-    throw new Error(`profiles must be a list of at least one profile, got ${shown(profiles)}`);
-  if (profiles.length > profilesMax) throw new Error(`profiles must have at most ${profilesMax} entries, got ${profiles.length}`);
+    throw new Error(`profiles must be a list of at least one profile, got ${formatValue(profiles)}`);
+  if (profiles.length > profilesMax)
+    throw new Error(`profiles must have at most ${profilesMax} entries, got ${profiles.length}`);
   const chosen = profiles.map((profile: unknown, at) => choiceOf(`profiles[${at}]`, profile));
   const names = chosen.map(({ schedulerName }) => schedulerName);
   const twice = names.findIndex((name, at) => names.indexOf(name) < at);
@@ -36,22 +37,23 @@ function choiceOf(path: string, profile: unknown): SchedulerChoice {
   const { schedulerName, strategy } = fieldsOf(path, profile, ['schedulerName', 'strategy']);
   if (typeof schedulerName !== 'string' || !namePattern.test(schedulerName))
     throw new Error(
-      `${path}.schedulerName must be a name of lower case letters, digits, "-" and ".", got ${shown(schedulerName)}`,
+      `${path}.schedulerName must be a name of lower case letters, digits, "-" and ".", got ${formatValue(schedulerName)}`,
     );
   const known = strategies.find((each) => each === strategy);
   if (known === undefined)
-    throw new Error(`${path}.strategy must be one of ${strategies.join(', ')}, got ${shown(strategy)}`);
+    throw new Error(`${path}.strategy must be one of ${strategies.join(', ')}, got ${formatValue(strategy)}`);
   return { schedulerName, strategy: known };
 }
 
 function fieldsOf(path: string, value: unknown, known: readonly string[]): Readonly<Record<string, unknown>> {
   if (typeof value !== 'object' || value === null || Array.isArray(value))
-    throw new Error(`${path} must have the fields ${known.join(', ')}, got ${shown(value)}`);
+    throw new Error(`${path} must have the fields ${known.join(', ')}, got ${formatValue(value)}`);
   const unknown = Object.keys(value).find((field) => !known.includes(field));
-  if (unknown !== undefined) throw new Error(`${path} has an unknown field ${unknown}, expected only ${known.join(', ')}`);
+  if (unknown !== undefined)
+    throw new Error(`${path} has an unknown field ${unknown}, expected only ${known.join(', ')}`);
   return value as Readonly<Record<string, unknown>>;
 }
 
-function shown(value: unknown): string {
+function formatValue(value: unknown): string {
   return value === undefined ? 'nothing' : JSON.stringify(value).slice(0, 100);
 }

@@ -1,7 +1,7 @@
 import { performance } from 'node:perf_hooks';
 import { parentPort, workerData } from 'node:worker_threads';
 import { keepCompiledCode } from '@berth/world';
-import type { EngineAnswer, StepRequest } from './placement-engine.ts';
+import type { StepRequest, StepResult } from './placement-engine.ts';
 import type { SchedulerThreadData } from './scheduler-message.ts';
 import { sessionFor, takeStep } from './session-step.ts';
 
@@ -13,7 +13,7 @@ function serve(port: NonNullable<typeof parentPort>): void {
   const { schedulers } = workerData as SchedulerThreadData;
   const session = sessionFor(schedulers);
   port.on('message', (request: StepRequest) => {
-    const answer: EngineAnswer = takeStep(session, request, () => performance.now());
+    const answer: StepResult = takeStep(session, request, () => performance.now());
     port.postMessage(answer);
   });
 }

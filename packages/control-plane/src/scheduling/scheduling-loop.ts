@@ -6,12 +6,12 @@ import type { Logger } from 'pino';
 import type { Registry as MetricsRegistry } from 'prom-client';
 import { type BindingResult, BindingWriter } from './binding-writer.ts';
 import { ClusterFeed, type SchedulingCache } from './cluster-feed.ts';
-import { Doorbell } from './doorbell.ts';
 import { EvictionWriter } from './eviction-writer.ts';
 import { inProcessEngine } from './in-process-engine.ts';
-import type { EngineAnswer, PlacementEngine, Preempting, SchedulerChoice, StepRequest } from './placement-engine.ts';
-import { RefusalWriter } from './refusal-writer.ts';
+import type { PlacementEngine, Preempting, SchedulerChoice, StepRequest, StepResult } from './placement-engine.ts';
 import { type SchedulingMetrics, schedulingMetrics } from './scheduling-metrics.ts';
+import { UnschedulableWriter } from './unschedulable-writer.ts';
+import { WakeSignal } from './wake-signal.ts';
 import { workerEngine } from './worker-engine.ts';
 
 /** An event to record about a pod. */
@@ -56,13 +56,13 @@ export function startScheduling(options: SchedulingOptions): AsyncDisposable {
 class SchedulingLoop {
   readonly #options: SchedulingOptions;
   readonly #metrics: SchedulingMetrics;
-  readonly #doorbell = new Doorbell();
+  readonly #wakeSignal = new WakeSignal();
   readonly #feed: ClusterFeed;
   readonly #bindings: BindingWriter;
-  readonly #refusals: RefusalWriter;
+  readonly #unschedulable: UnschedulableWriter;
   readonly #evictions: EvictionWriter;
   readonly #running: Promise<void>;
-  #isEnding = false;
+  #isStopping = false;
   #hasWork = false;
   #review: Disposable | undefined;
   #isReviewDue = false;
@@ -83,7 +83,7 @@ class SchedulingLoop {
       onResult: (result) => this.#settle(result),
       onReleased: (uid) => this.#feed.release(uid),
     });
-    this.#refusals = new RefusalWriter({
+    this.#unschedulable = new UnschedulableWriter({
       registry,
       world,
       context,
@@ -99,17 +99,16 @@ class SchedulingLoop {
         const message = `Preempted by pod ${preemptor.metadata.uid} on node ${node}`;
         recordEvent({ about, type: 'Normal', reason: 'Preempted', message });
       },
-      onFailed: ({ metadata }, err) =>
-        log.warn({ err, pod: metadata.name }, 'failed to delete a preemption victim'),
+      onFailed: ({ metadata }, err) => log.warn({ err, pod: metadata.name }, 'failed to delete a preemption victim'),
     });
     this.#feed = new ClusterFeed(cache, {
-      onNews: () => this.#doorbell.ring(),
+      onChanges: () => this.#wakeSignal.notify(),
       onAssigned: (uid) => {
-        this.#refusals.forget(uid);
+        this.#unschedulable.forget(uid);
         this.#bindings.forget(uid);
       },
       onGone: (uid) => {
-        this.#refusals.forget(uid);
+        this.#unschedulable.forget(uid);
         this.#bindings.forget(uid);
         this.#evictions.forget(uid);
       },
@@ -118,18 +117,18 @@ class SchedulingLoop {
   }
 
   async end(): Promise<void> {
-    this.#isEnding = true;
-    this.#doorbell.ring();
+    this.#isStopping = true;
+    this.#wakeSignal.notify();
     this.#review?.[Symbol.dispose]();
     this.#feed[Symbol.dispose]();
     await this.#running;
-    await Promise.all([this.#bindings.close(), this.#refusals.close(), this.#evictions.close()]);
+    await Promise.all([this.#bindings.close(), this.#unschedulable.close(), this.#evictions.close()]);
   }
 
   /** A scheduler that fails is restarted and given the full state. In-flight bindings are not affected. */
   async #run(): Promise<void> {
     const { log, world } = this.#options;
-    while (!this.#isEnding) {
+    while (!this.#isStopping) {
       try {
         await using engine = this.#startEngine();
         await this.#drive(engine);
@@ -150,19 +149,19 @@ class SchedulingLoop {
 
   async #drive(engine: PlacementEngine): Promise<void> {
     this.#hasWork = false;
-    while (!this.#isEnding) {
-      if (!this.#canStep()) await this.#doorbell.wait();
-      if (this.#isEnding) return;
+    while (!this.#isStopping) {
+      if (!this.#canStep()) await this.#wakeSignal.wait();
+      if (this.#isStopping) return;
       const answer = await engine.step(this.#nextStep());
       this.#hasWork = answer.hasWork;
-      this.#carryOut(answer);
+      this.#apply(answer);
       this.#reviewLater(answer);
       this.#measure(answer);
     }
   }
 
   #canStep(): boolean {
-    return !this.#feed.isEmpty || (this.#hasWork && this.#bindings.vacancies > 0) || this.#isReviewDue;
+    return !this.#feed.isEmpty || (this.#hasWork && this.#bindings.freeSlots > 0) || this.#isReviewDue;
   }
 
   /** Makes no decisions until all changes are applied: the remaining ones may free a node or delete a pod. */
@@ -171,39 +170,39 @@ class SchedulingLoop {
     if (!this.#feed.isEmpty) return { changes, decisions: 0, reviews: 0 };
     const reviews = this.#isReviewDue ? reviewsMax : 0;
     this.#isReviewDue = false;
-    return { changes, decisions: Math.min(decisionsMax, this.#bindings.vacancies), reviews };
+    return { changes, decisions: Math.min(decisionsMax, this.#bindings.freeSlots), reviews };
   }
 
   /** Periodically refreshes the reasons of unschedulable pods. */
-  #reviewLater({ parked }: EngineAnswer): void {
-    if (parked === 0 || this.#review !== undefined || this.#isEnding) return;
+  #reviewLater({ parked }: StepResult): void {
+    if (parked === 0 || this.#review !== undefined || this.#isStopping) return;
     this.#review = this.#options.world.timers.after(reviewMs, () => {
       this.#review = undefined;
       this.#isReviewDue = true;
-      this.#doorbell.ring();
+      this.#wakeSignal.notify();
     });
   }
 
-  #carryOut({ placed, preempting, refused, faults }: EngineAnswer): void {
-    for (const fault of faults) this.#options.log.error({ fault }, 'the scheduler skipped an invalid object');
+  #apply({ placed, preempting, rejected, errors }: StepResult): void {
+    for (const fault of errors) this.#options.log.error({ fault }, 'the scheduler skipped an invalid object');
     for (const { uid, node, devices } of placed) {
       const pod = this.#feed.unassigned(uid);
       // The pod was deleted or bound in the meantime. The scheduler will receive that change.
       if (pod === undefined) continue;
       this.#bindings.bind(pod, node, devices);
     }
-    for (const each of preempting) this.#makeRoom(each);
-    for (const { uid, message } of refused) {
+    for (const each of preempting) this.#preempt(each);
+    for (const { uid, message } of rejected) {
       const pod = this.#feed.unassigned(uid);
-      if (pod !== undefined) this.#refusals.tell(pod, { message });
+      if (pod !== undefined) this.#unschedulable.report(pod, { message });
     }
   }
 
-  #makeRoom({ uid, node, victims }: Preempting): void {
+  #preempt({ uid, node, victims }: Preempting): void {
     const pod = this.#feed.unassigned(uid);
     if (pod === undefined) return;
     const message = `waiting for ${victims.length} pod(s) of lower priority to terminate on node ${node}`;
-    this.#refusals.tell(pod, { message, nominatedNodeName: node });
+    this.#unschedulable.report(pod, { message, nominatedNodeName: node });
     for (const victim of victims) {
       const other = this.#feed.pod(victim);
       if (other !== undefined) this.#evictions.evict(other, pod, node);
@@ -214,7 +213,7 @@ class SchedulingLoop {
     const { log, recordEvent } = this.#options;
     const { namespace = '', name = '', uid = '' } = pod.metadata;
     this.#metrics.bindings.inc({ outcome });
-    if (this.#hasWork) this.#doorbell.ring();
+    if (this.#hasWork) this.#wakeSignal.notify();
     if (outcome !== 'bound') {
       if (outcome === 'failed') log.warn({ err: error, pod: `${namespace}/${name}`, uid }, 'a binding failed');
       return;
@@ -224,11 +223,11 @@ class SchedulingLoop {
     recordEvent({ about: pod, type: 'Normal', reason: 'Scheduled', message });
   }
 
-  #measure({ placed, preempting, refused, pending, parked, decisionMs }: EngineAnswer): void {
-    const decided = placed.length + preempting.length + refused.length;
+  #measure({ placed, preempting, rejected, pending, parked, decisionMs }: StepResult): void {
+    const decided = placed.length + preempting.length + rejected.length;
     this.#metrics.decisions.inc({ result: 'placed' }, placed.length);
     this.#metrics.decisions.inc({ result: 'preempting' }, preempting.length);
-    this.#metrics.decisions.inc({ result: 'unschedulable' }, refused.length);
+    this.#metrics.decisions.inc({ result: 'unschedulable' }, rejected.length);
     this.#metrics.pods.set({ queue: 'pending' }, pending);
     this.#metrics.pods.set({ queue: 'unschedulable' }, parked);
     if (decided > 0) this.#metrics.decisionSeconds.observe(decisionMs / 1000 / decided);

@@ -3,12 +3,12 @@ import { createSession, type DecisionSink, profile, type Session } from '@berth/
 import { messageOf } from '@berth/world';
 import type {
   ClusterChange,
-  EngineAnswer,
   Placement,
   Preempting,
-  Refused,
   SchedulerChoice,
   StepRequest,
+  StepResult,
+  Unschedulable,
 } from './placement-engine.ts';
 
 export function sessionFor(schedulers: readonly SchedulerChoice[]): Session {
@@ -20,17 +20,17 @@ export function takeStep(
   session: Session,
   { changes, decisions, reviews }: StepRequest,
   nowMs: () => number,
-): EngineAnswer {
-  const faults: string[] = [];
-  for (const change of changes) tryTell(session, change, faults);
+): StepResult {
+  const errors: string[] = [];
+  for (const change of changes) tryApply(session, change, errors);
   const placed: Placement[] = [];
   const preempting: Preempting[] = [];
-  const refused: Refused[] = [];
+  const rejected: Unschedulable[] = [];
   const startMs = nowMs();
   const sink: DecisionSink = {
     placed: (uid, node, _score, devices) => placed.push({ uid, node, ...(devices === undefined ? {} : { devices }) }),
     preempting: (uid, node, victims) => preempting.push({ uid, node, victims }),
-    unschedulable: (uid, { message }) => refused.push({ uid, message }),
+    unschedulable: (uid, { message }) => rejected.push({ uid, message }),
   };
   if (decisions > 0) session.schedule(decisions, sink);
   if (reviews > 0) session.review(reviews, sink);
@@ -38,8 +38,8 @@ export function takeStep(
   return {
     placed,
     preempting,
-    refused,
-    faults,
+    rejected,
+    errors,
     hasWork: session.hasWork,
     pending,
     parked,
@@ -48,11 +48,11 @@ export function takeStep(
 }
 
 /** Skips an invalid object, so that it does not prevent all others from being scheduled. */
-function tryTell(session: Session, change: ClusterChange, faults: string[]): void {
+function tryApply(session: Session, change: ClusterChange, errors: string[]): void {
   try {
-    tell(session, change);
+    applyChange(session, change);
   } catch (error) {
-    faults.push(`${describe(change)}: ${messageOf(error)}`);
+    errors.push(`${describe(change)}: ${messageOf(error)}`);
   }
 }
 
@@ -61,7 +61,7 @@ function describe(change: ClusterChange): string {
   return change.kind === 'node' ? `node ${change.node.metadata.name}` : change.kind;
 }
 
-function tell(session: Session, change: ClusterChange): void {
+function applyChange(session: Session, change: ClusterChange): void {
   switch (change.kind) {
     case 'node':
       session.upsertNode(change.node);

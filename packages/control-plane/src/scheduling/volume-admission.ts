@@ -22,9 +22,9 @@ import {
   claimSharing,
   classOf,
   findVolume,
-  folderFault,
-  isProvisionedOutside,
-  newFolderVolume,
+  isProvisionedExternally,
+  localProvisioningError,
+  newLocalVolume,
   volumeStatus,
   withClaim,
   withVolume,
@@ -113,7 +113,7 @@ class ClaimBinder {
   /** Lets the pod use a bound claim that other pods may be using. */
   #join(claim: Stored<PersistentVolumeClaim>, volume: Stored<PersistentVolume>): string | undefined {
     const { metadata } = claim;
-    if (!this.#isReached(volume.spec?.nodeAffinity?.required))
+    if (!this.#isReachable(volume.spec?.nodeAffinity?.required))
       return `volume ${volume.metadata.name} of claim ${metadata.name} is not on this node`;
     // A concurrent deletion of the claim must either see this pod or make this transaction fail.
     this.#suppose(persistentVolumeClaims, claim);
@@ -135,30 +135,33 @@ class ClaimBinder {
     const found = findVolume(
       claim,
       cache.of(persistentVolumes).list(),
-      ({ metadata, spec }) => !this.#taken.has(metadata.name) && this.#isReached(spec?.nodeAffinity?.required),
+      ({ metadata, spec }) => !this.#taken.has(metadata.name) && this.#isReachable(spec?.nodeAffinity?.required),
     );
-    const isMade = found === undefined;
-    if (!isMade && !this.#isReached(found.spec?.nodeAffinity?.required))
+    const needsProvisioning = found === undefined;
+    if (!needsProvisioning && !this.#isReachable(found.spec?.nodeAffinity?.required))
       return `volume ${found.metadata.name} is reserved for claim ${claim.metadata.name}, but is not on this node`;
-    if (isMade && isProvisionedOutside(storageClass)) return this.#claimFor(claim);
-    if (isMade && (storageClass.provisioner !== folderDriver || folderFault(storageClass, claim) !== undefined))
+    if (needsProvisioning && isProvisionedExternally(storageClass)) return this.#claimFor(claim);
+    if (
+      needsProvisioning &&
+      (storageClass.provisioner !== folderDriver || localProvisioningError(storageClass, claim) !== undefined)
+    )
       return "node(s) didn't find available persistent volumes to bind";
-    if (isMade && !this.#isReached(topologyOf(storageClass).nodeAffinity))
+    if (needsProvisioning && !this.#isReachable(topologyOf(storageClass).nodeAffinity))
       return `storage class ${storageClass.metadata.name} allows no volumes on this node`;
-    const required = isMade ? requiredNode(cache, claim) : undefined;
+    const required = needsProvisioning ? requiredNode(cache, claim) : undefined;
     if (required !== undefined && required !== this.#node.metadata.name)
       return `claim ${claim.metadata.name} has to be on node ${required}`;
     // If two pods start a volume group on different nodes at the same time, the second transaction fails.
     if (required === undefined)
       for (const member of groupMembers(cache, claim)) this.#suppose(persistentVolumeClaims, member);
     const wallMs = world.clock.wallMs();
-    const volume = found ?? this.#identified(newFolderVolume(claim, storageClass, this.#node), wallMs);
+    const volume = found ?? this.#withIdentity(newLocalVolume(claim, storageClass, this.#node), wallMs);
     this.#taken.add(volume.metadata.name);
     this.#suppose(persistentVolumes, volume);
     this.#suppose(persistentVolumeClaims, claim);
     this.#put(persistentVolumes, { ...withClaim(volume, claim), status: volumeStatus(volume, 'Bound', wallMs) });
     this.#put(persistentVolumeClaims, { ...withVolume(claim, volume), status: boundStatus(claim, volume) });
-    if (isMade) this.#tellMade(claim, volume);
+    if (needsProvisioning) this.#recordProvisioned(claim, volume);
     return undefined;
   }
 
@@ -175,7 +178,7 @@ class ClaimBinder {
     return undefined;
   }
 
-  #identified(volume: PersistentVolume, wallMs: number): Stored<PersistentVolume> {
+  #withIdentity(volume: PersistentVolume, wallMs: number): Stored<PersistentVolume> {
     const { metadata } = volume;
     const { name = '' } = metadata;
     const uid = this.#options.world.random.uuid();
@@ -183,7 +186,7 @@ class ClaimBinder {
     return { ...volume, metadata: { ...metadata, name, uid, creationTimestamp, resourceVersion: '0' } };
   }
 
-  #isReached(affinity: NodeSelector | undefined): boolean {
+  #isReachable(affinity: NodeSelector | undefined): boolean {
     const { labels = {}, name } = this.#node.metadata;
     return affinity === undefined || selectsNode(affinity, { name, labels });
   }
@@ -199,7 +202,7 @@ class ClaimBinder {
     this.#request.companions.also({ kind: 'put', key, value: encodeObject<T>(kind, object) });
   }
 
-  #tellMade({ metadata }: Stored<PersistentVolumeClaim>, volume: Stored<PersistentVolume>): void {
+  #recordProvisioned({ metadata }: Stored<PersistentVolumeClaim>, volume: Stored<PersistentVolume>): void {
     const { name, namespace = '', resourceVersion, uid } = metadata;
     this.#request.companions.whenSettled((at) => {
       if (at === undefined) return;

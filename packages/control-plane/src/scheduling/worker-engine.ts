@@ -1,5 +1,5 @@
 import { Worker } from 'node:worker_threads';
-import type { EngineAnswer, PlacementEngine, SchedulerChoice, StepRequest } from './placement-engine.ts';
+import type { PlacementEngine, SchedulerChoice, StepRequest, StepResult } from './placement-engine.ts';
 import type { SchedulerThreadData } from './scheduler-message.ts';
 
 /** Runs the session in a worker thread, so that a large placement never delays the API server. */
@@ -9,13 +9,13 @@ export function workerEngine(schedulers: readonly SchedulerChoice[]): PlacementE
 
 class WorkerEngine implements PlacementEngine {
   readonly #worker: Worker;
-  #waiting: PromiseWithResolvers<EngineAnswer> | undefined;
-  #fault: Error | undefined;
+  #waiting: PromiseWithResolvers<StepResult> | undefined;
+  #failure: Error | undefined;
 
   constructor(schedulers: readonly SchedulerChoice[]) {
     const workerData: SchedulerThreadData = { schedulers };
     this.#worker = new Worker(new URL('./scheduler-worker.ts', import.meta.url), { workerData, name: 'scheduler' });
-    this.#worker.on('message', (answer: EngineAnswer) => {
+    this.#worker.on('message', (answer: StepResult) => {
       this.#waiting?.resolve(answer);
       this.#waiting = undefined;
     });
@@ -23,8 +23,8 @@ class WorkerEngine implements PlacementEngine {
     this.#worker.on('exit', (code) => this.#fail(new Error(`the scheduler thread exited with code ${code}`)));
   }
 
-  step(request: StepRequest): Promise<EngineAnswer> {
-    if (this.#fault !== undefined) return Promise.reject(this.#fault);
+  step(request: StepRequest): Promise<StepResult> {
+    if (this.#failure !== undefined) return Promise.reject(this.#failure);
     if (this.#waiting !== undefined) return Promise.reject(new Error('a scheduler step is already in progress'));
     this.#waiting = Promise.withResolvers();
     this.#worker.postMessage(request);
@@ -35,9 +35,9 @@ class WorkerEngine implements PlacementEngine {
     await this.#worker.terminate();
   }
 
-  #fail(fault: Error): void {
-    this.#fault ??= fault;
-    this.#waiting?.reject(this.#fault);
+  #fail(failure: Error): void {
+    this.#failure ??= failure;
+    this.#waiting?.reject(this.#failure);
     this.#waiting = undefined;
   }
 }

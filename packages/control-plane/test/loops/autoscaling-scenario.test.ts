@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { LoopCluster, node, webDeployment } from './loop-cluster.ts';
 import { MeasuredWork } from './measured-work.ts';
-import { PlayedAgents } from './played-agents.ts';
+import { SimulatedAgents } from './simulated-agents.ts';
 
 /** A Deployment with an autoscaler that targets 50% of each pod's 100m request. The test sets the total load. */
 async function scaled(replicas: number) {
@@ -9,7 +9,7 @@ async function scaled(replicas: number) {
   const work = new MeasuredWork(cluster.world, 'n1');
   cluster.start();
   await cluster.settle();
-  const agents = new PlayedAgents(cluster, { web: { readyAfterMs: 2_000 } });
+  const agents = new SimulatedAgents(cluster, { web: { readyAfterMs: 2_000 } });
   await cluster.create('nodes', undefined, node('n1'));
   agents.connect('n1');
   await cluster.create('deployments.apps', 'default', webDeployment(replicas));

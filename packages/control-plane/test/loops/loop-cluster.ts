@@ -92,7 +92,7 @@ export class LoopCluster implements AsyncDisposable {
   readonly metrics: LoopMetrics;
   readonly events: EventRecorder;
   readonly #options: LoopClusterOptions;
-  #reigns: AsyncDisposable | undefined;
+  #leaderWork: AsyncDisposable | undefined;
 
   constructor(options: LoopClusterOptions = {}) {
     this.#options = options;
@@ -114,13 +114,13 @@ export class LoopCluster implements AsyncDisposable {
   start(): void {
     const { cache, metrics, sessions, world } = this;
     const registry = this.registry.typed;
-    this.#reigns = duringReigns(this.store, (fence) => {
-      const reign = new AsyncDisposableStack();
+    this.#leaderWork = duringReigns(this.store, (fence) => {
+      const leadership = new AsyncDisposableStack();
       const { apis } = this.#options;
       const log = pino({ level: 'silent' });
-      reign.use(
+      leadership.use(
         startControllers({
-          ...(apis && { extensions: reign.use(new ExtensionObjects({ apis, cache, registry, world, log })) }),
+          ...(apis && { extensions: leadership.use(new ExtensionObjects({ apis, cache, registry, world, log })) }),
           registry: this.#options.around?.(registry, world) ?? registry,
           cache,
           sessions: this.#options.directory?.(world) ?? sessions,
@@ -137,13 +137,13 @@ export class LoopCluster implements AsyncDisposable {
           ...(this.#options.controllers === undefined ? {} : { controllers: this.#options.controllers }),
         }),
       );
-      return reign;
+      return leadership;
     });
   }
 
   async stop(): Promise<void> {
-    await this.#reigns?.[Symbol.asyncDispose]();
-    this.#reigns = undefined;
+    await this.#leaderWork?.[Symbol.asyncDispose]();
+    this.#leaderWork = undefined;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -200,13 +200,13 @@ export class LoopCluster implements AsyncDisposable {
       await this.settle(settleMs);
       const ready = new Set(this.readyPods);
       const waiting = this.pods.filter((pod) => !ready.has(pod));
-      if (waiting.length + (await this.endDeleted()) === 0) return;
+      if (waiting.length + (await this.terminateDeleted()) === 0) return;
       for (const pod of waiting) await this.makeReady(pod);
     }
     throw new Error('the rollout does not converge');
   }
 
-  async endDeleted(): Promise<number> {
+  async terminateDeleted(): Promise<number> {
     const deleted = this.cache
       .of('pods')
       .list()

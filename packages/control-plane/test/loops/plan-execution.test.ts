@@ -50,7 +50,7 @@ test('a plan based on an old version does not overwrite the change of a user, an
 test('a rejection is reported, and the plan is retried with backoff', async () => {
   const looks: number[] = [];
   const clock = { now: (): number => 0 };
-  const refused = standing(
+  const rejected = standing(
     () => {
       looks.push(clock.now());
       return { writes: [creation({ name: 'Not A Name' })] };
@@ -62,7 +62,7 @@ test('a rejection is reported, and the plan is retried with backoff', async () =
         : { writes: [] };
     },
   );
-  await using cluster = await open({ controllers: [{ ...refused, watches: [] }] });
+  await using cluster = await open({ controllers: [{ ...rejected, watches: [] }] });
   clock.now = () => cluster.world.clock.monotonicMs();
   cluster.start();
   await cluster.world.pass(100);

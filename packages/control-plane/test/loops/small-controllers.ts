@@ -34,13 +34,13 @@ export const copier: Controller = {
 };
 
 /** A controller with one key, which is reconciled at startup. */
-export function standing(reconcile: (view: View) => Plan, refused?: NonNullable<Controller['refused']>): Controller {
+export function standing(reconcile: (view: View) => Plan, rejected?: NonNullable<Controller['rejected']>): Controller {
   return {
     name: 'standing',
     watches: [{ resource: 'configmaps', keys: () => ['*'] }],
-    standingKeys: ['*'],
+    initialKeys: ['*'],
     reconcile,
-    ...(refused === undefined ? {} : { refused }),
+    ...(rejected === undefined ? {} : { rejected }),
   };
 }
 

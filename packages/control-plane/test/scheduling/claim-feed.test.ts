@@ -42,7 +42,7 @@ test('the scheduler learns which nodes can run the pods of a claim, and why othe
   await registry.typed.bind({ namespace: 'default', pod: 'writer', nodeName: 'n2' }, admin);
   expect(await view()).toMatchObject({
     state: 'bound',
-    reason: 'node(s) may not write claim "data" while pod writer has it on node n2',
+    reason: 'node(s) may not use claim "data" while pod writer uses it on node n2',
   });
 
   const ended = (now: object) => ({ ...now, status: { ...(now as Pod).status, phase: 'Succeeded' } });
@@ -54,7 +54,7 @@ test("the scheduler learns a claim's driver and each node's volume limit", async
   await using engine = await openEngine();
   const { cache, registry, store } = engine;
   const ignore = () => undefined;
-  using feed = new ClusterFeed(cache, { onNews: ignore, onAssigned: ignore, onGone: ignore });
+  using feed = new ClusterFeed(cache, { onChanges: ignore, onAssigned: ignore, onGone: ignore });
   const drivers = [{ name: 'disk', nodeID: 'i-1', allocatable: { count: 3 } }];
   const spec = {
     accessModes: ['ReadWriteOnce'],

@@ -39,14 +39,14 @@ async function serverWith(nodes: Readonly<Record<string, string>>): Promise<Serv
 
 const mergePatch = { 'content-type': 'application/merge-patch+json' };
 
-interface PodWishes {
+interface PodOptions {
   readonly owner?: object;
   readonly nodeName?: string;
   /** The name of a claim. */
   readonly data?: string;
 }
 
-async function createPod(server: ServerFixture, name: string, cpu: string, more: PodWishes = {}): Promise<void> {
+async function createPod(server: ServerFixture, name: string, cpu: string, more: PodOptions = {}): Promise<void> {
   const containers = [{ name: 'main', image: 'web', resources: { requests: { cpu } } }];
   const { data, nodeName, owner } = more;
   const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: data } }];
@@ -67,7 +67,7 @@ test('explains for each node why a pod is unschedulable, and what would help', a
   expect(json.reasons).toEqual({ 'Insufficient cpu': 2 });
   expect(json.nodes.map(({ node }: { node: string }) => node).sort()).toEqual(['a1', 'b1']);
   expect(json.suggestions.map(({ text }: { text: string }) => text)).toContain(
-    'would fit on b1 if it asked for at most 4 cpu',
+    'would fit on b1 if it requested at most 4 cpu',
   );
 });
 

@@ -15,11 +15,11 @@ test('profiles are read from YAML or JSON, and the default scheduler uses pack u
 
 test.each([
   ['', 'the file must have the fields profiles, got null'],
-  ['profiles: {', 'is no YAML: '],
+  ['profiles: {', 'is not valid YAML: '],
   ['profiles: []', 'profiles must be a list of at least one profile, got []'],
-  ['schedulers: []', 'the file has no field schedulers, only profiles'],
+  ['schedulers: []', 'the file has an unknown field schedulers, expected only profiles'],
   ['profiles: [spread]', 'profiles[0] must have the fields schedulerName, strategy, got "spread"'],
-  ['profiles: [{ schedulerName: a, plugins: {} }]', 'profiles[0] has no field plugins, only schedulerName, strategy'],
+  ['profiles: [{ schedulerName: a, plugins: {} }]', 'profiles[0] has an unknown field plugins, expected only schedulerName, strategy'],
   [
     'profiles: [{ schedulerName: Fast One, strategy: pack }]',
     'profiles[0].schedulerName must be a name of lower case letters, digits, "-" and ".", got "Fast One"',
@@ -30,7 +30,7 @@ test.each([
   ],
   [
     'profiles: [{ schedulerName: a, strategy: pack }, { schedulerName: a, strategy: spread }]',
-    'profiles[1].schedulerName: a is named twice',
+    'profiles[1].schedulerName: a is used twice',
   ],
 ])('%j is rejected: %s', (text, message) => {
   expect(() => parseSchedulers(text)).toThrow(message);

@@ -119,13 +119,13 @@ test('the unschedulable message is refreshed after the cluster changes', async (
 test('a pod whose binding is rejected is rescheduled with backoff', async () => {
   const cluster = new SmallCluster();
   cluster.put('nodes', clusterNode('n1'));
-  cluster.refusals.set('a', conflict({ group: '', resource: 'pods' }, 'a', 'someone was faster'));
+  cluster.rejections.set('a', conflict({ group: '', resource: 'pods' }, 'a', 'someone was faster'));
   await using _scheduling = cluster.start();
   cluster.put('pods', clusterPod('a'));
   await cluster.until(() => cluster.bindingCalls.length === 1);
   await cluster.settle();
   expect(cluster.bindingCalls).toHaveLength(1);
-  cluster.refusals.set('a', serviceUnavailable('no quorum'));
+  cluster.rejections.set('a', serviceUnavailable('no quorum'));
   cluster.world.advance(100);
   await cluster.until(() => cluster.bindingCalls.length === 2);
   await cluster.settle();
@@ -168,7 +168,7 @@ test('when another scheduler binds a pod first, that binding counts', async () =
   await cluster.until(() => cluster.bindingCalls.length === 1);
   const [, chosen = ''] = cluster.bindingCalls[0]?.split(' ') ?? [];
   const other = chosen === 'n1' ? 'n2' : 'n1';
-  cluster.refusals.set('a', conflict({ group: '', resource: 'pods' }, 'a', 'already assigned'));
+  cluster.rejections.set('a', conflict({ group: '', resource: 'pods' }, 'a', 'already assigned'));
   cluster.put('pods', { ...clusterPod('a'), spec: { ...clusterPod('a').spec, nodeName: other } });
   cluster.answer();
   cluster.put('pods', clusterPod('b'));
@@ -182,7 +182,7 @@ test('an invalid object does not prevent other pods from being placed', async ()
   cluster.put('pods', clusterPod('broken', 'two'));
   cluster.put('pods', clusterPod('sound'));
   await cluster.until(() => nodeOf(cluster, 'sound') === 'n1');
-  expect(JSON.stringify(cluster.faults)).toContain('pod default/broken: ');
+  expect(JSON.stringify(cluster.errors)).toContain('pod default/broken: ');
 });
 
 test('a higher-priority pod preempts: it is nominated, the victim is deleted with an event, then it is bound', async () => {

@@ -17,11 +17,11 @@ export class SmallCluster {
   readonly metrics: MetricsRegistry = new MetricsRegistry();
   readonly bindingCalls: string[] = [];
   /** What was logged as an error. */
-  readonly faults: unknown[] = [];
+  readonly errors: unknown[] = [];
   /** Fences that came with writes. */
   readonly fences: Set<string | undefined> = new Set();
   /** The error that the next binding of a pod gets, by name of the pod. */
-  readonly refusals: Map<string, Error> = new Map();
+  readonly rejections: Map<string, Error> = new Map();
   readonly #objects = new Map<string, Map<string, StoredObject>>();
   readonly #listeners = new Set<(change: Change) => void>();
   #held: PromiseWithResolvers<void> | undefined;
@@ -43,7 +43,7 @@ export class SmallCluster {
       },
       fence: { token: 'reign-1' },
       world: this.world,
-      log: { info: () => undefined, warn: () => undefined, error: (...all: unknown[]) => this.faults.push(all) },
+      log: { info: () => undefined, warn: () => undefined, error: (...all: unknown[]) => this.errors.push(all) },
       metrics: this.metrics,
       recordEvent: (event) => this.events.push(event),
       engine,
@@ -67,7 +67,7 @@ export class SmallCluster {
       metadata: { ...object.metadata, resourceVersion: String(this.#revision) },
     } as unknown as StoredObject;
     objects.set(key, after);
-    this.#tell({
+    this.#notify({
       resource,
       key,
       after,
@@ -81,7 +81,7 @@ export class SmallCluster {
     if (before === undefined) return;
     this.#objects.get(resource)?.delete(key);
     this.#revision += 1;
-    this.#tell({ resource, key, before, revision: this.#revision as never });
+    this.#notify({ resource, key, before, revision: this.#revision as never });
   }
 
   pod(name: string): Pod {
@@ -126,9 +126,9 @@ export class SmallCluster {
         this.bindingCalls.push(`${name} ${nodeName}`);
         this.fences.add(fence?.token);
         await this.#held?.promise;
-        const refusal = this.refusals.get(name);
-        this.refusals.delete(name);
-        if (refusal !== undefined) throw refusal;
+        const rejection = this.rejections.get(name);
+        this.rejections.delete(name);
+        if (rejection !== undefined) throw rejection;
         const pod = this.pod(name);
         if (pod === undefined || pod.metadata.uid !== uid) throw notFound({ group: '', resource: 'pods' }, name);
         const metadata = { ...pod.metadata, namespace };
@@ -146,7 +146,7 @@ export class SmallCluster {
     };
   }
 
-  #tell(change: Change): void {
+  #notify(change: Change): void {
     for (const listener of this.#listeners) listener(change);
     for (const resolve of this.#onChange) resolve();
     this.#onChange.clear();

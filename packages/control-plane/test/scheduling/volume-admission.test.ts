@@ -146,7 +146,7 @@ test('a volume that every node can reach is used by one node at a time if its ac
   await addClaim('data', 'net');
   for (const name of ['a', 'b']) await addPod(name, ['data']);
   await bind('a', 'n1');
-  expect((await refusalOf(bind('b', 'n2'))).message).toMatch(/pod a has claim data on node n1$/);
+  expect((await refusalOf(bind('b', 'n2'))).message).toMatch(/pod a uses claim data on node n1$/);
   await bind('b', 'n1');
 });
 

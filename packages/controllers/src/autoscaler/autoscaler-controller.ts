@@ -2,12 +2,18 @@ import { type HorizontalPodAutoscaler, matchesLabels, type Pod, parseTime, resou
 import type { Controller, Now, Plan, View, Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
-import { type Finding, findingWrites } from './autoscaler-status.ts';
-import { adviceOf, type KnownAdvice, toleranceOf } from './metric-advice.ts';
+import { type AutoscalerCondition, evaluationWrites } from './autoscaler-status.ts';
+import { type KnownRecommendation, recommendationOf, toleranceOf } from './metric-recommendation.ts';
 import { podsOf, type ScaleTarget, scaleTarget } from './scale-target.ts';
 import { decisionOf, decisionText } from './scaling-decisions.ts';
+import {
+  readScalingHistory,
+  type ScalingHistory,
+  scalingHistoryAnnotation,
+  withChange,
+  withRecommendation,
+} from './scaling-history.ts';
 import { limited, stabilized } from './scaling-limits.ts';
-import { memoryAnnotation, readMemory, type ScalingMemory, withAdvice, withChange } from './scaling-memory.ts';
 
 type Autoscaler = Stored<HorizontalPodAutoscaler>;
 
@@ -18,14 +24,14 @@ const { horizontalPodAutoscalers } = resources;
  * within the scaling policies: pods that have just started count as idle for CPU, while other metrics still reflect the
  * time before the last change.
  */
-const restMsMin = 15_000;
+const cooldownMs = 15_000;
 /**
  * Shorter than the cooldown, because evaluation is cheap: a load spike should not wait for the agents' next report and
  * then for a full cooldown.
  */
-const lookEveryMs = 5_000;
+const syncPeriodMs = 5_000;
 
-const gotScale: Finding = {
+const gotScale: AutoscalerCondition = {
   type: 'AbleToScale',
   status: 'True',
   reason: 'SucceededGetScale',
@@ -40,49 +46,53 @@ export const autoscalerController: Controller = {
     const autoscaler = view.of(horizontalPodAutoscalers).get(key);
     if (autoscaler === undefined || isDeleting(autoscaler)) return { writes: [] };
     const writes = evaluate(autoscaler, view, now);
-    return { writes, requeueAfterMs: Math.min(restMsOf(autoscaler, now) ?? lookEveryMs, lookEveryMs) };
+    return { writes, requeueAfterMs: Math.min(remainingCooldownMs(autoscaler, now) ?? syncPeriodMs, syncPeriodMs) };
   },
-  refused(view, key, now, { message, write }): Plan {
+  rejected(view, key, now, { message, write }): Plan {
     const autoscaler = view.of(horizontalPodAutoscalers).get(key);
     if (autoscaler === undefined || write.kind !== 'update') return { writes: [] };
     const why = `the HPA controller was unable to update the target scale: ${message}`;
-    return { writes: findingWrites(autoscaler, { conditions: [unable('FailedUpdateScale', why)] }, now) };
+    return { writes: evaluationWrites(autoscaler, { conditions: [unable('FailedUpdateScale', why)] }, now) };
   },
 };
 
 /** The remaining cooldown after the last scaling operation, or undefined if it has passed. */
-function restMsOf({ status }: Autoscaler, { wallMs }: Now): number | undefined {
-  const restMs = (parseTime(status?.lastScaleTime ?? '') ?? 0) + restMsMin - wallMs;
-  return restMs > 0 && restMs <= restMsMin ? restMs : undefined;
+function remainingCooldownMs({ status }: Autoscaler, { wallMs }: Now): number | undefined {
+  const remainingMs = (parseTime(status?.lastScaleTime ?? '') ?? 0) + cooldownMs - wallMs;
+  return remainingMs > 0 && remainingMs <= cooldownMs ? remainingMs : undefined;
 }
 
 function evaluate(autoscaler: Autoscaler, view: View, now: Now): readonly Write[] {
   const target = scaleTarget(autoscaler, view);
   if (target.kind === 'missing') {
     const why = `the HPA controller was unable to get the target's current scale: ${target.why}`;
-    return findingWrites(autoscaler, { conditions: [unable('FailedGetScale', why)] }, now);
+    return evaluationWrites(autoscaler, { conditions: [unable('FailedGetScale', why)] }, now);
   }
   const { maxReplicas, minReplicas = 1 } = autoscaler.spec;
   const { replicas } = target;
   if (replicas === 0 && minReplicas !== 0) {
     const why = 'scaling is disabled since the replica count of the target is zero';
     const conditions = [gotScale, inactive('ScalingDisabled', why)];
-    return findingWrites(autoscaler, { conditions, currentReplicas: 0, desiredReplicas: 0 }, now);
+    return evaluationWrites(autoscaler, { conditions, currentReplicas: 0, desiredReplicas: 0 }, now);
   }
-  const memory = readMemory(autoscaler.metadata.annotations?.[memoryAnnotation], replicas, seconds(now));
-  const bound = { autoscaler, target, memory, now, wanted: replicas, conditions: [] };
+  const history = readScalingHistory(
+    autoscaler.metadata.annotations?.[scalingHistoryAnnotation],
+    replicas,
+    seconds(now),
+  );
+  const bound = { autoscaler, target, history, now, wanted: replicas, conditions: [] };
   if (replicas > maxReplicas)
     return rescale({ ...bound, to: maxReplicas, reason: 'Current number of replicas above Spec.MaxReplicas' });
   if (replicas < minReplicas)
     return rescale({ ...bound, to: minReplicas, reason: 'Current number of replicas below Spec.MinReplicas' });
-  return follow(autoscaler, target, memory, view, now);
+  return scaleByMetrics(autoscaler, target, history, view, now);
 }
 
 /** Evaluates the metrics. The metric that recommends the most replicas decides. */
-function follow(
+function scaleByMetrics(
   autoscaler: Autoscaler,
   target: ScaleTarget,
-  before: ScalingMemory,
+  before: ScalingHistory,
   view: View,
   now: Now,
 ): readonly Write[] {
@@ -91,13 +101,13 @@ function follow(
   const needsPods = spec.metrics?.some(({ external, object }) => (external ?? object)?.target.type !== 'AverageValue');
   if (target.selector.length === 0 && needsPods === true) {
     const conditions = [gotScale, inactive('InvalidSelector', "the HPA target's scale is missing a selector")];
-    return findingWrites(autoscaler, { conditions, currentReplicas: replicas }, now);
+    return evaluationWrites(autoscaler, { conditions, currentReplicas: replicas }, now);
   }
   const pods = podsOf(target, autoscaler.metadata.namespace, view);
-  const rival = rivalOf(autoscaler, pods, view);
-  if (rival !== undefined) {
-    const why = `the pods of the target are controlled by multiple HPAs: ${autoscaler.metadata.name}, ${rival}`;
-    return findingWrites(
+  const conflicting = conflictingAutoscalerOf(autoscaler, pods, view);
+  if (conflicting !== undefined) {
+    const why = `the pods of the target are controlled by multiple HPAs: ${autoscaler.metadata.name}, ${conflicting}`;
+    return evaluationWrites(
       autoscaler,
       { conditions: [gotScale, inactive('AmbiguousSelector', why)], currentReplicas: replicas },
       now,
@@ -113,24 +123,26 @@ function follow(
     usageOf: view.podUsage.bind(view),
     metrics,
   };
-  const answers = (spec.metrics ?? []).map((metric) => adviceOf(metric, autoscaler.metadata.namespace ?? '', scaled));
-  const advice = answers.filter((answer) => answer.kind === 'known');
+  const answers = (spec.metrics ?? []).map((metric) =>
+    recommendationOf(metric, autoscaler.metadata.namespace ?? '', scaled),
+  );
+  const recommendations = answers.filter((answer) => answer.kind === 'known');
   const unknown = answers.filter((answer) => answer.kind === 'unknown');
-  const leading = advice.toSorted((left, right) => right.replicas - left.replicas)[0];
-  const [fault] = unknown;
+  const leading = recommendations.toSorted((left, right) => right.replicas - left.replicas)[0];
+  const [firstError] = unknown;
   // An unavailable metric might require more replicas, so it prevents scaling down.
-  if (leading === undefined || (fault !== undefined && leading.replicas < replicas)) {
-    const counted = `invalid metrics (${unknown.length} invalid out of ${answers.length}), first error is: ${fault?.why}`;
+  if (leading === undefined || (firstError !== undefined && leading.replicas < replicas)) {
+    const counted = `invalid metrics (${unknown.length} invalid out of ${answers.length}), first error is: ${firstError?.why}`;
     const conditions = [
       gotScale,
       inactive(
-        fault?.reason ?? 'InvalidMetricSourceType',
+        firstError?.reason ?? 'InvalidMetricSourceType',
         `the HPA was unable to compute the replica count: ${counted}`,
       ),
     ];
-    const writes = findingWrites(
+    const writes = evaluationWrites(
       autoscaler,
-      { conditions, currentReplicas: replicas, desiredReplicas: replicas, advice },
+      { conditions, currentReplicas: replicas, desiredReplicas: replicas, recommendations },
       now,
     );
     const isNew = writes.some(({ kind }) => kind === 'event');
@@ -144,14 +156,14 @@ function follow(
     return isNew ? [...writes, failure] : writes;
   }
   const at = seconds(now);
-  const memory = withAdvice(before, leading.replicas, at);
-  const steady = stabilized(spec, memory, replicas, at);
-  const allowed = limited(spec, memory, { current: replicas, wanted: steady.replicas }, at);
+  const history = withRecommendation(before, leading.replicas, at);
+  const steady = stabilized(spec, history, replicas, at);
+  const allowed = limited(spec, history, { current: replicas, wanted: steady.replicas }, at);
   const measured = leading.status.resource ?? leading.status.containerResource;
   const isUrgent = allowed.replicas > replicas && measured?.name === 'cpu';
-  if (restMsOf(autoscaler, now) !== undefined && !isUrgent) return [];
+  if (remainingCooldownMs(autoscaler, now) !== undefined && !isUrgent) return [];
   const found = `the HPA was able to successfully calculate a replica count from ${leading.name}`;
-  const conditions: readonly Finding[] = [
+  const conditions: readonly AutoscalerCondition[] = [
     finding('AbleToScale', steady.reason, steady.message),
     finding('ScalingActive', 'ValidMetricFound', found),
     {
@@ -162,21 +174,21 @@ function follow(
     },
   ];
   if (allowed.replicas === replicas) {
-    const findings = { conditions, currentReplicas: replicas, desiredReplicas: replicas, advice, memory };
-    return findingWrites(autoscaler, findings, now);
+    const findings = { conditions, currentReplicas: replicas, desiredReplicas: replicas, recommendations, history };
+    return evaluationWrites(autoscaler, findings, now);
   }
   const reason = allowed.replicas > replicas ? `${leading.name} above target` : 'All metrics below target';
   const wanted = leading.replicas;
   return rescale({
     autoscaler,
     target,
-    memory,
+    history,
     now,
     conditions,
     to: allowed.replicas,
     reason,
     wanted,
-    advice,
+    recommendations,
     leading,
   });
 }
@@ -184,18 +196,27 @@ function follow(
 interface Change {
   readonly autoscaler: Autoscaler;
   readonly target: ScaleTarget;
-  readonly memory: ScalingMemory;
+  readonly history: ScalingHistory;
   readonly now: Now;
-  readonly conditions: readonly Finding[];
+  readonly conditions: readonly AutoscalerCondition[];
   readonly to: number;
   readonly reason: string;
   /** The replica count that the metrics recommend. */
   readonly wanted: number;
-  readonly advice?: readonly KnownAdvice[];
-  readonly leading?: KnownAdvice;
+  readonly recommendations?: readonly KnownRecommendation[];
+  readonly leading?: KnownRecommendation;
 }
 
-function rescale({ advice, autoscaler, leading, memory, now, target, to, ...change }: Change): readonly Write[] {
+function rescale({
+  recommendations,
+  autoscaler,
+  leading,
+  history,
+  now,
+  target,
+  to,
+  ...change
+}: Change): readonly Write[] {
   const { replicas: from, resource } = target;
   const wanted = leading === undefined ? to : change.wanted;
   const decision = decisionOf({ from, to, reason: change.reason, wanted }, leading, now.wallMs);
@@ -205,17 +226,24 @@ function rescale({ advice, autoscaler, leading, memory, now, target, to, ...chan
     conditions,
     currentReplicas: from,
     desiredReplicas: to,
-    memory: withChange(memory, to - from, seconds(now)),
+    history: withChange(history, to - from, seconds(now)),
     decision,
-    ...(advice === undefined ? {} : { advice }),
+    ...(recommendations === undefined ? {} : { recommendations }),
   };
   const message = `New size: ${to}; reason: ${decisionText(decision)}`;
   const event = { about: autoscaler, type: 'Normal', reason: 'SuccessfulRescale', message } as const;
-  return [{ kind: 'update', resource, object: target.resized(to), event }, ...findingWrites(autoscaler, findings, now)];
+  return [
+    { kind: 'update', resource, object: target.resized(to), event },
+    ...evaluationWrites(autoscaler, findings, now),
+  ];
 }
 
 /** The name of another autoscaler that selects some of these pods. The two would work against each other. */
-function rivalOf({ metadata }: Autoscaler, pods: readonly Stored<Pod>[], view: View): string | undefined {
+function conflictingAutoscalerOf(
+  { metadata }: Autoscaler,
+  pods: readonly Stored<Pod>[],
+  view: View,
+): string | undefined {
   return view
     .of(horizontalPodAutoscalers)
     .list(metadata.namespace)
@@ -230,15 +258,15 @@ function rivalOf({ metadata }: Autoscaler, pods: readonly Stored<Pod>[], view: V
     })?.metadata.name;
 }
 
-function finding(type: Finding['type'], reason: string, message: string): Finding {
+function finding(type: AutoscalerCondition['type'], reason: string, message: string): AutoscalerCondition {
   return { type, status: 'True', reason, message };
 }
 
-function unable(reason: string, message: string): Finding {
+function unable(reason: string, message: string): AutoscalerCondition {
   return { type: 'AbleToScale', status: 'False', reason, message };
 }
 
-function inactive(reason: string, message: string): Finding {
+function inactive(reason: string, message: string): AutoscalerCondition {
   return { type: 'ScalingActive', status: 'False', reason, message };
 }
 

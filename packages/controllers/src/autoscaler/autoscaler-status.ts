@@ -10,14 +10,14 @@ import {
 } from '@berth/api';
 import { findCondition, withCondition } from '../conditions.ts';
 import type { Now, Write } from '../controller.ts';
-import { sameValue } from '../sameness.ts';
-import type { KnownAdvice } from './metric-advice.ts';
+import { sameValue } from '../semantic-equality.ts';
+import type { KnownRecommendation } from './metric-recommendation.ts';
 import { decisionsAnnotation, type ScalingDecision, withDecision } from './scaling-decisions.ts';
-import { memoryAnnotation, type ScalingMemory } from './scaling-memory.ts';
+import { type ScalingHistory, scalingHistoryAnnotation } from './scaling-history.ts';
 
 type Autoscaler = Stored<HorizontalPodAutoscaler>;
 
-export interface Finding {
+export interface AutoscalerCondition {
   readonly type: 'AbleToScale' | 'ScalingActive' | 'ScalingLimited';
   readonly status: 'True' | 'False';
   readonly reason: string;
@@ -25,12 +25,12 @@ export interface Finding {
 }
 
 /** The result of one evaluation of an autoscaler. An absent field keeps its previous value. */
-export interface Findings {
-  readonly conditions: readonly Finding[];
+export interface EvaluationResult {
+  readonly conditions: readonly AutoscalerCondition[];
   readonly currentReplicas?: number;
   readonly desiredReplicas?: number;
-  readonly advice?: readonly KnownAdvice[];
-  readonly memory?: ScalingMemory;
+  readonly recommendations?: readonly KnownRecommendation[];
+  readonly history?: ScalingHistory;
   readonly decision?: ScalingDecision;
 }
 
@@ -40,15 +40,15 @@ const { horizontalPodAutoscalers } = resources;
  * Updates the status and emits an event for each new failure. A metric that changed by less than 10% of its target
  * causes no write.
  */
-export function findingWrites(autoscaler: Autoscaler, findings: Findings, now: Now): readonly Write[] {
-  const { advice, conditions, decision, memory } = findings;
+export function evaluationWrites(autoscaler: Autoscaler, result: EvaluationResult, now: Now): readonly Write[] {
+  const { recommendations, conditions, decision, history } = result;
   const before = autoscaler.status;
   const { generation } = autoscaler.metadata;
   const status: HorizontalPodAutoscalerStatus = {
     ...before,
     ...(generation === undefined ? {} : { observedGeneration: generation }),
-    currentReplicas: findings.currentReplicas ?? before?.currentReplicas ?? 0,
-    desiredReplicas: findings.desiredReplicas ?? before?.desiredReplicas ?? 0,
+    currentReplicas: result.currentReplicas ?? before?.currentReplicas ?? 0,
+    desiredReplicas: result.desiredReplicas ?? before?.desiredReplicas ?? 0,
     ...(decision === undefined ? {} : { lastScaleTime: decision.at }),
     conditions: conditions.reduce(
       (known, next) => withCondition(known, { ...next, lastTransitionTime: formatTime(now.wallMs) }),
@@ -56,42 +56,45 @@ export function findingWrites(autoscaler: Autoscaler, findings: Findings, now: N
     ),
   };
   const { annotations } = autoscaler.metadata;
-  const noted = {
+  const nextAnnotations = {
     ...annotations,
-    ...(memory === undefined ? {} : { [memoryAnnotation]: JSON.stringify(memory) }),
+    ...(history === undefined ? {} : { [scalingHistoryAnnotation]: JSON.stringify(history) }),
     ...(decision === undefined
       ? {}
       : { [decisionsAnnotation]: withDecision(annotations?.[decisionsAnnotation], decision) }),
   };
-  const isSame = sameValue(before, status) && sameValue(annotations ?? {}, noted);
-  if (isSame && (advice === undefined || !isNoteworthy(autoscaler, advice))) return [];
-  const currentMetrics = advice === undefined ? {} : { currentMetrics: advice.map((each) => each.status) };
+  const isSame = sameValue(before, status) && sameValue(annotations ?? {}, nextAnnotations);
+  if (isSame && (recommendations === undefined || !hasSignificantChange(autoscaler, recommendations))) return [];
+  const currentMetrics =
+    recommendations === undefined ? {} : { currentMetrics: recommendations.map((each) => each.status) };
   const object: Autoscaler = {
     ...autoscaler,
-    metadata: { ...autoscaler.metadata, annotations: noted },
+    metadata: { ...autoscaler.metadata, annotations: nextAnnotations },
     status: { ...status, ...currentMetrics },
   };
   return [
     { kind: 'updateStatus', resource: horizontalPodAutoscalers.resource, object, alsoAnnotations: true },
-    ...conditions.filter((finding) => isNewFailure(autoscaler, finding)).map((finding) => warning(autoscaler, finding)),
+    ...conditions
+      .filter((condition) => isNewFailure(autoscaler, condition))
+      .map((condition) => warning(autoscaler, condition)),
   ];
 }
 
-function isNewFailure({ status }: Autoscaler, { message, reason, type }: Finding): boolean {
+function isNewFailure({ status }: Autoscaler, { message, reason, type }: AutoscalerCondition): boolean {
   const before = findCondition(status?.conditions, type);
   return reason.startsWith('Failed') && (before?.reason !== reason || before.message !== message);
 }
 
-function warning(about: Autoscaler, { message, reason }: Finding): Write {
+function warning(about: Autoscaler, { message, reason }: AutoscalerCondition): Write {
   return { kind: 'event', about, type: 'Warning', reason, message };
 }
 
-function isNoteworthy({ status }: Autoscaler, advice: readonly KnownAdvice[]): boolean {
-  const shown = status?.currentMetrics ?? [];
+function hasSignificantChange({ status }: Autoscaler, recommendations: readonly KnownRecommendation[]): boolean {
+  const previous = status?.currentMetrics ?? [];
   return (
-    shown.length !== advice.length ||
-    advice.some(({ current, status: fresh, target }, at) => {
-      const before = currentOf(shown[at]);
+    previous.length !== recommendations.length ||
+    recommendations.some(({ current, status: fresh, target }, at) => {
+      const before = currentOf(previous[at]);
       if (before === undefined || before.name !== currentOf(fresh)?.name) return true;
       return Math.abs(numberOf(current) - numberOf(before.current)) > numberOf(target) / 10;
     })
@@ -102,8 +105,8 @@ function currentOf(
   status: MetricStatus | undefined,
 ): { readonly name: string; readonly current: MetricValueStatus } | undefined {
   const measured = status?.resource ?? status?.containerResource;
-  const told = status?.pods ?? status?.object ?? status?.external;
-  return measured ?? (told === undefined ? undefined : { name: told.metric.name, current: told.current });
+  const custom = status?.pods ?? status?.object ?? status?.external;
+  return measured ?? (custom === undefined ? undefined : { name: custom.metric.name, current: custom.current });
 }
 
 function numberOf({ averageUtilization, averageValue, value }: MetricValueStatus): number {

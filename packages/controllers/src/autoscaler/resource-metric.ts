@@ -7,10 +7,10 @@ import {
   type Stored,
 } from '@berth/api';
 import type { MetricReadings, Now, PodUsage } from '../controller.ts';
-import { neededReplicas, type Tolerance, type Yardstick } from './needed-replicas.ts';
+import { neededReplicas, type Tolerance, type UsageTarget } from './needed-replicas.ts';
 import { groupPods, type MeasuredPod } from './pod-groups.ts';
 
-export interface ResourceQuestion {
+export interface ResourceMetricQuery {
   /** `cpu` or `memory`. */
   readonly resource: string;
   /** Absent: all containers of a pod together. */
@@ -28,18 +28,18 @@ export interface ScaledPods {
   readonly metrics: MetricReadings;
 }
 
-export type ResourceAnswer =
+export type MetricResult =
   | { readonly kind: 'known'; readonly replicas: number; readonly current: MetricValueStatus }
   | { readonly kind: 'unknown'; readonly why: string };
 
 /** Calculates the replica count that brings the usage of a resource to its target. */
-export function followResource(question: ResourceQuestion, scaled: ScaledPods): ResourceAnswer {
-  const { resource, target } = question;
+export function replicasForResource(query: ResourceMetricQuery, scaled: ScaledPods): MetricResult {
+  const { resource, target } = query;
   const { now, pods, replicas, tolerance } = scaled;
   if (resource !== 'cpu' && resource !== 'memory')
     return unknown(`resource ${resource} is not supported: only cpu and memory usage is measured`);
   if (pods.length === 0) return unknown('no pods returned by selector while calculating replica count');
-  const measured = pods.map((pod) => measure(pod, question, scaled));
+  const measured = pods.map((pod) => measure(pod, query, scaled));
   const groups = groupPods(measured, resource, now);
   if (groups.measured.size === 0) return unknown('did not receive metrics for targeted pods (pods might be unready)');
   const average = Math.trunc(sum(groups.measured.values()) / groups.measured.size);
@@ -47,22 +47,22 @@ export function followResource(question: ResourceQuestion, scaled: ScaledPods): 
   if (target.averageUtilization === undefined) {
     const wanted = resourceAmount(resource, target.averageValue ?? '0');
     if (wanted <= 0) return unknown(`the target for ${resource} must be greater than 0`);
-    const needed = neededReplicas(groups, againstAmount(wanted), replicas, tolerance);
+    const needed = neededReplicas(groups, averageValueTarget(wanted), replicas, tolerance);
     return { kind: 'known', replicas: needed, current: { averageValue } };
   }
-  const requests = requestsOf(pods, question);
+  const requests = requestsOf(pods, query);
   if (typeof requests === 'string') return unknown(requests);
-  const yardstick = againstRequests(requests, target.averageUtilization);
+  const usageTarget = utilizationTarget(requests, target.averageUtilization);
   const averageUtilization = utilization(groups.measured, requests);
-  const needed = neededReplicas(groups, yardstick, replicas, tolerance);
+  const needed = neededReplicas(groups, usageTarget, replicas, tolerance);
   return { kind: 'known', replicas: needed, current: { averageUtilization, averageValue } };
 }
 
-function unknown(why: string): ResourceAnswer {
+function unknown(why: string): MetricResult {
   return { kind: 'unknown', why };
 }
 
-function measure(pod: Stored<Pod>, { container, resource }: ResourceQuestion, { usageOf }: ScaledPods): MeasuredPod {
+function measure(pod: Stored<Pod>, { container, resource }: ResourceMetricQuery, { usageOf }: ScaledPods): MeasuredPod {
   const usage = usageOf(pod);
   const counted = usage?.containers.filter(({ name }) => container === undefined || name === container) ?? [];
   const amounts = counted.map(({ cpuNanocores, memoryBytes }) =>
@@ -72,7 +72,7 @@ function measure(pod: Stored<Pod>, { container, resource }: ResourceQuestion, { 
 }
 
 /** A target of `wanted` per pod, on average. */
-export function againstAmount(wanted: number): Yardstick {
+export function averageValueTarget(wanted: number): UsageTarget {
   return {
     ratio: (used) => Math.trunc(sum(used.values()) / used.size) / wanted,
     assumed: () => wanted,
@@ -82,7 +82,7 @@ export function againstAmount(wanted: number): Yardstick {
 type Requests = ReadonlyMap<string, number>;
 
 /** A target of `wanted` percent of the pods' requests. */
-function againstRequests(requests: Requests, wanted: number): Yardstick {
+function utilizationTarget(requests: Requests, wanted: number): UsageTarget {
   return {
     ratio: (used) => utilization(used, requests) / wanted,
     assumed: (pod) => Math.trunc(((requests.get(pod) ?? 0) * Math.max(100, wanted)) / 100),
@@ -95,7 +95,7 @@ function utilization(used: ReadonlyMap<string, number>, requests: Requests): num
 }
 
 /** The requests by pod name, or an error message if one is missing. Sidecar containers are included. */
-function requestsOf(pods: readonly Stored<Pod>[], { container, resource }: ResourceQuestion): Requests | string {
+function requestsOf(pods: readonly Stored<Pod>[], { container, resource }: ResourceMetricQuery): Requests | string {
   const requests = new Map<string, number>();
   for (const { metadata, spec } of pods) {
     const sidecars = (spec.initContainers ?? []).filter(({ restartPolicy }) => restartPolicy === 'Always');

@@ -1,5 +1,5 @@
 import { formatTime } from '@berth/api';
-import { type KnownAdvice, shownValue } from './metric-advice.ts';
+import { formatMetricValue, type KnownRecommendation } from './metric-recommendation.ts';
 
 /** One change of the replica count and its cause. */
 export interface ScalingDecision {
@@ -21,7 +21,7 @@ const decisionsMax = 10;
 
 export function decisionOf(
   change: Pick<ScalingDecision, 'from' | 'to' | 'reason'> & { readonly wanted: number },
-  advice: KnownAdvice | undefined,
+  recommendation: KnownRecommendation | undefined,
   wallMs: number,
 ): ScalingDecision {
   const { from, reason, to, wanted } = change;
@@ -30,9 +30,13 @@ export function decisionOf(
     from,
     to,
     reason,
-    ...(advice === undefined
+    ...(recommendation === undefined
       ? {}
-      : { metric: advice.name, value: shownValue(advice.current), target: shownValue(advice.target) }),
+      : {
+          metric: recommendation.name,
+          value: formatMetricValue(recommendation.current),
+          target: formatMetricValue(recommendation.target),
+        }),
     ...(wanted === to ? {} : { wanted }),
   };
 }

@@ -1,8 +1,8 @@
 import type { HorizontalPodAutoscalerSpec, HPAScalingPolicy, HPAScalingRules } from '@berth/api';
-import { adviceWithin, growthWithin, type ScalingMemory } from './scaling-memory.ts';
+import { growthWithin, recommendationsWithin, type ScalingHistory } from './scaling-history.ts';
 
 /** A replica count, with the Kubernetes reason and message that explain it. */
-export interface Reasoned {
+export interface ReplicaDecision {
   readonly replicas: number;
   readonly reason: string;
   readonly message: string;
@@ -39,18 +39,18 @@ function rulesOf(given: HPAScalingRules | undefined, otherwise: Rules): Rules {
  */
 export function stabilized(
   { behavior }: Pick<HorizontalPodAutoscalerSpec, 'behavior'>,
-  memory: ScalingMemory,
+  history: ScalingHistory,
   current: number,
   nowSeconds: number,
-): Reasoned {
+): ReplicaDecision {
   const up = rulesOf(behavior?.scaleUp, scaleUpDefault).stabilizationWindowSeconds;
   const down = rulesOf(behavior?.scaleDown, scaleDownDefault).stabilizationWindowSeconds;
-  const least = Math.min(...adviceWithin(memory, up, nowSeconds));
-  const most = Math.max(...adviceWithin(memory, down, nowSeconds));
+  const least = Math.min(...recommendationsWithin(history, up, nowSeconds));
+  const most = Math.max(...recommendationsWithin(history, down, nowSeconds));
   const replicas = Math.min(Math.max(current, least), most);
-  if (replicas === memory.advice)
+  if (replicas === history.advice)
     return { replicas, reason: 'ReadyForNewScale', message: 'recommended size matches current size' };
-  return memory.advice >= current
+  return history.advice >= current
     ? {
         replicas,
         reason: 'ScaleUpStabilized',
@@ -66,20 +66,20 @@ export function stabilized(
 /** Limits the change to what the replica bounds and scaling policies allow now. */
 export function limited(
   spec: HorizontalPodAutoscalerSpec,
-  memory: ScalingMemory,
+  history: ScalingHistory,
   { current, wanted }: { readonly current: number; readonly wanted: number },
   nowSeconds: number,
-): Reasoned {
+): ReplicaDecision {
   const { maxReplicas, minReplicas = 1 } = spec;
   const within = { reason: 'DesiredWithinRange', message: 'the desired count is within the acceptable range' };
   if (wanted > current) {
-    const fastest = Math.max(current, fastestGrowth(spec, memory, current, nowSeconds));
+    const fastest = Math.max(current, fastestGrowth(spec, history, current, nowSeconds));
     if (wanted > Math.min(maxReplicas, fastest))
       return fastest < maxReplicas ? tooFast(fastest, 'Up') : most(maxReplicas);
   }
   if (wanted < current) {
     const rules = rulesOf(spec.behavior?.scaleDown, scaleDownDefault);
-    const fastest = Math.min(current, reach(rules, -1, memory, current, nowSeconds));
+    const fastest = Math.min(current, policyLimit(rules, -1, history, current, nowSeconds));
     if (wanted < Math.max(minReplicas, fastest))
       return fastest > minReplicas ? tooFast(fastest, 'Down') : least(minReplicas);
   }
@@ -87,37 +87,37 @@ export function limited(
   return wanted < minReplicas ? least(minReplicas) : { replicas: wanted, ...within };
 }
 
-function tooFast(replicas: number, direction: 'Up' | 'Down'): Reasoned {
+function tooFast(replicas: number, direction: 'Up' | 'Down'): ReplicaDecision {
   const change = direction === 'Up' ? 'increasing' : 'decreasing';
   const message = `the desired replica count is ${change} faster than the maximum scale rate`;
   return { replicas, reason: `Scale${direction}Limit`, message };
 }
 
-function most(replicas: number): Reasoned {
+function most(replicas: number): ReplicaDecision {
   const message = 'the desired replica count is more than the maximum replica count';
   return { replicas, reason: 'TooManyReplicas', message };
 }
 
-function least(replicas: number): Reasoned {
+function least(replicas: number): ReplicaDecision {
   const message = 'the desired replica count is less than the minimum replica count';
   return { replicas, reason: 'TooFewReplicas', message };
 }
 
 function fastestGrowth(
   { behavior }: HorizontalPodAutoscalerSpec,
-  memory: ScalingMemory,
+  history: ScalingHistory,
   current: number,
   nowSeconds: number,
 ): number {
-  if (behavior === undefined) return Math.max(2 * (current - growthWithin(memory, 15, nowSeconds)), 4);
-  return reach(rulesOf(behavior.scaleUp, scaleUpDefault), 1, memory, current, nowSeconds);
+  if (behavior === undefined) return Math.max(2 * (current - growthWithin(history, 15, nowSeconds)), 4);
+  return policyLimit(rulesOf(behavior.scaleUp, scaleUpDefault), 1, history, current, nowSeconds);
 }
 
 /** The replica count that the policies allow now, in the direction of `sign`. */
-function reach(rules: Rules, sign: 1 | -1, memory: ScalingMemory, current: number, nowSeconds: number): number {
+function policyLimit(rules: Rules, sign: 1 | -1, history: ScalingHistory, current: number, nowSeconds: number): number {
   if (rules.selectPolicy === 'Disabled') return current;
   const reached = rules.policies.map(({ periodSeconds, type, value }) => {
-    const before = current - growthWithin(memory, periodSeconds, nowSeconds);
+    const before = current - growthWithin(history, periodSeconds, nowSeconds);
     if (type === 'Pods') return before + sign * value;
     const share = before * (1 + (sign * value) / 100);
     // Round up, or a percentage of a small count would never add a pod.

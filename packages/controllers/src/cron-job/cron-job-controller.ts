@@ -13,10 +13,10 @@ import {
   secondsToMs,
 } from '@berth/api';
 import type { AnyObject, Controller, EventDraft, NewObject, Now, ObjectKey, Plan, Write } from '../controller.ts';
-import { endCondition } from '../job/job-pods.ts';
+import { failedCreateEvents } from '../failed-create-events.ts';
+import { finishedCondition } from '../job/job-pods.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, controllerReference, isDeleting } from '../ownership.ts';
-import { failedCreateEvents } from '../refused-creation.ts';
 import { statusWrites } from '../status-write.ts';
 import { isInFuture } from '../stored-time.ts';
 import { schedulePeriod } from './schedule-period.ts';
@@ -36,24 +36,24 @@ export const cronJobController: Controller = {
     const cronJob = view.of(cronJobs).get(key);
     if (cronJob === undefined || isDeleting(cronJob)) return { writes: [] };
     const owned = view.of(jobs).ownedBy(cronJob.metadata.uid);
-    const { annotation, servedUntilMs } = schedulePeriod(cronJob, now);
-    const tidying = expired(cronJob, owned, now).map((job) => removal(cronJob, job));
-    const due = cronJob.spec.suspend === true ? { kind: 'none' as const } : dueTime(cronJob, servedUntilMs, now);
+    const { annotation, handledUntilMs } = schedulePeriod(cronJob, now);
+    const cleanup = expired(cronJob, owned, now).map((job) => removal(cronJob, job));
+    const due = cronJob.spec.suspend === true ? { kind: 'none' as const } : dueTime(cronJob, handledUntilMs, now);
     const start = due.kind === 'due' ? starting(cronJob, owned, due.ms) : { writes: [], isStarted: false };
     const status = statusOf(cronJob, owned, start.isStarted && due.kind === 'due' ? due.ms : undefined, now);
-    const nextMs = cronJob.spec.suspend === true ? undefined : nextTime(cronJob, servedUntilMs, now);
+    const nextMs = cronJob.spec.suspend === true ? undefined : nextTime(cronJob, handledUntilMs, now);
     return {
       writes: [
-        ...tidying,
+        ...cleanup,
         ...start.writes,
         ...(due.kind === 'late' ? [due.event] : []),
         ...recording(cronJob, status, annotation),
-        ...endEvents(cronJob, owned),
+        ...completionEvents(cronJob, owned),
       ],
       ...(nextMs === undefined ? {} : { requeueAfterMs: nextMs - now.wallMs }),
     };
   },
-  refused: (view, key, _now, refusal) => ({ writes: failedCreateEvents(view.of(cronJobs).get(key), refusal) }),
+  rejected: (view, key, _now, rejection) => ({ writes: failedCreateEvents(view.of(cronJobs).get(key), rejection) }),
 };
 
 function cronJobOf(job: AnyObject): readonly ObjectKey[] {
@@ -66,21 +66,21 @@ type Due =
   | { readonly kind: 'due'; readonly ms: number }
   | { readonly kind: 'late'; readonly event: Write };
 
-function nextTime({ spec }: CronJob, servedUntilMs: number, now: Now): number | undefined {
+function nextTime({ spec }: CronJob, handledUntilMs: number, now: Now): number | undefined {
   const schedule = parseCronSchedule(spec.schedule);
   if (typeof schedule === 'string') return undefined;
   const timeZone = spec.timeZone ?? 'UTC';
   // An interval is counted from its last scheduled time, not from now.
-  const lastMs = latestCronTime(schedule, timeZone, servedUntilMs, now.wallMs)?.ms ?? servedUntilMs;
+  const lastMs = latestCronTime(schedule, timeZone, handledUntilMs, now.wallMs)?.ms ?? handledUntilMs;
   return nextCronTime(schedule, timeZone, lastMs);
 }
 
 /** The most recent scheduled time that has not been handled. Earlier missed times are skipped. */
-function dueTime(cronJob: Stored<CronJob>, servedUntilMs: number, now: Now): Due {
+function dueTime(cronJob: Stored<CronJob>, handledUntilMs: number, now: Now): Due {
   const { spec } = cronJob;
   const schedule = parseCronSchedule(spec.schedule);
   if (typeof schedule === 'string') return { kind: 'none' };
-  const latest = latestCronTime(schedule, spec.timeZone ?? 'UTC', servedUntilMs, now.wallMs);
+  const latest = latestCronTime(schedule, spec.timeZone ?? 'UTC', handledUntilMs, now.wallMs);
   if (latest === undefined) return { kind: 'none' };
   const deadlineMs = latest.ms + secondsToMs(spec.startingDeadlineSeconds ?? Number.POSITIVE_INFINITY);
   if (now.wallMs <= deadlineMs) return { kind: 'due', ms: latest.ms };
@@ -97,12 +97,12 @@ interface Start {
 function starting(cronJob: Stored<CronJob>, owned: readonly Stored<Job>[], ms: number): Start {
   // The plan that created this Job was interrupted before it wrote the status.
   if (owned.some(({ metadata }) => metadata.name === jobName(cronJob, ms))) return { writes: [], isStarted: true };
-  const active = owned.filter((job) => endCondition(job) === undefined);
+  const active = owned.filter((job) => finishedCondition(job) === undefined);
   const { concurrencyPolicy = 'Allow' } = cronJob.spec;
-  const tell = (event: Omit<EventDraft, 'about'>): Write => ({ kind: 'event', about: cronJob, ...event });
+  const eventWrite = (event: Omit<EventDraft, 'about'>): Write => ({ kind: 'event', about: cronJob, ...event });
   if (active.length > 0 && concurrencyPolicy === 'Forbid') {
     const message = 'Not starting job because prior execution is running and concurrency policy is Forbid';
-    return { writes: [tell({ type: 'Normal', reason: 'JobAlreadyActive', message })], isStarted: false };
+    return { writes: [eventWrite({ type: 'Normal', reason: 'JobAlreadyActive', message })], isStarted: false };
   }
   const replaced = concurrencyPolicy === 'Replace' ? active.map((job) => removal(cronJob, job)) : [];
   return { writes: [...replaced, creation(cronJob, ms)], isStarted: true };
@@ -146,7 +146,7 @@ function removal(cronJob: Stored<CronJob>, job: Stored<Job>): Write {
 /** The oldest finished Jobs beyond the history limits. */
 function expired({ spec }: CronJob, owned: readonly Stored<Job>[], now: Now): readonly Stored<Job>[] {
   const ended = (how: 'Complete' | 'Failed', kept: number): readonly Stored<Job>[] => {
-    const jobsOfKind = owned.filter((job) => endCondition(job)?.type === how && !isDeleting(job));
+    const jobsOfKind = owned.filter((job) => finishedCondition(job)?.type === how && !isDeleting(job));
     return jobsOfKind.toSorted((left, right) => startMs(right, now) - startMs(left, now)).slice(kept);
   };
   return [
@@ -170,9 +170,9 @@ function recording(cronJob: Stored<CronJob>, status: CronJobStatus, annotation: 
 }
 
 /** Events for the finished Jobs that are now removed from `status.active`. */
-function endEvents(about: Stored<CronJob>, owned: readonly Stored<Job>[]): readonly Write[] {
+function completionEvents(about: Stored<CronJob>, owned: readonly Stored<Job>[]): readonly Write[] {
   return owned.flatMap((job): readonly Write[] => {
-    const end = endCondition(job);
+    const end = finishedCondition(job);
     if (end === undefined || about.status?.active?.some(({ uid }) => uid === job.metadata.uid) !== true) return [];
     const message = `Saw completed job: ${job.metadata.name}, condition: ${end.type}`;
     return [{ kind: 'event', about, type: 'Normal', reason: 'SawCompletedJob', message }];
@@ -187,7 +187,7 @@ function statusOf(
 ): CronJobStatus {
   const isPast = (time: string): boolean => !isInFuture(parseTime(time) ?? 0, now);
   const active = owned
-    .filter((job) => endCondition(job) === undefined)
+    .filter((job) => finishedCondition(job) === undefined)
     .map(({ apiVersion, kind, metadata: { name, namespace = '', resourceVersion, uid } }) => {
       const known = status.active?.find((reference) => reference.uid === uid);
       return known ?? { kind, namespace, name, uid, apiVersion, resourceVersion };

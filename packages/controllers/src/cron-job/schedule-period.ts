@@ -5,7 +5,7 @@ import { isInFuture } from '../stored-time.ts';
 /** The period in which the current schedule has applied. Only scheduled times in this period can count as missed. */
 export interface SchedulePeriod {
   /** Scheduled times after this one have not been handled. */
-  readonly servedUntilMs: number;
+  readonly handledUntilMs: number;
   /** The value of `scheduleSinceAnnotation`: `TIME ZONE SCHEDULE`. */
   readonly annotation: string;
 }
@@ -17,12 +17,12 @@ export function schedulePeriod({ metadata, spec, status }: Stored<CronJob>, now:
   const [since = ''] = recorded.split(' ', 1);
   const sinceMs = recorded === `${since} ${schedule}` ? parseTime(since) : undefined;
   const createdMs = parseTime(metadata.creationTimestamp) ?? 0;
-  const servedUntilMs = Math.max(
+  const handledUntilMs = Math.max(
     sinceMs ?? Number.POSITIVE_INFINITY,
     parseTime(status?.lastScheduleTime ?? '') ?? 0,
     isInFuture(createdMs, now) ? 0 : createdMs,
   );
-  if (!isInFuture(servedUntilMs, now)) return { servedUntilMs, annotation: recorded };
+  if (!isInFuture(handledUntilMs, now)) return { handledUntilMs, annotation: recorded };
   // The schedule has changed, or the clock was ahead and has been corrected.
-  return { servedUntilMs: now.wallMs, annotation: `${formatTime(now.wallMs)} ${schedule}` };
+  return { handledUntilMs: now.wallMs, annotation: `${formatTime(now.wallMs)} ${schedule}` };
 }

@@ -68,7 +68,7 @@ export const storageMigrationController: Controller = {
         : statusWrites(customResourceDefinitions, definition, { ...definition.status, storedVersions: [version] });
     return { writes: [...cleanup, ...report(migration, 'Succeeded', `all objects are stored in ${apiVersion}`, now)] };
   },
-  refused(view, key, now, { message, write }): Plan {
+  rejected(view, key, now, { message, write }): Plan {
     const migration = unfinished(view, key);
     if (migration === undefined || write.kind !== 'update') return { writes: [] };
     return {

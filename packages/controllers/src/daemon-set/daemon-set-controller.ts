@@ -9,16 +9,22 @@ import {
 } from '@berth/api';
 import { claimDependents } from '../claim.ts';
 import type { AnyObject, Controller, NewObject, Now, ObjectKey, Plan, View, Write } from '../controller.ts';
+import { failedCreateEvents } from '../failed-create-events.ts';
 import { compareAge, keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, controllerReference, isDeleting } from '../ownership.ts';
-import { availableInMs, isFinished, isReady, restAfterEndMs } from '../pod-state.ts';
-import { failedCreateEvents } from '../refused-creation.ts';
+import { availableInMs, isFinished, isReady, replacementDelayMs } from '../pod-state.ts';
 import { progressOf } from '../release/set-progress.ts';
-import { readySecondsOf, releaseOf, revisionWatch, revisionWrites, type SetRelease } from '../release/set-release.ts';
+import {
+  type RolloutState,
+  readySecondsOf,
+  revisionWatch,
+  revisionWrites,
+  rolloutStateOf,
+} from '../release/set-rollout.ts';
 import { revisionLabel, revisionOfPod } from '../revision-history.ts';
 import { positiveCounts, statusWrites } from '../status-write.ts';
 import { notReadyTaint, unreachableTaint } from '../toleration.ts';
-import { copiesInTurn, type DomainOf, upgradeDomains } from '../upgrade-domains.ts';
+import { type DomainOf, replicasToUpdate, upgradeDomains } from '../upgrade-domains.ts';
 import { boundTo, nodeFit, targetNode } from './daemon-nodes.ts';
 
 const { daemonSets, nodes, pods } = resources;
@@ -36,7 +42,7 @@ interface NodePods {
   /** The active pods, oldest first. */
   readonly pods: readonly DaemonPod[];
   /** A pod that is terminating or has to be deleted is still on the node. */
-  readonly isLeft: boolean;
+  readonly hasLeftoverPod: boolean;
 }
 
 interface DaemonPod {
@@ -58,45 +64,47 @@ export const daemonSetController: Controller = {
     const daemonSet = view.of(daemonSets).get(key);
     return daemonSet === undefined || isDeleting(daemonSet) ? { writes: [] } : planOf(daemonSet, view, now);
   },
-  refused(view, key, now, refusal): Plan {
+  rejected(view, key, now, rejection): Plan {
     const about = view.of(daemonSets).get(key);
-    if (about === undefined || refusal.write.kind !== 'create') return { writes: [] };
-    return { writes: [...failedCreateEvents(about, refusal), ...planOf(about, view, now, refusal.message).writes] };
+    if (about === undefined || rejection.write.kind !== 'create') return { writes: [] };
+    return { writes: [...failedCreateEvents(about, rejection), ...planOf(about, view, now, rejection.message).writes] };
   },
 };
 
-/** After a `refusal`, only the status is written. */
-function planOf(set: Stored<DaemonSet>, view: View, now: Now, refusal?: string): Plan {
+/** After a `rejection`, only the status is written. */
+function planOf(set: Stored<DaemonSet>, view: View, now: Now, rejection?: string): Plan {
   const { owned, writes: claims } = claimDependents(view, set, pods, set.spec.selector);
-  const release = releaseOf(set, owned, view, now);
-  if (release.state.kind === 'failed') return { writes: [release.state.write] };
+  const rolloutState = rolloutStateOf(set, owned, view, now);
+  if (rolloutState.state.kind === 'failed') return { writes: [rolloutState.state.write] };
   // The template also determines which nodes get a pod.
-  const daemonSet = { ...set, spec: { ...set.spec, template: release.template } };
-  const places = placesOf(daemonSet, owned, view, release, now);
-  const due = places.filter(({ shouldRun }) => shouldRun).map((place) => place.pods);
+  const daemonSet = { ...set, spec: { ...set.spec, template: rolloutState.template } };
+  const nodeStates = podsByNode(daemonSet, owned, view, rolloutState, now);
+  const due = nodeStates.filter(({ shouldRun }) => shouldRun).map((nodeState) => nodeState.pods);
   const isComplete = due.every(
     (present) => present.length === 1 && present.every(({ isAvailable, isUpdated }) => isAvailable && isUpdated),
   );
-  const spared =
+  const notUpdated =
     set.spec.updateStrategy?.type === 'OnDelete' ? due.flat().filter(({ isUpdated }) => !isUpdated).length : 0;
   const progress = progressOf(
-    { set, release, pods: owned, wanted: due.length, isComplete, spared, refusal },
+    { set, rolloutState, pods: owned, wanted: due.length, isComplete, notUpdated, rejection },
     view,
     now,
   );
-  const status = { ...statusOf(set, places, release.history.updateLabel), ...progress.status };
-  const told = [...statusWrites(daemonSets, set, status), ...progress.events];
-  if (refusal !== undefined) return { writes: told };
+  const status = { ...statusOf(set, nodeStates, rolloutState.history.updateLabel), ...progress.status };
+  const statusAndEvents = [...statusWrites(daemonSets, set, status), ...progress.events];
+  if (rejection !== undefined) return { writes: statusAndEvents };
   const steps = [
-    ...superfluous(owned, view, now).flatMap((pod) => [deletion(daemonSet, pod), ...failureEvents(daemonSet, pod)]),
-    ...(isComplete && due.length > 0 ? outdatedOnTaintedNodes(daemonSet, places) : []).map((pod) =>
+    ...podsToCleanUp(owned, view, now).flatMap((pod) => [deletion(daemonSet, pod), ...failureEvents(daemonSet, pod)]),
+    ...(isComplete && due.length > 0 ? outdatedOnTaintedNodes(daemonSet, nodeStates) : []).map((pod) =>
       deletion(daemonSet, pod),
     ),
-    ...places.flatMap((place) => placeWrites(daemonSet, place, release)),
-    ...(release.state.kind === 'suspect' ? [] : updates(daemonSet, places, release.label, upgradeDomains(set, view))),
+    ...nodeStates.flatMap((nodeState) => nodeWrites(daemonSet, nodeState, rolloutState)),
+    ...(rolloutState.state.kind === 'suspect'
+      ? []
+      : updates(daemonSet, nodeStates, rolloutState.label, upgradeDomains(set, view))),
   ];
-  const revisions = revisionWrites(set, release, { isComplete: isComplete && due.length > 0 });
-  return { writes: [...claims, ...revisions, ...steps.slice(0, burst), ...told], ...progress.requeue };
+  const revisions = revisionWrites(set, rolloutState, { isComplete: isComplete && due.length > 0 });
+  return { writes: [...claims, ...revisions, ...steps.slice(0, burst), ...statusAndEvents], ...progress.requeue };
 }
 
 function daemonSetOfPod(pod: AnyObject): readonly ObjectKey[] {
@@ -105,13 +113,13 @@ function daemonSetOfPod(pod: AnyObject): readonly ObjectKey[] {
 }
 
 /** Finished pods, and unscheduled pods whose target node no longer exists. */
-function superfluous(owned: readonly Stored<Pod>[], view: View, now: Now): readonly Stored<Pod>[] {
-  const isHomeless = (pod: Stored<Pod>): boolean => {
+function podsToCleanUp(owned: readonly Stored<Pod>[], view: View, now: Now): readonly Stored<Pod>[] {
+  const isNodeMissing = (pod: Stored<Pod>): boolean => {
     const target = targetNode(pod);
     return (pod.spec.nodeName ?? '') === '' && target !== '' && view.of(nodes).get(target) === undefined;
   };
   return owned.filter(
-    (pod) => !isDeleting(pod) && (isFinished(pod) ? restAfterEndMs(pod, now) === 0 : isHomeless(pod)),
+    (pod) => !isDeleting(pod) && (isFinished(pod) ? replacementDelayMs(pod, now) === 0 : isNodeMissing(pod)),
   );
 }
 
@@ -125,22 +133,22 @@ function failureEvents(about: Stored<DaemonSet>, pod: Stored<Pod>): readonly Wri
  * As in Kubernetes, a rolling update without surge also deletes old pods on nodes where a `NoSchedule` taint prevents a
  * new one. These pods cannot be restored, so they are deleted last, and not on a node that is only down.
  */
-function outdatedOnTaintedNodes(daemonSet: Stored<DaemonSet>, places: readonly NodePods[]): readonly Stored<Pod>[] {
+function outdatedOnTaintedNodes(daemonSet: Stored<DaemonSet>, nodeStates: readonly NodePods[]): readonly Stored<Pod>[] {
   if (daemonSet.spec.updateStrategy?.type === 'OnDelete' || surgeOf(daemonSet, 1) > 0) return [];
-  return places
+  return nodeStates
     .filter(({ isNodeReady, mayStay, shouldRun }) => isNodeReady && mayStay && !shouldRun)
-    .flatMap((place) => place.pods.filter(({ isUpdated }) => !isUpdated).map(({ pod }) => pod));
+    .flatMap((nodeState) => nodeState.pods.filter(({ isUpdated }) => !isUpdated).map(({ pod }) => pod));
 }
 
-function placesOf(
+function podsByNode(
   daemonSet: Stored<DaemonSet>,
   owned: readonly Stored<Pod>[],
   view: View,
-  release: SetRelease,
+  rolloutState: RolloutState,
   now: Now,
 ): readonly NodePods[] {
-  const living = owned.filter((pod) => !isFinished(pod) && !isDeleting(pod)).toSorted(compareAge);
-  const byNode = Map.groupBy(living, targetNode);
+  const active = owned.filter((pod) => !isFinished(pod) && !isDeleting(pod)).toSorted(compareAge);
+  const byNode = Map.groupBy(active, targetNode);
   const left = new Set(owned.filter((pod) => isFinished(pod) !== isDeleting(pod)).map(targetNode));
   return view
     .of(nodes)
@@ -149,11 +157,11 @@ function placesOf(
       name: node.metadata.name,
       ...nodeFit(daemonSet, node),
       isNodeReady: !node.spec.taints?.some(({ key }) => key === notReadyTaint || key === unreachableTaint),
-      isLeft: left.has(node.metadata.name),
+      hasLeftoverPod: left.has(node.metadata.name),
       pods: (byNode.get(node.metadata.name) ?? []).map((pod) => ({
         pod,
-        isUpdated: revisionOfPod(pod) === release.label,
-        isAvailable: availableInMs(pod, readySecondsOf(daemonSet, release, pod), now) === 0,
+        isUpdated: revisionOfPod(pod) === rolloutState.label,
+        isAvailable: availableInMs(pod, readySecondsOf(daemonSet, rolloutState, pod), now) === 0,
       })),
     }));
 }
@@ -162,17 +170,21 @@ function placesOf(
  * Keeps one pod on an eligible node and none on a node that may not run one. Two pods overlap only during a surge
  * update. Otherwise the new pod waits until the old one is gone, because both may need the same host port or file.
  */
-function placeWrites(daemonSet: Stored<DaemonSet>, place: NodePods, { label, state }: SetRelease): readonly Write[] {
-  const { isLeft, mayStay, name, pods: present, shouldRun } = place;
+function nodeWrites(
+  daemonSet: Stored<DaemonSet>,
+  nodeState: NodePods,
+  { label, state }: RolloutState,
+): readonly Write[] {
+  const { hasLeftoverPod, mayStay, name, pods: present, shouldRun } = nodeState;
   const surges = surgeOf(daemonSet, 1) > 0;
   if (!mayStay) return present.map(({ pod }) => deletion(daemonSet, pod));
-  if (present.length === 0) return shouldRun && (surges || !isLeft) ? [creation(daemonSet, name, label)] : [];
+  if (present.length === 0) return shouldRun && (surges || !hasLeftoverPod) ? [creation(daemonSet, name, label)] : [];
   const old = present.filter(({ isUpdated }) => !isUpdated);
   const updated = present.filter(({ isUpdated }) => isUpdated);
   if (surges && old.length === 1 && updated.length === 1) {
-    const isOver =
+    const canDeleteOld =
       (updated[0]?.isAvailable === true && state.kind !== 'suspect') || !old.some(({ pod }) => isReady(pod));
-    return isOver ? old.map(({ pod }) => deletion(daemonSet, pod)) : [];
+    return canDeleteOld ? old.map(({ pod }) => deletion(daemonSet, pod)) : [];
   }
   return present.slice(1).map(({ pod }) => deletion(daemonSet, pod));
 }
@@ -185,22 +197,22 @@ function surgeOf({ spec }: DaemonSet, nodeCount: number): number {
 /** Replaces old pods: unavailable ones immediately, the others as the update strategy allows. */
 function updates(
   daemonSet: Stored<DaemonSet>,
-  places: readonly NodePods[],
+  nodeStates: readonly NodePods[],
   revision: string,
   domainOf: DomainOf | undefined,
 ): readonly Write[] {
   if (daemonSet.spec.updateStrategy?.type === 'OnDelete') return [];
-  const wanted = places.filter(({ shouldRun }) => shouldRun);
+  const wanted = nodeStates.filter(({ shouldRun }) => shouldRun);
   const single = wanted.flatMap(({ name, pods: present }) => {
     const [only, ...others] = present;
     return only === undefined || others.length > 0 ? [] : [{ ...only, name }];
   });
   const old = single.filter(({ isUpdated }) => !isUpdated);
-  const isWell = wanted.every(
+  const isHealthy = wanted.every(
     ({ pods: present }) => present.length > 0 && present.every((pod) => pod.isAvailable || !pod.isUpdated),
   );
-  const inTurn = <Copy extends { readonly name: string }>(copies: readonly Copy[]): readonly Copy[] =>
-    copiesInTurn(copies, domainOf, { isWell, nodeOf: ({ name }) => name });
+  const inTurn = <Replica extends { readonly name: string }>(replicas: readonly Replica[]): readonly Replica[] =>
+    replicasToUpdate(replicas, domainOf, { isHealthy, nodeOf: ({ name }) => name });
   const maxSurge = surgeOf(daemonSet, wanted.length);
   if (maxSurge > 0) {
     const surging = wanted.filter(({ pods: present }) => present.length > 1).length;
@@ -258,8 +270,8 @@ function deletion(daemonSet: Stored<DaemonSet>, pod: Stored<Pod>): Write {
   return { kind: 'delete', resource: pods.resource, key: objectKey(pod), uid, event };
 }
 
-function statusOf(daemonSet: Stored<DaemonSet>, places: readonly NodePods[], revision: string): DaemonSetStatus {
-  const wanted = places.filter(({ shouldRun }) => shouldRun);
+function statusOf(daemonSet: Stored<DaemonSet>, nodeStates: readonly NodePods[], revision: string): DaemonSetStatus {
+  const wanted = nodeStates.filter(({ shouldRun }) => shouldRun);
   const countWith = (test: (pod: DaemonPod) => boolean): number =>
     wanted.filter(({ pods: present }) => present.some(test)).length;
   const available = countWith(({ isAvailable }) => isAvailable);
@@ -269,7 +281,7 @@ function statusOf(daemonSet: Stored<DaemonSet>, places: readonly NodePods[], rev
   ).length;
   return {
     currentNumberScheduled: countWith(() => true),
-    numberMisscheduled: places.filter(({ pods: present, shouldRun }) => !shouldRun && present.length > 0).length,
+    numberMisscheduled: nodeStates.filter(({ pods: present, shouldRun }) => !shouldRun && present.length > 0).length,
     desiredNumberScheduled: wanted.length,
     numberReady: countWith(({ pod }) => isReady(pod)),
     observedGeneration: daemonSet.metadata.generation ?? 0,

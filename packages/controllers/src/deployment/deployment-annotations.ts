@@ -1,5 +1,5 @@
 import { imageDigestsAnnotation, type ObjectMeta, type ReplicaSet, type Stored } from '@berth/api';
-import { provenAnnotation, undoneAnnotation } from '../release/release-marks.ts';
+import { provenAnnotation, rolledBackAnnotation } from '../release/rollback-annotations.ts';
 
 /** What `kubectl rollout history` and `undo` read. */
 const revisionAnnotation = 'deployment.kubernetes.io/revision';
@@ -17,7 +17,7 @@ const notCopied: ReadonlySet<string> = new Set([
   maxReplicasAnnotation,
   // These describe a single revision, and `kubectl rollout undo` copies them from its ReplicaSet.
   provenAnnotation,
-  undoneAnnotation,
+  rolledBackAnnotation,
   imageDigestsAnnotation,
 ]);
 

@@ -8,30 +8,44 @@ import {
   resources,
   type Stored,
 } from '@berth/api';
-import type { AnyObject, Controller, Now, ObjectKey, Plan, Refusal, View, Write } from '../controller.ts';
+import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write, WriteRejection } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
-import { copyLimits, looksTroubled } from '../release/copy-trouble.ts';
-import { waitEvents } from '../release/copy-wait.ts';
-import { isProven } from '../release/release-marks.ts';
-import { judge, notJudged, type Verdict } from '../release/release-verdict.ts';
+import { looksUnhealthy, replicaLimits } from '../release/replica-health.ts';
+import { isProven } from '../release/rollback-annotations.ts';
+import { evaluateRollout, notEvaluated, type Verdict } from '../release/rollout-verdict.ts';
+import { waitEvents } from '../release/wait-condition.ts';
 import type { NodeLossSettings } from '../settings.ts';
+import {
+  lastGood,
+  markWrites,
+  type RolloutTarget,
+  renumberingWrites,
+  rollbackWrites,
+  rolloutTargetOf,
+  sizesOf,
+} from './auto-rollback.ts';
 import { revisionOf } from './deployment-annotations.ts';
 import {
   deadlineInMs,
   hasDeadline,
   isComplete,
   isOverdue,
-  notePause,
-  noteProgress,
-  noteUndone,
   progressCondition,
   setProgress,
-  withoutUndone,
+  withoutRollbackCondition,
+  withPauseCondition,
+  withProgressCondition,
+  withRollbackConditions,
 } from './deployment-progress.ts';
+import {
+  type ClaimedDeploymentState,
+  type DeploymentState,
+  readDeploymentState,
+  specSize,
+} from './deployment-state.ts';
 import { deploymentStatus, statusWrites } from './deployment-status.ts';
-import { domainTurn } from './domain-turn.ts';
-import { type ClaimedFamily, type Family, gatherFamily, specSize } from './family.ts';
+import { domainScaleDownLimits } from './domain-limits.ts';
 import { isScalingEvent, proportionalSizes } from './proportional-scaling.ts';
 import { type RolloutStep, recreationStep } from './recreation.ts';
 import { creationWrite, currentHash, nextRevision, updateWrites } from './replica-set-writes.ts';
@@ -39,16 +53,7 @@ import { cleanupWrites } from './revision-history.ts';
 import { rollingSizes, type Sizing } from './rolling-update.ts';
 import { isRollingUpdate } from './rollout-bounds.ts';
 import { dependencyPollMs, rollbackTargetWrites, waitForDependencies } from './rollout-start.ts';
-import { holdsUp, inPassing, isWaiting, noteWait } from './rollout-wait.ts';
-import {
-  type Course,
-  courseOf,
-  lastGood,
-  markWrites,
-  renumberingWrites,
-  sizesOf,
-  undoWrites,
-} from './undone-release.ts';
+import { blocksRollout, isWaiting, reasonsWithoutEvent, withWaitingCondition } from './rollout-wait.ts';
 
 const { deployments } = resources;
 const { replicaSets } = resources;
@@ -65,26 +70,23 @@ export function deploymentController(settings: NodeLossSettings): Controller {
     reconcile(view, key, now): Plan {
       const deployment = view.of(deployments).get(key);
       if (deployment === undefined) return { writes: [] };
-      const family = gatherFamily(view, deployment);
-      if (isDeleting(deployment)) return withoutRollout(family, { sized: [], cleaned: [] }, view, now);
-      if (deployment.spec.paused === true || isScalingEvent(family)) {
-        const course = courseOf(family);
-        const sized = updateWrites(family, sizesOf(family, course, proportionalSizes(course.family)));
-        return withoutRollout(
-          family,
-          { sized, cleaned: deployment.spec.paused ? cleanupWrites(family) : [] },
-          view,
-          now,
-        );
+      const state = readDeploymentState(view, deployment);
+      if (isDeleting(deployment)) return withoutRollout(state, { sized: [], cleaned: [] }, view, now);
+      if (deployment.spec.paused === true || isScalingEvent(state)) {
+        const target = rolloutTargetOf(state);
+        const sized = updateWrites(state, sizesOf(state, target, proportionalSizes(target.state)));
+        return withoutRollout(state, { sized, cleaned: deployment.spec.paused ? cleanupWrites(state) : [] }, view, now);
       }
-      const marks = rollbackTargetWrites(family);
-      if (marks.length > 0) return { writes: [...family.claims, ...marks] };
-      if (waitForDependencies(family, view) !== undefined) return heldRollout(family, view, now);
-      return rollout(family, view, now, settings);
+      const marks = rollbackTargetWrites(state);
+      if (marks.length > 0) return { writes: [...state.claims, ...marks] };
+      if (waitForDependencies(state, view) !== undefined) return heldRollout(state, view, now);
+      return rollout(state, view, now, settings);
     },
-    refused(view, key, now, refusal): Plan {
+    rejected(view, key, now, rejection): Plan {
       const deployment = view.of(deployments).get(key);
-      return deployment === undefined ? { writes: [] } : creationRefused(gatherFamily(view, deployment), now, refusal);
+      return deployment === undefined
+        ? { writes: [] }
+        : creationRejected(readDeploymentState(view, deployment), now, rejection);
     },
   };
 }
@@ -94,86 +96,86 @@ export function deploymentController(settings: NodeLossSettings): Controller {
  * out.
  */
 function withoutRollout(
-  family: ClaimedFamily,
+  state: ClaimedDeploymentState,
   { sized, cleaned }: { readonly sized: readonly Write[]; readonly cleaned: readonly Write[] },
   view: View,
   now: Now,
 ): Plan {
-  const { status: before, spec } = family.deployment;
-  const reckoned = deploymentStatus(family, notePause(family, before?.conditions ?? [], now), now);
-  const { conditions = [] } = reckoned;
+  const { status: before, spec } = state.deployment;
+  const computed = deploymentStatus(state, withPauseCondition(state, before?.conditions ?? [], now), now);
+  const { conditions = [] } = computed;
   const isPaused = spec.paused === true;
   const waits = isPaused
-    ? noteWait(family, conditions, { isComplete: isComplete(family, reckoned) }, view, now)
+    ? withWaitingCondition(state, conditions, { isComplete: isComplete(state, computed) }, view, now)
     : conditions;
-  const status = { ...reckoned, conditions: waits };
+  const status = { ...computed, conditions: waits };
   return {
     writes: [
-      ...family.claims,
+      ...state.claims,
       ...sized,
       ...cleaned,
-      ...statusWrites(family, status, family.current === undefined ? undefined : currentRevision(family)),
+      ...statusWrites(state, status, state.current === undefined ? undefined : currentRevision(state)),
     ],
   };
 }
 
 /** The failure of an earlier template says nothing about the one that waits, so its conditions are dropped. */
-function heldRollout(family: ClaimedFamily, view: View, now: Now): Plan {
-  const before = withoutUndone(family.deployment.status?.conditions ?? []);
+function heldRollout(state: ClaimedDeploymentState, view: View, now: Now): Plan {
+  const before = withoutRollbackCondition(state.deployment.status?.conditions ?? []);
   const kept = before.filter(({ status, type }) => type !== 'Progressing' || status !== 'False');
-  const status = deploymentStatus(family, kept, now);
-  const conditions = noteWait(family, status.conditions ?? [], { isComplete: false }, view, now);
-  const writes = [...family.claims, ...statusWrites(family, { ...status, conditions })];
+  const status = deploymentStatus(state, kept, now);
+  const conditions = withWaitingCondition(state, status.conditions ?? [], { isComplete: false }, view, now);
+  const writes = [...state.claims, ...statusWrites(state, { ...status, conditions })];
   return { writes, requeueAfterMs: dependencyPollMs };
 }
 
-function rollout(family: ClaimedFamily, view: View, now: Now, settings: NodeLossSettings): Plan {
-  const { deployment, current } = family;
-  const course = courseOf(family);
-  const verdict = verdictOn(family, course, view, now);
-  const renumbering = verdict.kind === 'failed' || course.undone !== undefined ? renumberingWrites(family) : [];
-  if (renumbering.length > 0) return { writes: [...family.claims, ...renumbering] };
-  if (verdict.kind === 'failed') return { writes: [...family.claims, ...undoWrites(family, verdict)] };
+function rollout(state: ClaimedDeploymentState, view: View, now: Now, settings: NodeLossSettings): Plan {
+  const { deployment, current } = state;
+  const target = rolloutTargetOf(state);
+  const verdict = verdictOn(state, target, view, now);
+  const renumbering = verdict.kind === 'failed' || target.rollback !== undefined ? renumberingWrites(state) : [];
+  if (renumbering.length > 0) return { writes: [...state.claims, ...renumbering] };
+  if (verdict.kind === 'failed') return { writes: [...state.claims, ...rollbackWrites(state, verdict)] };
   const isRolling = isRollingUpdate(deployment);
   const isSuspect = verdict.kind === 'suspect';
   const step: RolloutStep = isRolling
-    ? { sizing: rollingSizes(course.family, isSuspect ? new Map() : domainTurn(course.family, view)) }
-    : recreationStep(course.family, view, now, settings);
+    ? { sizing: rollingSizes(target.state, isSuspect ? new Map() : domainScaleDownLimits(target.state, view)) }
+    : recreationStep(target.state, view, now, settings);
   const { sizing } = step;
   // While a `Recreate` rollout waits for old pods to terminate, the current ReplicaSet is neither resized nor created.
-  const kept: Sizing = { current: specSize(course.family.current), old: new Map() };
+  const kept: Sizing = { current: specSize(target.state.current), old: new Map() };
   const created = current === undefined && sizing !== undefined && (isRolling || sizing.old.size === 0);
-  if (created && nameIsTaken(family, view)) return afterCollision(family);
+  if (created && nameIsTaken(state, view)) return afterCollision(state);
 
-  let conditions = notePause(family, deployment.status?.conditions ?? [], now);
-  if (created || current !== undefined) conditions = noteCurrentSet(family, conditions, now);
-  const status = deploymentStatus(course.family, conditions, now);
-  const isDone = isComplete(course.family, status);
+  let conditions = withPauseCondition(state, deployment.status?.conditions ?? [], now);
+  if (created || current !== undefined) conditions = withCurrentSetCondition(state, conditions, now);
+  const status = deploymentStatus(target.state, conditions, now);
+  const isDone = isComplete(target.state, status);
   const progress =
-    course.undone === undefined
-      ? withoutUndone(noteProgress(family, status, now))
-      : noteUndone(course.family, status.conditions ?? [], course.undone, now);
-  const waits = noteWait(course.family, progress, { isComplete: isDone, isSuspect }, view, now);
+    target.rollback === undefined
+      ? withoutRollbackCondition(withProgressCondition(state, status, now))
+      : withRollbackConditions(target.state, status.conditions ?? [], target.rollback, now);
+  const waits = withWaitingCondition(target.state, progress, { isComplete: isDone, isSuspect }, view, now);
   const finished: DeploymentStatus = {
     ...status,
     updatedReplicas: current?.status?.replicas ?? 0,
     conditions: waits,
   };
-  const sized = updateWrites(family, sizesOf(family, course, sizing ?? kept));
-  const lookAgainMs = soonest(deadlineInMs(family, progress, now), verdict.lookAgainMs, step.lookAgainMs);
+  const sized = updateWrites(state, sizesOf(state, target, sizing ?? kept));
+  const recheckInMs = soonest(deadlineInMs(state, progress, now), verdict.recheckInMs, step.recheckInMs);
   return {
     writes: [
-      ...family.claims,
-      ...(created ? [creationWrite(family, sizing.current)] : []),
+      ...state.claims,
+      ...(created ? [creationWrite(state, sizing.current)] : []),
       ...sized,
       // Both replace whole ReplicaSets, so they cannot be in the same plan.
-      ...(sized.length === 0 ? markWrites(family, isDone && course.undone === undefined) : []),
-      ...(isComplete(family, deployment.status ?? {}) ? cleanupWrites(family) : []),
-      ...statusWrites(family, finished, created || current !== undefined ? currentRevision(family) : undefined),
-      ...waitEvents(deployment, waits, inPassing(deployment)),
+      ...(sized.length === 0 ? markWrites(state, isDone && target.rollback === undefined) : []),
+      ...(isComplete(state, deployment.status ?? {}) ? cleanupWrites(state) : []),
+      ...statusWrites(state, finished, created || current !== undefined ? currentRevision(state) : undefined),
+      ...waitEvents(deployment, waits, reasonsWithoutEvent(deployment)),
     ],
     // Timestamps have a resolution of one second. Add one, so that the deadline has passed at the next reconciliation.
-    ...(lookAgainMs === undefined ? {} : { requeueAfterMs: Math.max(0, lookAgainMs) + 1_000 }),
+    ...(recheckInMs === undefined ? {} : { requeueAfterMs: Math.max(0, recheckInMs) + 1_000 }),
   };
 }
 
@@ -183,31 +185,35 @@ function soonest(...waits: readonly (number | undefined)[]): number | undefined 
 }
 
 /** Evaluates a rollout only if it is in progress, has automatic rollback enabled, and has a revision to return to. */
-function verdictOn(family: Family, { undone }: Course, view: View, now: Now): Verdict {
-  const { current, deployment } = family;
-  const isOnItsWay = !isComplete(family, deployment.status ?? {}) && undone === undefined;
-  const isJudged = isOnItsWay && current !== undefined && !isProven(current) && lastGood(family) !== undefined;
-  if (monitorSeconds(deployment.metadata) === undefined || !isJudged) return notJudged;
+function verdictOn(state: DeploymentState, { rollback }: RolloutTarget, view: View, now: Now): Verdict {
+  const { current, deployment } = state;
+  const isInProgress = !isComplete(state, deployment.status ?? {}) && rollback === undefined;
+  const isMonitored = isInProgress && current !== undefined && !isProven(current) && lastGood(state) !== undefined;
+  if (monitorSeconds(deployment.metadata) === undefined || !isMonitored) return notEvaluated;
   const podsOf = ({ metadata }: AnyObject) => view.of(resources.pods).ownedBy(metadata.uid);
-  const copies = { fresh: podsOf(current), old: family.old.flatMap(podsOf) };
-  return judge({ ...copies, limits: copyLimits(deployment), isOverdue: isOverdue(family, now) }, view, now);
+  const replicas = { fresh: podsOf(current), old: state.old.flatMap(podsOf) };
+  return evaluateRollout(
+    { ...replicas, limits: replicaLimits(deployment), isOverdue: isOverdue(state, now) },
+    view,
+    now,
+  );
 }
 
-function currentRevision(family: Family): bigint {
-  const next = nextRevision(family);
-  const own = family.current === undefined ? 0n : revisionOf(family.current);
+function currentRevision(state: DeploymentState): bigint {
+  const next = nextRevision(state);
+  const own = state.current === undefined ? 0n : revisionOf(state.current);
   return own > next ? own : next;
 }
 
-function noteCurrentSet(
-  family: Family,
+function withCurrentSetCondition(
+  state: DeploymentState,
   conditions: readonly DeploymentCondition[],
   now: Now,
 ): readonly DeploymentCondition[] {
-  const { deployment, current } = family;
+  const { deployment, current } = state;
   if (!hasDeadline(deployment)) return conditions;
   if (current === undefined) {
-    const message = `Created new replica set "${deployment.metadata.name}-${currentHash(family)}"`;
+    const message = `Created new replica set "${deployment.metadata.name}-${currentHash(state)}"`;
     return setProgress(conditions, progressCondition('True', 'NewReplicaSetCreated', message, now));
   }
   if (conditions.some(({ type }) => type === 'Progressing')) return conditions;
@@ -216,27 +222,27 @@ function noteCurrentSet(
 }
 
 /** The name derived from the hash is used by a ReplicaSet with a different owner or a different template. */
-function nameIsTaken(family: Family, view: View): boolean {
-  const { namespace, name } = family.deployment.metadata;
-  return view.of(replicaSets).get(keyOf(namespace, `${name}-${currentHash(family)}`)) !== undefined;
+function nameIsTaken(state: DeploymentState, view: View): boolean {
+  const { namespace, name } = state.deployment.metadata;
+  return view.of(replicaSets).get(keyOf(namespace, `${name}-${currentHash(state)}`)) !== undefined;
 }
 
-function afterCollision(family: ClaimedFamily): Plan {
-  const { status } = family.deployment;
+function afterCollision(state: ClaimedDeploymentState): Plan {
+  const { status } = state.deployment;
   const next = { ...status, collisionCount: (status?.collisionCount ?? 0) + 1 };
-  return { writes: [...family.claims, ...statusWrites(family, next)] };
+  return { writes: [...state.claims, ...statusWrites(state, next)] };
 }
 
-function creationRefused(family: Family, now: Now, { write, message }: Refusal): Plan {
+function creationRejected(state: DeploymentState, now: Now, { write, message }: WriteRejection): Plan {
   if (write.kind !== 'create') return { writes: [] };
   const text = `Failed to create new replica set "${write.object.metadata.name}": ${message}`;
   const failed = progressCondition('False', 'ReplicaSetCreateError', text, now);
-  const conditions = family.deployment.status?.conditions ?? [];
-  const status = deploymentStatus(family, setProgress(conditions, failed), now);
+  const conditions = state.deployment.status?.conditions ?? [];
+  const status = deploymentStatus(state, setProgress(conditions, failed), now);
   return {
     writes: [
-      ...statusWrites(family, status),
-      { kind: 'event', about: family.deployment, type: 'Warning', reason: 'ReplicaSetCreateError', message: text },
+      ...statusWrites(state, status),
+      { kind: 'event', about: state.deployment, type: 'Warning', reason: 'ReplicaSetCreateError', message: text },
     ],
   };
 }
@@ -264,7 +270,7 @@ function concernedDeploymentOfPod(object: AnyObject, view: View): readonly Objec
   return deploymentsOfReplicaSet(replicaSet, view).filter((key) => {
     const deployment = view.of(deployments).get(key);
     if (deployment === undefined) return false;
-    const isJudged = monitorSeconds(deployment.metadata) !== undefined && looksTroubled(pod);
-    return !isRollingUpdate(deployment) || isJudged || (isWaiting(deployment) && holdsUp(pod));
+    const isMonitored = monitorSeconds(deployment.metadata) !== undefined && looksUnhealthy(pod);
+    return !isRollingUpdate(deployment) || isMonitored || (isWaiting(deployment) && blocksRollout(pod));
   });
 }

@@ -1,9 +1,9 @@
 import { type DeploymentCondition, type DeploymentStatus, formatTime, parseTime } from '@berth/api';
 import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
 import type { Now } from '../controller.ts';
-import { copyLimits } from '../release/copy-trouble.ts';
-import { rollbackMessage, rolledBack, type Undone } from '../release/release-marks.ts';
-import { type Family, wantedReplicas } from './family.ts';
+import { replicaLimits } from '../release/replica-health.ts';
+import { type Rollback, rollbackMessage, rolledBack } from '../release/rollback-annotations.ts';
+import { type DeploymentState, specReplicasOf } from './deployment-state.ts';
 
 type Conditions = readonly DeploymentCondition[];
 
@@ -37,7 +37,7 @@ export function setProgress(conditions: Conditions, next: DeploymentCondition): 
 }
 
 /** Records a pause or resume in the `Progressing` condition, so that the deadline does not run during the pause. */
-export function notePause({ deployment }: Family, conditions: Conditions, now: Now): Conditions {
+export function withPauseCondition({ deployment }: DeploymentState, conditions: Conditions, now: Now): Conditions {
   const before = findCondition(conditions, progressing);
   const paused = deployment.spec.paused === true;
   const notedAsPaused = before?.reason === 'DeploymentPaused';
@@ -51,22 +51,22 @@ export function notePause({ deployment }: Family, conditions: Conditions, now: N
 }
 
 /** `kubectl rollout status` reads this: complete, still moving, or stuck for longer than `progressDeadlineSeconds`. */
-export function noteProgress(family: Family, next: DeploymentStatus, now: Now): Conditions {
-  const { deployment, current } = family;
+export function withProgressCondition(state: DeploymentState, next: DeploymentStatus, now: Now): Conditions {
+  const { deployment, current } = state;
   const conditions = next.conditions ?? [];
   if (!hasDeadline(deployment)) return withoutCondition(conditions, progressing);
   const before = findCondition(conditions, progressing);
   if (before?.reason === 'NewReplicaSetAvailable' && next.replicas === next.updatedReplicas) return conditions;
   const subject =
     current === undefined ? `Deployment "${deployment.metadata.name}"` : `ReplicaSet "${current.metadata.name}"`;
-  if (isComplete(family, next)) {
+  if (isComplete(state, next)) {
     const message = `${subject} has successfully progressed.`;
     return setProgress(conditions, progressCondition('True', 'NewReplicaSetAvailable', message, now));
   }
   if (hasProgressed(deployment.status ?? {}, next)) {
     return withCondition(conditions, progressCondition('True', 'ReplicaSetUpdated', `${subject} is progressing.`, now));
   }
-  if ((deadlineInMs(family, conditions, now) ?? 1) <= 0) {
+  if ((deadlineInMs(state, conditions, now) ?? 1) <= 0) {
     const message = `${subject} has timed out progressing.`;
     return setProgress(conditions, progressCondition('False', 'ProgressDeadlineExceeded', message, now));
   }
@@ -74,26 +74,26 @@ export function noteProgress(family: Family, next: DeploymentStatus, now: Now): 
 }
 
 /** Whether a rollout has made no progress for `progressDeadlineSeconds`. */
-export function isOverdue(family: Family, now: Now): boolean {
-  const conditions = family.deployment.status?.conditions ?? [];
+export function isOverdue(state: DeploymentState, now: Now): boolean {
+  const conditions = state.deployment.status?.conditions ?? [];
   const isNoted = findCondition(conditions, progressing)?.reason === 'ProgressDeadlineExceeded';
-  return isNoted || (deadlineInMs(family, conditions, now) ?? 1) <= 0;
+  return isNoted || (deadlineInMs(state, conditions, now) ?? 1) <= 0;
 }
 
 /**
  * Records an automatic rollback. The reason must be `ProgressDeadlineExceeded`, because it is the only one that makes
  * `kubectl rollout status` fail.
  */
-export function noteUndone(
-  { current, deployment }: Family,
+export function withRollbackConditions(
+  { current, deployment }: DeploymentState,
   conditions: Conditions,
-  failure: Undone,
+  failure: Rollback,
   now: Now,
 ): Conditions {
-  const isDown = wantedReplicas(deployment) > 0 && (current?.status?.readyReplicas ?? 0) === 0;
+  const isDown = specReplicasOf(deployment) > 0 && (current?.status?.readyReplicas ?? 0) === 0;
   const message = rollbackMessage(deployment, failure, { isDown });
   const time = formatTime(now.wallMs);
-  const undone = {
+  const rollback = {
     type: rolledBack,
     status: 'True',
     reason: failure.signal,
@@ -102,18 +102,18 @@ export function noteUndone(
   } as const;
   const before = findCondition(conditions, rolledBack);
   const noted =
-    before?.message === message ? conditions : withCondition(conditions, { ...undone, lastUpdateTime: time });
+    before?.message === message ? conditions : withCondition(conditions, { ...rollback, lastUpdateTime: time });
   const exceeded = progressCondition('False', 'ProgressDeadlineExceeded', message, now);
   const progress = findCondition(noted, progressing);
   return progress?.reason === exceeded.reason && progress?.message === message ? noted : withCondition(noted, exceeded);
 }
 
-export function withoutUndone(conditions: Conditions): Conditions {
+export function withoutRollbackCondition(conditions: Conditions): Conditions {
   return withoutCondition(conditions, rolledBack);
 }
 
-export function isComplete({ deployment }: Family, status: DeploymentStatus): boolean {
-  const wanted = wantedReplicas(deployment);
+export function isComplete({ deployment }: DeploymentState, status: DeploymentStatus): boolean {
+  const wanted = specReplicasOf(deployment);
   return (
     (status.updatedReplicas ?? 0) === wanted &&
     (status.replicas ?? 0) === wanted &&
@@ -123,7 +123,7 @@ export function isComplete({ deployment }: Family, status: DeploymentStatus): bo
 }
 
 /** The time until the progress deadline. Undefined if the rollout is complete, paused or already past the deadline. */
-export function deadlineInMs({ deployment }: Family, conditions: Conditions, now: Now): number | undefined {
+export function deadlineInMs({ deployment }: DeploymentState, conditions: Conditions, now: Now): number | undefined {
   const before = findCondition(conditions, progressing);
   const over: readonly (string | undefined)[] = [
     'NewReplicaSetAvailable',
@@ -132,10 +132,10 @@ export function deadlineInMs({ deployment }: Family, conditions: Conditions, now
   ];
   if (!hasDeadline(deployment) || before === undefined || over.includes(before.reason)) return undefined;
   const since = parseTime(before.lastUpdateTime ?? '') ?? now.wallMs;
-  return since + copyLimits(deployment).deadlineMs - now.wallMs;
+  return since + replicaLimits(deployment).deadlineMs - now.wallMs;
 }
 
-export function hasDeadline({ spec }: Family['deployment']): boolean {
+export function hasDeadline({ spec }: DeploymentState['deployment']): boolean {
   // The largest 32-bit number is Kubernetes' way to say "never".
   return spec.progressDeadlineSeconds !== undefined && spec.progressDeadlineSeconds < 2_147_483_647;
 }

@@ -1,19 +1,19 @@
 import { type DeploymentCondition, type DeploymentStatus, formatTime, type ReplicaSetCondition } from '@berth/api';
 import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
 import type { Now, Write } from '../controller.ts';
-import { sameValue } from '../sameness.ts';
+import { sameValue } from '../semantic-equality.ts';
 import { revisionOf, withRevision } from './deployment-annotations.ts';
-import { allSets, type Family, specSize, total, wantedReplicas } from './family.ts';
+import { allSets, type DeploymentState, specReplicasOf, specSize, total } from './deployment-state.ts';
 import { rolloutBounds } from './rollout-bounds.ts';
 
 /** Sums over the ReplicaSets, as they were seen before this plan. */
 export function deploymentStatus(
-  family: Family,
+  state: DeploymentState,
   conditions: readonly DeploymentCondition[],
   now: Now,
 ): DeploymentStatus {
-  const { deployment, current } = family;
-  const sets = allSets(family);
+  const { deployment, current } = state;
+  const sets = allSets(state);
   const available = total(sets, ({ status }) => status?.availableReplicas ?? 0);
   const { collisionCount } = deployment.status ?? {};
   return {
@@ -24,13 +24,13 @@ export function deploymentStatus(
     availableReplicas: available,
     unavailableReplicas: Math.max(0, total(sets, specSize) - available),
     ...(collisionCount === undefined ? {} : { collisionCount }),
-    conditions: noteReplicaFailure(family, noteAvailability(family, available, conditions, now)),
+    conditions: withReplicaFailureCondition(state, withAvailableCondition(state, available, conditions, now)),
   };
 }
 
 /** Also writes the Deployment's revision annotation, which `kubectl rollout history` and `undo` read. */
 export function statusWrites(
-  { deployment }: Family,
+  { deployment }: DeploymentState,
   status: DeploymentStatus,
   revision: bigint = revisionOf(deployment),
 ): readonly Write[] {
@@ -38,19 +38,19 @@ export function statusWrites(
   if (!isRevised && sameValue(deployment.status, status)) return [];
   const annotations = withRevision(deployment.metadata.annotations, revision);
   const metadata = isRevised ? { ...deployment.metadata, annotations } : deployment.metadata;
-  const object: Family['deployment'] = { ...deployment, metadata, status };
+  const object: DeploymentState['deployment'] = { ...deployment, metadata, status };
   return [
     { kind: 'updateStatus', resource: 'deployments.apps', object, ...(isRevised ? { alsoAnnotations: true } : {}) },
   ];
 }
 
-function noteAvailability(
-  { deployment }: Family,
+function withAvailableCondition(
+  { deployment }: DeploymentState,
   available: number,
   conditions: readonly DeploymentCondition[],
   now: Now,
 ): readonly DeploymentCondition[] {
-  const enough = available >= wantedReplicas(deployment) - rolloutBounds(deployment).maxUnavailable;
+  const enough = available >= specReplicasOf(deployment) - rolloutBounds(deployment).maxUnavailable;
   const time = formatTime(now.wallMs);
   const next: DeploymentCondition = {
     type: 'Available',
@@ -64,8 +64,8 @@ function noteAvailability(
 }
 
 /** The failure of the current ReplicaSet, or else of an old one, is shown on the Deployment too. */
-function noteReplicaFailure(
-  { current, old }: Family,
+function withReplicaFailureCondition(
+  { current, old }: DeploymentState,
   conditions: readonly DeploymentCondition[],
 ): readonly DeploymentCondition[] {
   const failure = [...(current === undefined ? [] : [current]), ...old]

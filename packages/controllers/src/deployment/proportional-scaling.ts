@@ -1,15 +1,15 @@
 import type { ReplicaSet, Stored } from '@berth/api';
 import { compareAge } from '../object-key.ts';
 import { desiredReplicas, maxReplicas } from './deployment-annotations.ts';
-import { allSets, type Family, specSize, total, wantedReplicas } from './family.ts';
+import { allSets, type DeploymentState, specReplicasOf, specSize, total } from './deployment-state.ts';
 import type { Sizing } from './rolling-update.ts';
 import { isRollingUpdate, rolloutBounds } from './rollout-bounds.ts';
 
 /** Whether `spec.replicas` changed since the ReplicaSets were sized. */
-export function isScalingEvent(family: Family): boolean {
-  return allSets(family).some((replicaSet) => {
+export function isScalingEvent(state: DeploymentState): boolean {
+  return allSets(state).some((replicaSet) => {
     const desired = specSize(replicaSet) > 0 ? desiredReplicas(replicaSet) : undefined;
-    return desired !== undefined && desired !== wantedReplicas(family.deployment);
+    return desired !== undefined && desired !== specReplicasOf(state.deployment);
   });
 }
 
@@ -17,21 +17,21 @@ export function isScalingEvent(family: Family): boolean {
  * The sizes after `kubectl scale`. A single active ReplicaSet gets all replicas. During a rollout, each ReplicaSet is
  * scaled proportionally, so that the risk stays the same. The largest one gets the rounding remainder.
  */
-export function proportionalSizes(family: Family): Sizing {
-  const wanted = wantedReplicas(family.deployment);
-  const kept: Sizing = { current: specSize(family.current), old: new Map() };
-  const only = onlyLiving(family);
-  if (only !== undefined) return sized(family, kept, new Map([[only.metadata.name, wanted]]));
-  if (isSaturated(family) || !isRollingUpdate(family.deployment)) {
-    return { ...kept, old: new Map(living(family.old).map(({ metadata }) => [metadata.name, 0])) };
+export function proportionalSizes(state: DeploymentState): Sizing {
+  const wanted = specReplicasOf(state.deployment);
+  const kept: Sizing = { current: specSize(state.current), old: new Map() };
+  const only = onlyActiveSet(state);
+  if (only !== undefined) return sized(state, kept, new Map([[only.metadata.name, wanted]]));
+  if (isSaturated(state) || !isRollingUpdate(state.deployment)) {
+    return { ...kept, old: new Map(activeSets(state.old).map(({ metadata }) => [metadata.name, 0])) };
   }
-  return sized(family, kept, shares(family));
+  return sized(state, kept, shares(state));
 }
 
-function shares(family: Family): ReadonlyMap<string, number> {
-  const wanted = wantedReplicas(family.deployment);
-  const sets = living(allSets(family));
-  const allowed = wanted > 0 ? wanted + rolloutBounds(family.deployment).maxSurge : 0;
+function shares(state: DeploymentState): ReadonlyMap<string, number> {
+  const wanted = specReplicasOf(state.deployment);
+  const sets = activeSets(allSets(state));
+  const allowed = wanted > 0 ? wanted + rolloutBounds(state.deployment).maxSurge : 0;
   const toAdd = allowed - total(sets, specSize);
   const order = [...sets].sort(
     (left, right) =>
@@ -41,7 +41,7 @@ function shares(family: Family): ReadonlyMap<string, number> {
   const sizes = new Map<string, number>();
   for (const replicaSet of order) {
     const left = toAdd - added;
-    const fraction = fractionOf(replicaSet, family);
+    const fraction = fractionOf(replicaSet, state);
     const share = toAdd > 0 ? Math.min(fraction, left) : Math.max(fraction, left);
     const change = toAdd === 0 || left === 0 ? 0 : share;
     sizes.set(replicaSet.metadata.name, specSize(replicaSet) + change);
@@ -52,29 +52,29 @@ function shares(family: Family): ReadonlyMap<string, number> {
   return sizes;
 }
 
-function fractionOf(replicaSet: Stored<ReplicaSet>, { deployment }: Family): number {
+function fractionOf(replicaSet: Stored<ReplicaSet>, { deployment }: DeploymentState): number {
   const size = specSize(replicaSet);
-  const wanted = wantedReplicas(deployment);
+  const wanted = specReplicasOf(deployment);
   if (wanted === 0) return -size;
   const maxNow = wanted + rolloutBounds(deployment).maxSurge;
   const maxBefore = maxReplicas(replicaSet) ?? deployment.status?.replicas ?? 0;
   return maxBefore === 0 ? 0 : Math.round((size * maxNow) / maxBefore) - size;
 }
 
-function living(replicaSets: readonly Stored<ReplicaSet>[]): readonly Stored<ReplicaSet>[] {
+function activeSets(replicaSets: readonly Stored<ReplicaSet>[]): readonly Stored<ReplicaSet>[] {
   return replicaSets.filter((replicaSet) => specSize(replicaSet) > 0);
 }
 
 /** The only ReplicaSet with replicas or, if none has any, the one that would get them. */
-function onlyLiving(family: Family): Stored<ReplicaSet> | undefined {
-  const sets = living(allSets(family));
-  if (sets.length === 0) return family.current ?? family.old.at(-1);
+function onlyActiveSet(state: DeploymentState): Stored<ReplicaSet> | undefined {
+  const sets = activeSets(allSets(state));
+  if (sets.length === 0) return state.current ?? state.old.at(-1);
   return sets.length === 1 ? sets[0] : undefined;
 }
 
 /** The rollout is complete except for the deletion of old pods. */
-function isSaturated({ current, deployment }: Family): boolean {
-  const wanted = wantedReplicas(deployment);
+function isSaturated({ current, deployment }: DeploymentState): boolean {
+  const wanted = specReplicasOf(deployment);
   return (
     current !== undefined &&
     desiredReplicas(current) === wanted &&
@@ -83,8 +83,8 @@ function isSaturated({ current, deployment }: Family): boolean {
   );
 }
 
-function sized(family: Family, kept: Sizing, sizes: ReadonlyMap<string, number>): Sizing {
-  const name = family.current?.metadata.name ?? '';
+function sized(state: DeploymentState, kept: Sizing, sizes: ReadonlyMap<string, number>): Sizing {
+  const name = state.current?.metadata.name ?? '';
   return {
     current: sizes.get(name) ?? kept.current,
     old: new Map([...sizes].filter(([other]) => other !== name)),

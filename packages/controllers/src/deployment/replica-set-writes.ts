@@ -1,34 +1,34 @@
 import { podTemplateHash, type ReplicaSet, resources, type Stored } from '@berth/api';
 import type { EventDraft, NewObject, Write } from '../controller.ts';
 import { controllerReference } from '../ownership.ts';
-import { sameValue } from '../sameness.ts';
+import { sameValue } from '../semantic-equality.ts';
 import { currentAnnotations, desiredReplicas, highestRevision, withSizes } from './deployment-annotations.ts';
-import { type Family, readySeconds, specSize, templateHashLabel, wantedReplicas } from './family.ts';
+import { type DeploymentState, readySeconds, specReplicasOf, specSize, templateHashLabel } from './deployment-state.ts';
 import type { Sizing } from './rolling-update.ts';
 import { rolloutBounds } from './rollout-bounds.ts';
 
 const { replicaSets } = resources;
 
 /** One above all old ReplicaSets, so that a rollback makes an old one the newest again. */
-export function nextRevision({ old }: Family): bigint {
+export function nextRevision({ old }: DeploymentState): bigint {
   return highestRevision(old) + 1n;
 }
 
 /** The name of the current ReplicaSet, and the label that keeps its pods apart from those of its siblings. */
-export function currentHash({ deployment }: Family): string {
+export function currentHash({ deployment }: DeploymentState): string {
   return podTemplateHash(deployment.spec.template, deployment.status?.collisionCount);
 }
 
 /** Creates the current ReplicaSet at its first size. */
-export function creationWrite(family: Family, replicas: number): Write {
-  const { deployment } = family;
-  const hash = currentHash(family);
+export function creationWrite(state: DeploymentState, replicas: number): Write {
+  const { deployment } = state;
+  const hash = currentHash(state);
   const { spec, metadata } = deployment.spec.template;
   const labels = { ...metadata?.labels, [templateHashLabel]: hash };
   const { selector } = deployment.spec;
   const minReadySeconds = readySeconds(deployment);
   const name = `${deployment.metadata.name}-${hash}`;
-  const annotations = sizeAnnotations(family, currentAnnotations(undefined, deployment.metadata, nextRevision(family)));
+  const annotations = sizeAnnotations(state, currentAnnotations(undefined, deployment.metadata, nextRevision(state)));
   const object: NewObject & Pick<ReplicaSet, 'spec'> = {
     apiVersion: 'apps/v1',
     kind: 'ReplicaSet',
@@ -46,61 +46,61 @@ export function creationWrite(family: Family, replicas: number): Write {
       template: { metadata: { ...metadata, labels }, ...(spec === undefined ? {} : { spec }) },
     },
   };
-  const scaled = replicas > 0 ? { event: scalingEvent(family, name, 0, replicas) } : {};
+  const scaled = replicas > 0 ? { event: scalingEvent(state, name, 0, replicas) } : {};
   return { kind: 'create', resource: replicaSets.resource, object, ...scaled };
 }
 
 /** Brings the existing ReplicaSets to their sizes and the current one to its revision. */
-export function updateWrites(family: Family, sizing: Sizing): readonly Write[] {
-  const writes = family.old.flatMap((replicaSet) => {
+export function updateWrites(state: DeploymentState, sizing: Sizing): readonly Write[] {
+  const writes = state.old.flatMap((replicaSet) => {
     const size = sizing.old.get(replicaSet.metadata.name);
-    return size === undefined ? [] : update(family, replicaSet, resized(family, replicaSet, size));
+    return size === undefined ? [] : update(state, replicaSet, resized(state, replicaSet, size));
   });
-  const { current, deployment } = family;
+  const { current, deployment } = state;
   if (current === undefined) return writes;
   const revised: Stored<ReplicaSet> = {
     ...current,
     metadata: {
       ...current.metadata,
-      annotations: currentAnnotations(current.metadata.annotations, deployment.metadata, nextRevision(family)),
+      annotations: currentAnnotations(current.metadata.annotations, deployment.metadata, nextRevision(state)),
     },
     spec: withMinReady(current.spec, readySeconds(deployment)),
   };
-  return [...update(family, current, resized(family, revised, sizing.current)), ...writes];
+  return [...update(state, current, resized(state, revised, sizing.current)), ...writes];
 }
 
 function withMinReady(spec: ReplicaSet['spec'], minReadySeconds: number): ReplicaSet['spec'] {
   return (spec.minReadySeconds ?? 0) === minReadySeconds ? spec : { ...spec, minReadySeconds };
 }
 
-function resized(family: Family, replicaSet: Stored<ReplicaSet>, replicas: number): Stored<ReplicaSet> {
+function resized(state: DeploymentState, replicaSet: Stored<ReplicaSet>, replicas: number): Stored<ReplicaSet> {
   // As in Kubernetes, the annotations record the last scaling, not the present bounds.
-  const isSame = specSize(replicaSet) === replicas && desiredReplicas(replicaSet) === wantedReplicas(family.deployment);
+  const isSame = specSize(replicaSet) === replicas && desiredReplicas(replicaSet) === specReplicasOf(state.deployment);
   if (isSame) return replicaSet;
   return {
     ...replicaSet,
-    metadata: { ...replicaSet.metadata, annotations: sizeAnnotations(family, replicaSet.metadata.annotations) },
+    metadata: { ...replicaSet.metadata, annotations: sizeAnnotations(state, replicaSet.metadata.annotations) },
     spec: { ...replicaSet.spec, replicas },
   };
 }
 
 function sizeAnnotations(
-  { deployment }: Family,
+  { deployment }: DeploymentState,
   annotations: ReplicaSet['metadata']['annotations'],
 ): Readonly<Record<string, string>> {
-  const wanted = wantedReplicas(deployment);
+  const wanted = specReplicasOf(deployment);
   return withSizes(annotations, wanted, wanted + rolloutBounds(deployment).maxSurge);
 }
 
-function update(family: Family, before: Stored<ReplicaSet>, object: Stored<ReplicaSet>): readonly Write[] {
+function update(state: DeploymentState, before: Stored<ReplicaSet>, object: Stored<ReplicaSet>): readonly Write[] {
   if (sameValue(before, object)) return [];
   const from = specSize(before);
   const to = specSize(object);
-  const scaled = from === to ? {} : { event: scalingEvent(family, before.metadata.name, from, to) };
+  const scaled = from === to ? {} : { event: scalingEvent(state, before.metadata.name, from, to) };
   return [{ kind: 'update', resource: replicaSets.resource, object, ...scaled }];
 }
 
-function scalingEvent({ deployment }: Family, name: string, from: number, to: number): EventDraft {
+function scalingEvent({ deployment }: DeploymentState, name: string, from: number, to: number): EventDraft {
   return {
     about: deployment,
     type: 'Normal',

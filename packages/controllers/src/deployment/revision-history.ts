@@ -2,10 +2,10 @@ import type { Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import { revisionOf } from './deployment-annotations.ts';
-import { type Family, isObserved, specSize } from './family.ts';
+import { type DeploymentState, isObserved, specSize } from './deployment-state.ts';
 
 /** Deletes the oldest ReplicaSets beyond `revisionHistoryLimit`; one that still has pods, or may get some, is kept. */
-export function cleanupWrites({ deployment, old }: Family): readonly Write[] {
+export function cleanupWrites({ deployment, old }: DeploymentState): readonly Write[] {
   const limit = deployment.spec.revisionHistoryLimit;
   if (limit === undefined) return [];
   const candidates = old.filter((replicaSet) => !isDeleting(replicaSet));

@@ -1,14 +1,14 @@
 import type { ReplicaSet, Stored } from '@berth/api';
 import {
   allSets,
-  type Family,
+  type DeploymentState,
+  guaranteedAvailable,
   isObserved,
   possibleSize,
+  specReplicasOf,
   specSize,
-  surelyAvailable,
   total,
-  wantedReplicas,
-} from './family.ts';
+} from './deployment-state.ts';
 import { rolloutBounds } from './rollout-bounds.ts';
 
 /** New sizes of ReplicaSets by name; one that is not named keeps its size. `current` may not exist yet. */
@@ -21,37 +21,37 @@ export interface Sizing {
  * One step of a rolling update. The current ReplicaSet grows as far as `maxSurge` allows. When it cannot grow, the old
  * ones shrink as far as `maxUnavailable` allows, unhealthy pods first. Nothing changes while a ReplicaSet has not
  * observed its latest size, because its status may include pods that are about to be deleted, or omit pods that are
- * about to be created. For `turn`, see `domainTurn`.
+ * about to be created. For `domainLimits`, see `domainScaleDownLimits`.
  */
-export function rollingSizes(family: Family, turn?: ReadonlyMap<string, number>): Sizing {
-  const size = specSize(family.current);
-  if (!allSets(family).every(isObserved)) return { current: size, old: new Map() };
-  const current = currentSize(family);
-  if (family.current !== undefined && current !== size) return { current, old: new Map() };
-  return { current, old: shrinkOld(family, current, turn) };
+export function rollingSizes(state: DeploymentState, domainLimits?: ReadonlyMap<string, number>): Sizing {
+  const size = specSize(state.current);
+  if (!allSets(state).every(isObserved)) return { current: size, old: new Map() };
+  const current = currentSize(state);
+  if (state.current !== undefined && current !== size) return { current, old: new Map() };
+  return { current, old: shrinkOld(state, current, domainLimits) };
 }
 
 /** Size the current set may have now. Pods of a set that was shrunk but still deletes them count until they are gone. */
-function currentSize(family: Family): number {
-  const wanted = wantedReplicas(family.deployment);
-  const size = specSize(family.current);
+function currentSize(state: DeploymentState): number {
+  const wanted = specReplicasOf(state.deployment);
+  const size = specSize(state.current);
   if (size >= wanted) return wanted;
-  const room = wanted + rolloutBounds(family.deployment).maxSurge - total(allSets(family), possibleSize);
-  return size + Math.max(0, Math.min(room, wanted - size));
+  const headroom = wanted + rolloutBounds(state.deployment).maxSurge - total(allSets(state), possibleSize);
+  return size + Math.max(0, Math.min(headroom, wanted - size));
 }
 
 function shrinkOld(
-  family: Family,
+  state: DeploymentState,
   current: number,
-  turn: ReadonlyMap<string, number> | undefined,
+  domainLimits: ReadonlyMap<string, number> | undefined,
 ): ReadonlyMap<string, number> {
-  const minAvailable = wantedReplicas(family.deployment) - rolloutBounds(family.deployment).maxUnavailable;
-  const currentUnavailable = current - surelyAvailable(family.current);
-  const spare = total(family.old, specSize) + current - minAvailable - currentUnavailable;
+  const minAvailable = specReplicasOf(state.deployment) - rolloutBounds(state.deployment).maxUnavailable;
+  const currentUnavailable = current - guaranteedAvailable(state.current);
+  const spare = total(state.old, specSize) + current - minAvailable - currentUnavailable;
   const sizes = new Map<string, number>();
   if (spare <= 0) return sizes;
-  takeUnhealthy(family.old, spare, sizes);
-  takeAvailable(family, minAvailable, sizes, turn);
+  takeUnhealthy(state.old, spare, sizes);
+  takeAvailable(state, minAvailable, sizes, domainLimits);
   return sizes;
 }
 
@@ -60,7 +60,7 @@ function takeUnhealthy(old: readonly Stored<ReplicaSet>[], spare: number, sizes:
   let left = spare;
   for (const replicaSet of old) {
     const size = specSize(replicaSet);
-    const cut = Math.min(left, size - surelyAvailable(replicaSet));
+    const cut = Math.min(left, size - guaranteedAvailable(replicaSet));
     if (cut <= 0) continue;
     sizes.set(replicaSet.metadata.name, size - cut);
     left -= cut;
@@ -68,15 +68,19 @@ function takeUnhealthy(old: readonly Stored<ReplicaSet>[], spare: number, sizes:
 }
 
 function takeAvailable(
-  family: Family,
+  state: DeploymentState,
   minAvailable: number,
   sizes: Map<string, number>,
-  turn: ReadonlyMap<string, number> | undefined,
+  domainLimits: ReadonlyMap<string, number> | undefined,
 ): void {
-  let left = total(allSets(family), surelyAvailable) - minAvailable;
-  for (const replicaSet of family.old) {
+  let left = total(allSets(state), guaranteedAvailable) - minAvailable;
+  for (const replicaSet of state.old) {
     const size = sizes.get(replicaSet.metadata.name) ?? specSize(replicaSet);
-    const cut = Math.min(left, size, turn === undefined ? size : (turn.get(replicaSet.metadata.name) ?? 0));
+    const cut = Math.min(
+      left,
+      size,
+      domainLimits === undefined ? size : (domainLimits.get(replicaSet.metadata.name) ?? 0),
+    );
     if (cut <= 0) continue;
     sizes.set(replicaSet.metadata.name, size - cut);
     left -= cut;

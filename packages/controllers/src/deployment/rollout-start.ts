@@ -1,11 +1,11 @@
 import { monitorSeconds } from '@berth/api';
 import type { View, Write } from '../controller.ts';
 import { unmetDependencies } from '../order/pod-dependency.ts';
-import type { Wait } from '../release/copy-wait.ts';
-import { isProven, undoneOf } from '../release/release-marks.ts';
-import { type Family, specSize, surelyAvailable } from './family.ts';
+import { isProven, rollbackOf } from '../release/rollback-annotations.ts';
+import type { Wait } from '../release/wait-condition.ts';
+import { provenWrite } from './auto-rollback.ts';
+import { type DeploymentState, guaranteedAvailable, specSize } from './deployment-state.ts';
 import { isRollingUpdate, rolloutBounds } from './rollout-bounds.ts';
-import { provenWrite } from './undone-release.ts';
 
 /** Nothing wakes a Deployment when a workload that it depends on changes. */
 export const dependencyPollMs = 1_000;
@@ -14,9 +14,9 @@ export const dependencyPollMs = 1_000;
  * A rollout without surge stops old pods first. It does not begin while its new pods would only wait for their dependencies, so the old ones keep serving
  * during a migration, and after one that failed.
  */
-export function waitForDependencies({ current, deployment, old }: Family, view: View): Wait | undefined {
+export function waitForDependencies({ current, deployment, old }: DeploymentState, view: View): Wait | undefined {
   const isServing = old.some((set) => specSize(set) > 0 && (set.status?.readyReplicas ?? 0) > 0);
-  if (!isServing || specSize(current) > 0 || undoneOf(current) !== undefined) return undefined;
+  if (!isServing || specSize(current) > 0 || rollbackOf(current) !== undefined) return undefined;
   if (isRollingUpdate(deployment) && rolloutBounds(deployment).maxSurge > 0) return undefined;
   const { name, namespace } = deployment.metadata;
   const unmet = unmetDependencies(deployment.spec.template, namespace, () => ({ kind: 'Deployment', name }), view);
@@ -25,9 +25,9 @@ export function waitForDependencies({ current, deployment, old }: Family, view: 
 }
 
 /** When automatic rollback is switched on together with a new template, the revision that serves is marked before it is scaled down: it is the one to return to. */
-export function rollbackTargetWrites({ current, deployment, old }: Family): readonly Write[] {
+export function rollbackTargetWrites({ current, deployment, old }: DeploymentState): readonly Write[] {
   if (current !== undefined || monitorSeconds(deployment.metadata) === undefined || old.some(isProven)) return [];
   const [only, another] = old.filter((set) => specSize(set) > 0);
-  const isAvailable = only !== undefined && another === undefined && surelyAvailable(only) >= specSize(only);
+  const isAvailable = only !== undefined && another === undefined && guaranteedAvailable(only) >= specSize(only);
   return isAvailable ? [provenWrite(only)] : [];
 }

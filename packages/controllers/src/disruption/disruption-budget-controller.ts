@@ -38,22 +38,22 @@ export const disruptionBudgetController: Controller = {
   reconcile(view, key, now): Plan {
     const budget = view.of(podDisruptionBudgets).get(key);
     if (budget === undefined || isDeleting(budget)) return { writes: [] };
-    const chosen = view
+    const selected = view
       .of(pods)
       .list(budget.metadata.namespace)
       .filter((pod) => isSelected(budget, pod) && !isFinished(pod));
-    const disrupted = underWay(budget, chosen, now);
-    const status = statusOf(budget, chosen, disrupted, view, now);
+    const disrupted = pendingEvictions(budget, selected, now);
+    const status = statusOf(budget, selected, disrupted, view, now);
     const waitMs = Object.keys(disrupted).length === 0 ? {} : { requeueAfterMs: evictionTimeoutMs };
     const writes = statusWrites(podDisruptionBudgets, budget, status);
-    return { writes: writes.length === 0 ? [] : [...writes, ...budgetEvents(budget, chosen)], ...waitMs };
+    return { writes: writes.length === 0 ? [] : [...writes, ...budgetEvents(budget, selected)], ...waitMs };
   },
 };
 
-function budgetEvents(about: Stored<PodDisruptionBudget>, chosen: readonly Stored<Pod>[]): readonly Write[] {
-  if (chosen.length === 0)
+function budgetEvents(about: Stored<PodDisruptionBudget>, selected: readonly Stored<Pod>[]): readonly Write[] {
+  if (selected.length === 0)
     return [{ kind: 'event', about, type: 'Normal', reason: 'NoPods', message: 'No matching pods found' }];
-  const unmanaged = dependsOnScale(about) ? chosen.find((pod) => controllerOf(pod) === undefined) : undefined;
+  const unmanaged = dependsOnScale(about) ? selected.find((pod) => controllerOf(pod) === undefined) : undefined;
   if (unmanaged === undefined) return [];
   const message = `pod ${unmanaged.metadata.name} has no controller, so the expected number of pods is unknown; use an integer minAvailable for such pods`;
   return [{ kind: 'event', about, type: 'Warning', reason: 'UnmanagedPods', message }];
@@ -76,13 +76,13 @@ function isSelected({ spec }: PodDisruptionBudget, { metadata }: AnyObject): boo
 }
 
 /** Evictions that were allowed and whose pods are still there. */
-function underWay(
+function pendingEvictions(
   { status }: PodDisruptionBudget,
-  chosen: readonly Stored<Pod>[],
+  selected: readonly Stored<Pod>[],
   now: Now,
 ): Readonly<Record<string, string>> {
   const known = Object.entries(status?.disruptedPods ?? {}).filter(([name, time]) => {
-    const pod = chosen.find(({ metadata }) => metadata.name === name);
+    const pod = selected.find(({ metadata }) => metadata.name === name);
     const isFresh = remainingDelayMs(parseTime(time) ?? 0, evictionTimeoutMs, now) > 0;
     return pod !== undefined && !isDeleting(pod) && isFresh;
   });
@@ -91,13 +91,13 @@ function underWay(
 
 function statusOf(
   budget: Stored<PodDisruptionBudget>,
-  chosen: readonly Stored<Pod>[],
+  selected: readonly Stored<Pod>[],
   disruptedPods: Readonly<Record<string, string>>,
   view: View,
   now: Now,
 ): PodDisruptionBudgetStatus {
-  const healthy = chosen.filter((pod) => isReady(pod) && !isDeleting(pod) && !(pod.metadata.name in disruptedPods));
-  const expectedPods = expectedCount(budget, chosen, view);
+  const healthy = selected.filter((pod) => isReady(pod) && !isDeleting(pod) && !(pod.metadata.name in disruptedPods));
+  const expectedPods = expectedCount(budget, selected, view);
   const { maxUnavailable, minAvailable } = budget.spec ?? {};
   const desiredHealthy =
     maxUnavailable === undefined
@@ -128,11 +128,11 @@ function statusOf(
 }
 
 /** Percentages refer to the desired number of pods, not to the number that currently exists. */
-function expectedCount(budget: PodDisruptionBudget, chosen: readonly Stored<Pod>[], view: View): number {
-  if (!dependsOnScale(budget)) return chosen.length;
+function expectedCount(budget: PodDisruptionBudget, selected: readonly Stored<Pod>[], view: View): number {
+  if (!dependsOnScale(budget)) return selected.length;
   const workloads = new Map<string, number>();
   let without = 0;
-  for (const pod of chosen) {
+  for (const pod of selected) {
     const owner = scaledOwner(pod, view);
     // A pod without a controller is not replaced. If it were counted, each eviction would lower the expected count and
     // allow the next one.

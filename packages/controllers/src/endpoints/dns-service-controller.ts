@@ -22,9 +22,10 @@ export function dnsServiceController({ serviceCidr }: Pick<ControllerSettings, '
       { resource: 'services', keys: (service) => (objectKey(service) === key ? [key] : []) },
     ],
     reconcile(view): Plan {
-      const home = view.of(resources.namespaces).get(namespace);
+      const systemNamespace = view.of(resources.namespaces).get(namespace);
       const services = view.of(resources.services);
-      if (home === undefined || isDeleting(home) || services.get(key) !== undefined) return { writes: [] };
+      if (systemNamespace === undefined || isDeleting(systemNamespace) || services.get(key) !== undefined)
+        return { writes: [] };
       const clusterIP = usualAddress(serviceCidr);
       const isFree = clusterIP !== undefined && !services.list().some(({ spec }) => spec.clusterIP === clusterIP);
       const object: NewObject & Pick<Service, 'spec'> = {

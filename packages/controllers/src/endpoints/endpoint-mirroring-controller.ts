@@ -42,7 +42,7 @@ export const endpointMirroringController: Controller = {
         })),
       };
     }
-    return { writes: sliceWrites(groupsOf(endpoints), existing, frameOf(endpoints)) };
+    return { writes: sliceWrites(groupsOf(endpoints), existing, sliceTemplateOf(endpoints)) };
   },
 };
 
@@ -70,7 +70,7 @@ function isMirrored(endpoints: Stored<Endpoints>, service: Stored<Service> | und
   );
 }
 
-function frameOf(endpoints: Stored<Endpoints>): Parameters<typeof sliceWrites>[2] {
+function sliceTemplateOf(endpoints: Stored<Endpoints>): Parameters<typeof sliceWrites>[2] {
   const { name, labels, annotations = {} } = endpoints.metadata;
   const { [lastAppliedAnnotation]: _dropped, ...copied } = annotations;
   return {

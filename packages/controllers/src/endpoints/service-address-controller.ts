@@ -17,7 +17,7 @@ const manager = 'ipallocator.k8s.io';
 export function serviceAddressController({ serviceCidr }: Pick<ControllerSettings, 'serviceCidr'>): Controller {
   return {
     name: 'service-address',
-    standingKeys: [rangeKey],
+    initialKeys: [rangeKey],
     watches: [
       { resource: serviceCidrs.resource, keys: ({ metadata }) => (metadata.name === rangeName ? [rangeKey] : []) },
       {

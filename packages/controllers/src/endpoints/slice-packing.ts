@@ -1,6 +1,6 @@
 import type { Endpoint, EndpointSlice, Stored } from '@berth/api';
 import { compareText } from '../object-key.ts';
-import { sameValue } from '../sameness.ts';
+import { sameValue } from '../semantic-equality.ts';
 
 export interface Packing {
   /** The endpoints for each new slice. */
@@ -35,11 +35,11 @@ export function packSlices(
     .map((slice) => keepWanted(slice, wanted, isStale(slice)));
   const fresh = [...wanted.values()].sort((left, right) => compareText(identityOf(left), identityOf(right)));
   for (const draft of fullestFirst(drafts.filter(({ changed }) => changed))) fill(draft, fresh);
-  const roomy = fullestFirst(drafts.filter((draft) => roomIn(draft) >= fresh.length))[0];
-  if (roomy !== undefined) fill(roomy, fresh);
+  const withCapacity = fullestFirst(drafts.filter((draft) => freeSlots(draft) >= fresh.length))[0];
+  if (withCapacity !== undefined) fill(withCapacity, fresh);
 
-  const spared = endpoints.length === 0 ? drafts[0] : undefined;
-  const used = drafts.filter((draft) => draft.endpoints.length > 0 || draft === spared);
+  const placeholder = endpoints.length === 0 ? drafts[0] : undefined;
+  const used = drafts.filter((draft) => draft.endpoints.length > 0 || draft === placeholder);
   const mustCreate = fresh.length > 0 || used.length === 0;
   return {
     create: mustCreate ? chunks(fresh) : [],
@@ -65,12 +65,12 @@ function keepWanted(slice: Stored<EndpointSlice>, wanted: Map<string, Endpoint>,
 
 /** Moves from `fresh` what fits. */
 function fill(draft: Draft, fresh: Endpoint[]): void {
-  const moved = fresh.splice(0, roomIn(draft));
+  const moved = fresh.splice(0, freeSlots(draft));
   draft.endpoints.push(...moved);
   draft.changed ||= moved.length > 0;
 }
 
-function roomIn({ endpoints }: Draft): number {
+function freeSlots({ endpoints }: Draft): number {
   return endpointsPerSlice - endpoints.length;
 }
 

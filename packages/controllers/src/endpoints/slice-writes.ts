@@ -2,7 +2,7 @@ import type { Endpoint, EndpointSlice, EndpointSlicePort, ObjectMeta, Stored } f
 import type { AnyObject, Write } from '../controller.ts';
 import { compareText, objectKey } from '../object-key.ts';
 import { controllerReference, isDeleting } from '../ownership.ts';
-import { sameValue } from '../sameness.ts';
+import { sameValue } from '../semantic-equality.ts';
 import { packSlices } from './slice-packing.ts';
 
 export const sliceResource = 'endpointslices.discovery.k8s.io';
@@ -15,7 +15,7 @@ export interface SliceGroup {
 }
 
 /** What all slices of one owner have in common. */
-export interface SliceFrame {
+export interface SliceTemplate {
   readonly owner: AnyObject;
   readonly labels: Readonly<Record<string, string>>;
   readonly annotations?: Readonly<Record<string, string>>;
@@ -28,15 +28,15 @@ export interface SliceFrame {
 export function sliceWrites(
   groups: readonly SliceGroup[],
   existing: readonly Stored<EndpointSlice>[],
-  frame: SliceFrame,
+  template: SliceTemplate,
 ): readonly Write[] {
   const free = new Set(existing.filter((slice) => !isDeleting(slice)));
   const matched = groups.map((group) => ({ group, slices: take(free, (slice) => fits(slice, group)) }));
   const writes = matched.flatMap(({ group, slices }) => {
     const spare = [...free].find(({ addressType }) => addressType === group.addressType);
-    if (slices.length > 0 || spare === undefined) return groupWrites(group, slices, frame);
+    if (slices.length > 0 || spare === undefined) return groupWrites(group, slices, template);
     free.delete(spare);
-    return groupWrites(group, [spare], frame);
+    return groupWrites(group, [spare], template);
   });
   return [...writes, ...[...free].map(removal)];
 }
@@ -75,21 +75,25 @@ function take<T>(from: Set<T>, isWanted: (item: T) => boolean): readonly T[] {
   return taken;
 }
 
-function groupWrites(group: SliceGroup, slices: readonly Stored<EndpointSlice>[], frame: SliceFrame): readonly Write[] {
+function groupWrites(
+  group: SliceGroup,
+  slices: readonly Stored<EndpointSlice>[],
+  template: SliceTemplate,
+): readonly Write[] {
   const isStale = (slice: Stored<EndpointSlice>): boolean =>
-    !fits(slice, group) || !sameValue(ownMetadata(frame), pickMetadata(slice.metadata));
+    !fits(slice, group) || !sameValue(ownMetadata(template), pickMetadata(slice.metadata));
   const { create, update, remove } = packSlices(group.endpoints, slices, isStale);
   return [
     ...create.map((endpoints): Write => {
       const metadata = {
-        generateName: `${frame.owner.metadata.name}-`,
-        namespace: frame.owner.metadata.namespace ?? '',
-        ...ownMetadata(frame),
+        generateName: `${template.owner.metadata.name}-`,
+        namespace: template.owner.metadata.namespace ?? '',
+        ...ownMetadata(template),
       };
       return { kind: 'create', resource: sliceResource, object: sliceOf(metadata, group, endpoints) };
     }),
     ...update.map(({ slice, endpoints }): Write => {
-      const metadata = { ...withoutOwn(slice.metadata), ...ownMetadata(frame) };
+      const metadata = { ...withoutOwn(slice.metadata), ...ownMetadata(template) };
       return { kind: 'update', resource: sliceResource, object: sliceOf(metadata, group, endpoints) };
     }),
     ...remove.map(removal),
@@ -107,7 +111,7 @@ function sliceOf<M extends ObjectMeta>(
 type OwnMetadata = Pick<ObjectMeta, 'labels' | 'annotations' | 'ownerReferences'>;
 
 /** The part of a slice's metadata that its controller decides on. */
-function ownMetadata({ owner, labels, annotations }: SliceFrame): OwnMetadata {
+function ownMetadata({ owner, labels, annotations }: SliceTemplate): OwnMetadata {
   return {
     labels,
     ...(annotations === undefined || Object.keys(annotations).length === 0 ? {} : { annotations }),

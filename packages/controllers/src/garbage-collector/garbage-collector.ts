@@ -12,18 +12,18 @@ import {
   type Write,
 } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
-import { endLookAgainMs, postponedEnd } from '../order/end-order.ts';
+import { postponeDeletion, terminationPollMs } from '../order/end-order.ts';
 import { isDeleting, withFinalizers, withOwners, withoutOwners } from '../ownership.ts';
+import { holdsOwner, ownersAreGone } from './assumptions.ts';
 import {
   foregroundFinalizer,
   type OwnerClasses,
-  type OwnerDirectory,
+  type OwnerResolver,
   orphanFinalizer,
-  ownerDirectory,
+  ownerResolver,
   waitsForDependents,
   waitsForOrphaning,
-} from './owner-directory.ts';
-import { holdsOwner, ownersAreOver } from './premises.ts';
+} from './owner-resolver.ts';
 
 /** Dependents changed in one plan. */
 const batch = 500;
@@ -36,25 +36,25 @@ export const garbageCollector: Controller = {
   name: 'garbage-collector',
   seesExtensions: true,
   watches: [
-    { resource: everyKind, keys: (object, view, resource) => concerned({ resource, object }, view, ownersIn(view)) },
+    { resource: everyKind, keys: (object, view, resource) => affectedKeys({ resource, object }, view, ownersIn(view)) },
   ],
   reconcile(view, key, now): Plan {
     const item = itemOf(key, view);
     if (item === undefined) return { writes: [] };
     const plan = collect(item, view, ownersIn(view));
-    const endsPod = item.resource === 'pods' && plan.writes.at(-1)?.kind === 'delete';
-    const instead = endsPod ? postponedEnd(item.object as Stored<Pod>, view, now) : undefined;
-    return instead === undefined ? plan : { ...plan, writes: instead, requeueAfterMs: endLookAgainMs };
+    const deletesPod = item.resource === 'pods' && plan.writes.at(-1)?.kind === 'delete';
+    const instead = deletesPod ? postponeDeletion(item.object as Stored<Pod>, view, now) : undefined;
+    return instead === undefined ? plan : { ...plan, writes: instead, requeueAfterMs: terminationPollMs };
   },
 };
 
-const directories = new WeakMap<readonly OwnerKind[], OwnerDirectory>();
+const resolvers = new WeakMap<readonly OwnerKind[], OwnerResolver>();
 
 /** Cached until the set of kinds changes. */
-function ownersIn(view: View): OwnerDirectory {
+function ownersIn(view: View): OwnerResolver {
   const kinds = view.ownerKinds?.() ?? view.kinds();
-  const owners = directories.get(kinds) ?? ownerDirectory(kinds, view.kinds());
-  directories.set(kinds, owners);
+  const owners = resolvers.get(kinds) ?? ownerResolver(kinds, view.kinds());
+  resolvers.set(kinds, owners);
   return owners;
 }
 
@@ -74,57 +74,58 @@ function itemOf(key: ReconcileKey, view: View): Dependent | undefined {
  * The keys that a change affects. Usually none: an object has no keys if all its owners exist and it is not being
  * deleted.
  */
-function concerned(item: Dependent, view: View, owners: OwnerDirectory): readonly ReconcileKey[] {
+function affectedKeys(item: Dependent, view: View, owners: OwnerResolver): readonly ReconcileKey[] {
   const { resource, object } = item;
   const isPresent = view.of(resource).get(objectKey(object))?.metadata.uid === object.metadata.uid;
   const { absent, waiting } = owners.classify(object, view);
-  const self = isPresent && (absent.length > 0 || waiting.length > 0 || isHeld(object)) ? [keyOfItem(item)] : [];
-  const below = !isPresent || isHeld(object) ? view.dependents(object.metadata.uid).map(keyOfItem) : [];
+  const self =
+    isPresent && (absent.length > 0 || waiting.length > 0 || hasGcFinalizer(object)) ? [keyOfItem(item)] : [];
+  const below = !isPresent || hasGcFinalizer(object) ? view.dependents(object.metadata.uid).map(keyOfItem) : [];
   const above = (object.metadata.ownerReferences ?? [])
     .map((owner) => owners.find(owner, object, view))
-    .filter((owner) => owner !== undefined && isHeld(owner.object))
+    .filter((owner) => owner !== undefined && hasGcFinalizer(owner.object))
     .map((owner) => keyOfItem(owner as Dependent));
   return [...self, ...below, ...above];
 }
 
 /** The object is being deleted and has a finalizer of the garbage collector. */
-function isHeld(object: AnyObject): boolean {
+function hasGcFinalizer(object: AnyObject): boolean {
   return waitsForDependents(object) || waitsForOrphaning(object);
 }
 
-function collect(item: Dependent, view: View, owners: OwnerDirectory): Plan {
+function collect(item: Dependent, view: View, owners: OwnerResolver): Plan {
   if (waitsForOrphaning(item.object)) return orphan(item, view);
   if (waitsForDependents(item.object)) return awaitDependents(item, view);
   if (isDeleting(item.object)) return { writes: [] };
   const classes = owners.classify(item.object, view);
-  const over = [...classes.absent, ...classes.waiting];
-  if (over.length === 0) return { writes: [] };
-  return { writes: judge(item, view, classes), premises: ownersAreOver(over, item, owners) };
+  const gone = [...classes.absent, ...classes.waiting];
+  if (gone.length === 0) return { writes: [] };
+  return { writes: collectionWrites(item, view, classes), premises: ownersAreGone(gone, item, owners) };
 }
 
 /** An object with at least one existing owner is kept, and its references to the other owners are removed. */
-function judge(item: Dependent, view: View, { solid, absent, waiting }: OwnerClasses): readonly Write[] {
+function collectionWrites(item: Dependent, view: View, { solid, absent, waiting }: OwnerClasses): readonly Write[] {
   if (solid.length > 0) {
-    const over = new Set([...absent, ...waiting].map(({ uid }) => uid));
-    return [update(item, withoutOwners(item.object, over))];
+    const gone = new Set([...absent, ...waiting].map(({ uid }) => uid));
+    return [update(item, withoutOwners(item.object, gone))];
   }
   const below = view.dependents(item.object.metadata.uid);
   if (waiting.length === 0 || below.length === 0) return [deletion(item, policyOf(item.object))];
   // An ownership cycle: a dependent is waiting for its own dependents. The first one reconciled stops blocking its
   // owners.
-  const isCircle = below.some(({ object }) => waitsForDependents(object));
+  const isCycle = below.some(({ object }) => waitsForDependents(object));
   return [
-    ...(isCircle && blocks(item.object) ? [update(item, unblocking(item.object))] : []),
+    ...(isCycle && blocks(item.object) ? [update(item, unblocking(item.object))] : []),
     deletion(item, 'Foreground'),
   ];
 }
 
 /** The dependents are deleted under their own keys. The finalizer is removed when the last blocking one is gone. */
 function awaitDependents(item: Dependent, view: View): Plan {
-  const premise: NobodyHolds = { kind: 'nobodyHolds', owner: item, propagation: 'Foreground' };
-  if (view.dependents(item.object.metadata.uid).some(({ object }) => holdsOwner(premise, object)))
+  const assumption: NobodyHolds = { kind: 'nobodyHolds', owner: item, propagation: 'Foreground' };
+  if (view.dependents(item.object.metadata.uid).some(({ object }) => holdsOwner(assumption, object)))
     return { writes: [] };
-  return { writes: [update(item, withoutFinalizer(item.object, foregroundFinalizer))], premises: [premise] };
+  return { writes: [update(item, withoutFinalizer(item.object, foregroundFinalizer))], premises: [assumption] };
 }
 
 /**

@@ -12,23 +12,39 @@ import {
 import { claimDependents, isUsableSelector } from '../claim.ts';
 import { findCondition, withCondition } from '../conditions.ts';
 import type { AnyObject, Controller, Now, Plan, ReconcileKey, View, Write } from '../controller.ts';
+import { failedCreateEvents } from '../failed-create-events.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
 import { disconnection } from '../pod-disconnection.ts';
-import { failedCreateEvents } from '../refused-creation.ts';
 import { statusWrites } from '../status-write.ts';
 import { remainingDelayMs } from '../stored-time.ts';
-import { creation, deletion, endCondition, indexOf, isBeyondEnd, isIndexed, isTracked, untracked } from './job-pods.ts';
-import { countsOf, type Failures, type JobTally, notedStatus, tallyOf, withLastFailuresHeld } from './job-tally.ts';
-import { deadlineOf, type Verdict, verdictOn } from './job-verdict.ts';
+import { deadlineOf, type JobOutcome, outcomeOf } from './job-outcome.ts';
+import {
+  creation,
+  deletion,
+  finishedCondition,
+  indexOf,
+  isIndexed,
+  isIndexOutOfRange,
+  isTracked,
+  untracked,
+} from './job-pods.ts';
+import {
+  countsOf,
+  type Failures,
+  type JobTally,
+  statusWithUncountedPods,
+  tallyOf,
+  withLastFailuresHeld,
+} from './job-tally.ts';
 
 const { jobs, pods } = resources;
 
 /** Creations or deletions in one plan; the rest follows in the next. */
 const burst = 500;
 /** The backoff before the next pod after a failure. It doubles with each further failure. */
-const firstPauseMs = 10_000;
-const longestPauseMs = 600_000;
+const initialBackoffMs = 10_000;
+const maxBackoffMs = 600_000;
 /** This value of `managedBy` is the same as leaving it unset. */
 const ownName = 'kubernetes.io/job-controller';
 
@@ -44,18 +60,18 @@ export const jobController: Controller = {
     if (job === undefined) return { writes: abandoned(key, view).map(untracked) };
     if ((job.spec.managedBy ?? ownName) !== ownName) return { writes: [] };
     const { selector = {} } = job.spec;
-    if (isOver(job)) {
+    if (isJobFinished(job)) {
       // Pods that it should never have adopted would be deleted with it.
       const releases = isUsableSelector(job, selector) ? [] : claimDependents(view, job, pods, selector).writes;
-      return releases.length > 0 ? { writes: releases } : afterwards(job, view, now);
+      return releases.length > 0 ? { writes: releases } : cleanUpFinishedJob(job, view, now);
     }
     if (isDeleting(job)) return { writes: view.of(pods).ownedBy(job.metadata.uid).filter(isTracked).map(untracked) };
     const { owned, writes: claims } = claimDependents(view, job, pods, selector);
     const whole = tallyOf(job, owned);
-    const verdict = verdictOn(job, whole, now);
-    const tally = verdict.kind === 'goes-on' ? withLastFailuresHeld(job, whole) : whole;
-    const work = verdict.kind === 'goes-on' ? nextSteps(job, tally, now) : { writes: endOf(job, tally, verdict) };
-    const status = statusOf(job, tally, verdict, now);
+    const outcome = outcomeOf(job, whole, now);
+    const tally = outcome.kind === 'running' ? withLastFailuresHeld(job, whole) : whole;
+    const work = outcome.kind === 'running' ? nextSteps(job, tally, now) : { writes: stopPods(job, tally, outcome) };
+    const status = statusOf(job, tally, outcome, now);
     return {
       writes: [
         ...claims,
@@ -63,24 +79,24 @@ export const jobController: Controller = {
         ...statusWrites(jobs, job, status),
         ...work.writes,
         ...suspensionEvents(job, status),
-        ...(isAtRest(tally) ? announcement(job, verdict) : []),
+        ...(allPodsStopped(tally) ? outcomeEvents(job, outcome) : []),
       ],
-      ...(verdict.kind === 'goes-on' ? requeue(work.waitMs, deadlineOf({ ...job, status }, now)) : {}),
+      ...(outcome.kind === 'running' ? requeue(work.waitMs, deadlineOf({ ...job, status }, now)) : {}),
     };
   },
-  refused: (view, key, _now, refusal) => ({ writes: failedCreateEvents(view.of(jobs).get(key), refusal) }),
+  rejected: (view, key, _now, rejection) => ({ writes: failedCreateEvents(view.of(jobs).get(key), rejection) }),
 };
 
 /** The prefix of the key of a pod that has the tracking finalizer but no longer belongs to a Job. */
-const podMark = 'pod ';
+const podKeyPrefix = 'pod ';
 
 /**
  * Pods that no Job will count, whose finalizer would otherwise stay forever. `key` is that of a deleted Job or of a pod
  * without a Job.
  */
 function abandoned(key: ReconcileKey, view: View): readonly Stored<Pod>[] {
-  if (key.startsWith(podMark)) {
-    const pod = view.of(pods).get(key.slice(podMark.length));
+  if (key.startsWith(podKeyPrefix)) {
+    const pod = view.of(pods).get(key.slice(podKeyPrefix.length));
     return pod !== undefined && isTracked(pod) && (controllerOf(pod) === undefined || isOfEarlierJob(pod, view))
       ? [pod]
       : [];
@@ -106,7 +122,7 @@ function isOfEarlierJob(pod: AnyObject, view: View): boolean {
 /** The Job that controls a pod, or all Jobs that could adopt it. */
 function jobsOfPod(pod: AnyObject, view: View): readonly ReconcileKey[] {
   const { labels, namespace } = pod.metadata;
-  if (isOfEarlierJob(pod, view)) return [`${podMark}${objectKey(pod)}`];
+  if (isOfEarlierJob(pod, view)) return [`${podKeyPrefix}${objectKey(pod)}`];
   const controller = controllerOf(pod);
   if (controller !== undefined) return controller.kind === 'Job' ? [keyOf(namespace, controller.name)] : [];
   const adopters = view
@@ -114,19 +130,19 @@ function jobsOfPod(pod: AnyObject, view: View): readonly ReconcileKey[] {
     .list(namespace)
     .filter(({ spec }) => spec.selector !== undefined && matchesLabels(labelSelectorTerms(spec.selector), labels))
     .map(objectKey);
-  return adopters.length === 0 && isTracked(pod) ? [`${podMark}${objectKey(pod)}`] : adopters;
+  return adopters.length === 0 && isTracked(pod) ? [`${podKeyPrefix}${objectKey(pod)}`] : adopters;
 }
 
-function isOver(job: Job): boolean {
-  return endCondition(job) !== undefined;
+function isJobFinished(job: Job): boolean {
+  return finishedCondition(job) !== undefined;
 }
 
 /** For a finished Job: removes the remaining pod finalizers, and deletes the Job when its TTL expires. */
-function afterwards(job: Stored<Job>, view: View, now: Now): Plan {
+function cleanUpFinishedJob(job: Stored<Job>, view: View, now: Now): Plan {
   const held = view.of(pods).ownedBy(job.metadata.uid).filter(isTracked).map(untracked);
   const { ttlSecondsAfterFinished } = job.spec;
   if (ttlSecondsAfterFinished === undefined || isDeleting(job)) return { writes: held };
-  const endMs = parseTime(endCondition(job)?.lastTransitionTime ?? '') ?? now.wallMs;
+  const endMs = parseTime(finishedCondition(job)?.lastTransitionTime ?? '') ?? now.wallMs;
   const remainingMs = endMs + ttlSecondsAfterFinished * 1000 - now.wallMs;
   if (remainingMs > 0) return { writes: held, requeueAfterMs: remainingMs };
   const { resourceVersion, uid } = job.metadata;
@@ -145,7 +161,7 @@ function afterwards(job: Stored<Job>, view: View, now: Now): Plan {
 function counting(job: Stored<Job>, { ended, ...tally }: JobTally): readonly Write[] {
   const tracked = ended.filter(isTracked);
   if (tracked.length === 0) return [];
-  return [...statusWrites(jobs, job, notedStatus(job, { ...tally, ended })), ...tracked.map(untracked)];
+  return [...statusWrites(jobs, job, statusWithUncountedPods(job, { ...tally, ended })), ...tracked.map(untracked)];
 }
 
 interface Steps {
@@ -156,25 +172,25 @@ interface Steps {
 
 function nextSteps(job: Stored<Job>, tally: JobTally, now: Now): Steps {
   const { active } = tally;
-  if (job.spec.suspend === true) return dismissal(job, active);
-  const beyond = active.filter((pod) => isBeyondEnd(job, indexOf(pod)));
-  if (beyond.length > 0) return dismissal(job, beyond);
+  if (job.spec.suspend === true) return deleteUncounted(job, active);
+  const beyond = active.filter((pod) => isIndexOutOfRange(job, indexOf(pod)));
+  if (beyond.length > 0) return deleteUncounted(job, beyond);
   const surplus = active.length - wantedCount(job, tally);
-  if (surplus > 0) return dismissal(job, active.slice(-surplus));
+  if (surplus > 0) return deleteUncounted(job, active.slice(-surplus));
   const missing = job.spec.podReplacementPolicy === 'Failed' ? -surplus - tally.terminating.length : -surplus;
   if (missing <= 0) return { writes: [] };
-  const isEachForItself = job.spec.backoffLimitPerIndex !== undefined;
-  const pauseMs = isEachForItself ? 0 : pauseOf(tally.failures, now);
-  if (pauseMs > 0) return { writes: [], waitMs: pauseMs };
+  const hasBackoffPerIndex = job.spec.backoffLimitPerIndex !== undefined;
+  const backoffMs = hasBackoffPerIndex ? 0 : remainingBackoffMs(tally.failures, now);
+  if (backoffMs > 0) return { writes: [], waitMs: backoffMs };
   if (!isIndexed(job))
     return { writes: Array.from({ length: Math.min(missing, burst) }, () => creation(job, undefined, 0)) };
   const free = freeIndexes(job, tally).map((index) => {
     const failures = tally.failuresOfIndex.get(index);
-    const restMs = isEachForItself && failures !== undefined ? pauseOf(failures, now) : 0;
-    return { index, count: failures?.count ?? 0, restMs };
+    const delayMs = hasBackoffPerIndex && failures !== undefined ? remainingBackoffMs(failures, now) : 0;
+    return { index, count: failures?.count ?? 0, delayMs };
   });
-  const ready = free.filter(({ restMs }) => restMs <= 0).slice(0, Math.min(missing, burst));
-  const soonestMs = Math.min(...free.map(({ restMs }) => restMs).filter((ms) => ms > 0));
+  const ready = free.filter(({ delayMs }) => delayMs <= 0).slice(0, Math.min(missing, burst));
+  const soonestMs = Math.min(...free.map(({ delayMs }) => delayMs).filter((ms) => ms > 0));
   return {
     writes: ready.map(({ count, index }) => creation(job, index, count)),
     ...(Number.isFinite(soonestMs) ? { waitMs: soonestMs } : {}),
@@ -182,9 +198,9 @@ function nextSteps(job: Stored<Job>, tally: JobTally, now: Now): Steps {
 }
 
 /** Pods that the Job deletes itself do not count as failed, so their finalizer is removed first. */
-function dismissal(job: Stored<Job>, surplus: readonly Stored<Pod>[]): Steps {
-  const going = surplus.slice(0, burst);
-  return { writes: [...going.filter(isTracked).map(untracked), ...going.map((pod) => deletion(job, pod))] };
+function deleteUncounted(job: Stored<Job>, surplus: readonly Stored<Pod>[]): Steps {
+  const deleted = surplus.slice(0, burst);
+  return { writes: [...deleted.filter(isTracked).map(untracked), ...deleted.map((pod) => deletion(job, pod))] };
 }
 
 /** The number of pods that should be active now. */
@@ -205,29 +221,31 @@ function freeIndexes(
   return Array.from({ length: spec.completions ?? 0 }, (_, index) => index).filter((index) => !taken.has(index));
 }
 
-function pauseOf({ count, lastMs }: Failures, now: Now): number {
+function remainingBackoffMs({ count, lastMs }: Failures, now: Now): number {
   if (count === 0) return 0;
-  const pauseMs = Math.min(firstPauseMs * 2 ** (count - 1), longestPauseMs);
-  return remainingDelayMs(lastMs, pauseMs, now);
+  const backoffMs = Math.min(initialBackoffMs * 2 ** (count - 1), maxBackoffMs);
+  return remainingDelayMs(lastMs, backoffMs, now);
 }
 
 /** Stops the active pods of a Job whose outcome is decided. If the Job failed, they count as failed. */
-function endOf(job: Stored<Job>, { active }: JobTally, { kind }: Verdict): readonly Write[] {
-  return kind === 'complete' ? dismissal(job, active).writes : active.slice(0, burst).map((pod) => deletion(job, pod));
+function stopPods(job: Stored<Job>, { active }: JobTally, { kind }: JobOutcome): readonly Write[] {
+  return kind === 'complete'
+    ? deleteUncounted(job, active).writes
+    : active.slice(0, burst).map((pod) => deletion(job, pod));
 }
 
 /**
  * A Job becomes `Complete` or `Failed` only when its pods have stopped, because clients such as a CronJob then start
  * the next Job. Pods on a lost node are not waited for.
  */
-function isAtRest({ active, terminating }: JobTally): boolean {
+function allPodsStopped({ active, terminating }: JobTally): boolean {
   return active.length === 0 && terminating.every((pod) => disconnection(pod) !== undefined);
 }
 
-function statusOf(job: Stored<Job>, tally: JobTally, verdict: Verdict, now: Now): JobStatus {
+function statusOf(job: Stored<Job>, tally: JobTally, outcome: JobOutcome, now: Now): JobStatus {
   const { status = {}, spec } = job;
   const time = formatTime(now.wallMs);
-  const isSuspended = spec.suspend === true && verdict.kind === 'goes-on';
+  const isSuspended = spec.suspend === true && outcome.kind === 'running';
   const wasSuspended = findCondition(status.conditions, 'Suspended')?.status === 'True';
   const startTime = isSuspended ? undefined : wasSuspended ? time : (status.startTime ?? time);
   let conditions = status.conditions ?? [];
@@ -244,18 +262,18 @@ function statusOf(job: Stored<Job>, tally: JobTally, verdict: Verdict, now: Now)
   };
   if (isSuspended) observe('Suspended', true, 'JobSuspended', 'Job suspended');
   else if (wasSuspended) observe('Suspended', false, 'JobResumed', 'Job resumed');
-  if (verdict.kind === 'complete') {
-    observe('SuccessCriteriaMet', true, verdict.reason, verdict.message);
-    if (isAtRest(tally)) observe('Complete', true, verdict.reason, verdict.message);
-  } else if (verdict.kind === 'failed') {
-    observe('FailureTarget', true, verdict.reason, verdict.message);
-    if (isAtRest(tally)) observe('Failed', true, verdict.reason, verdict.message);
+  if (outcome.kind === 'complete') {
+    observe('SuccessCriteriaMet', true, outcome.reason, outcome.message);
+    if (allPodsStopped(tally)) observe('Complete', true, outcome.reason, outcome.message);
+  } else if (outcome.kind === 'failed') {
+    observe('FailureTarget', true, outcome.reason, outcome.message);
+    if (allPodsStopped(tally)) observe('Failed', true, outcome.reason, outcome.message);
   }
   const counts = countsOf(job, tally);
   return {
     ...(conditions.length === 0 ? {} : { conditions }),
     ...(startTime === undefined ? {} : { startTime }),
-    ...(verdict.kind === 'complete' && isAtRest(tally) ? { completionTime: time } : {}),
+    ...(outcome.kind === 'complete' && allPodsStopped(tally) ? { completionTime: time } : {}),
     ...counts,
   };
 }
@@ -267,16 +285,16 @@ function suspensionEvents(job: Stored<Job>, status: JobStatus): readonly Write[]
   return [{ kind: 'event', about: job, type: 'Normal', reason, message: next.message ?? '' }];
 }
 
-function announcement(job: Stored<Job>, verdict: Verdict): readonly Write[] {
-  if (verdict.kind === 'goes-on') return [];
-  const isGood = verdict.kind === 'complete';
+function outcomeEvents(job: Stored<Job>, outcome: JobOutcome): readonly Write[] {
+  if (outcome.kind === 'running') return [];
+  const isComplete = outcome.kind === 'complete';
   return [
     {
       kind: 'event',
       about: job,
-      type: isGood ? 'Normal' : 'Warning',
-      reason: isGood ? 'Completed' : verdict.reason,
-      message: isGood ? 'Job completed' : verdict.message,
+      type: isComplete ? 'Normal' : 'Warning',
+      reason: isComplete ? 'Completed' : outcome.reason,
+      message: isComplete ? 'Job completed' : outcome.message,
     },
   ];
 }

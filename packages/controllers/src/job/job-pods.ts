@@ -22,7 +22,7 @@ export function isIndexed({ spec }: Job): boolean {
 }
 
 /** The `Complete` or `Failed` condition. Undefined while the Job is running. */
-export function endCondition({ status }: Job): JobCondition | undefined {
+export function finishedCondition({ status }: Job): JobCondition | undefined {
   return status?.conditions?.find(
     ({ status: is, type }) => is === 'True' && (type === 'Complete' || type === 'Failed'),
   );
@@ -35,7 +35,7 @@ export function indexOf({ metadata }: Stored<Pod>): number | undefined {
 }
 
 /** Whether the index is out of range after an indexed Job was scaled down. Such an index is ignored. */
-export function isBeyondEnd(job: Job, index: number | undefined): boolean {
+export function isIndexOutOfRange(job: Job, index: number | undefined): boolean {
   return isIndexed(job) && index !== undefined && index >= (job.spec.completions ?? 0);
 }
 
@@ -89,15 +89,15 @@ function withIndex(spec: PodSpec, hostname: string): PodSpec {
     name: 'JOB_COMPLETION_INDEX',
     valueFrom: { fieldRef: { apiVersion: 'v1', fieldPath: `metadata.labels['${indexAnnotation}']` } },
   };
-  const told = (container: Container): Container =>
+  const withVariable = (container: Container): Container =>
     container.env?.some(({ name }) => name === variable.name) === true
       ? container
       : { ...container, env: [...(container.env ?? []), variable] };
   return {
     hostname,
     ...spec,
-    containers: spec.containers.map(told),
-    ...(spec.initContainers === undefined ? {} : { initContainers: spec.initContainers.map(told) }),
+    containers: spec.containers.map(withVariable),
+    ...(spec.initContainers === undefined ? {} : { initContainers: spec.initContainers.map(withVariable) }),
   };
 }
 

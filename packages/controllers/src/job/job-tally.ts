@@ -3,7 +3,7 @@ import { isDeleting } from '../ownership.ts';
 import { isFinished, isReady } from '../pod-state.ts';
 import { formatIndexes, parseIndexes } from './completion-indexes.ts';
 import { type FailureAction, failureAction } from './failure-policy.ts';
-import { earlierFailures, indexOf, isBeyondEnd, isIndexed, isTracked } from './job-pods.ts';
+import { earlierFailures, indexOf, isIndexed, isIndexOutOfRange, isTracked } from './job-pods.ts';
 
 /** The counts of a Job, including all finished pods. */
 export interface JobTally {
@@ -54,7 +54,7 @@ export function tallyOf(job: Stored<Job>, pods: readonly Stored<Pod>[]): JobTall
   const ended = pods.filter((pod) => hasEnded(job, pod) && (isTracked(pod) || noted.has(pod.metadata.uid)));
   for (const pod of ended) {
     const index = isIndexed(job) ? indexOf(pod) : undefined;
-    if (isBeyondEnd(job, index)) continue;
+    if (isIndexOutOfRange(job, index)) continue;
     if (pod.status?.phase === 'Succeeded') {
       succeeded += 1;
       if (index !== undefined) completedIndexes.add(index);
@@ -66,8 +66,8 @@ export function tallyOf(job: Stored<Job>, pods: readonly Stored<Pod>[]): JobTall
   }
   for (const pod of isIndexed(job) ? failedPods(pods, ended) : []) {
     const index = indexOf(pod);
-    if (index !== undefined && !isBeyondEnd(job, index))
-      noteIndexFailure(job, pod, index, failureAction(job, pod), failedIndexes, failuresOfIndex);
+    if (index !== undefined && !isIndexOutOfRange(job, index))
+      recordIndexFailure(job, pod, index, failureAction(job, pod), failedIndexes, failuresOfIndex);
   }
   const active = pods.filter((pod) => !isFinished(pod) && !isDeleting(pod));
   return {
@@ -81,7 +81,7 @@ export function tallyOf(job: Stored<Job>, pods: readonly Stored<Pod>[]): JobTall
     failedIndexes,
     failuresOfIndex,
     fatal,
-    failures: failuresInRow(pods),
+    failures: consecutiveFailures(pods),
   };
 }
 
@@ -103,7 +103,7 @@ function indexesIn(job: Job, text: string | undefined): Set<number> {
   return new Set(
     parseIndexes(text)
       .values()
-      .filter((index) => !isBeyondEnd(job, index)),
+      .filter((index) => !isIndexOutOfRange(job, index)),
   );
 }
 
@@ -118,7 +118,7 @@ function failedPods(pods: readonly Stored<Pod>[], ended: readonly Stored<Pod>[])
   ]);
 }
 
-function failuresInRow(pods: readonly Stored<Pod>[]): Failures {
+function consecutiveFailures(pods: readonly Stored<Pod>[]): Failures {
   const endsOf = (phase: string): readonly number[] =>
     pods.filter(({ status }) => status?.phase === phase).map(endTimeMs);
   const lastSuccessMs = Math.max(...endsOf('Succeeded'));
@@ -134,7 +134,7 @@ function hasEnded({ spec }: Job, pod: Stored<Pod>): boolean {
   return isFinished(pod) || (isDeleting(pod) && spec.podReplacementPolicy !== 'Failed');
 }
 
-function noteIndexFailure(
+function recordIndexFailure(
   { spec }: Job,
   pod: Stored<Pod>,
   index: number,
@@ -143,8 +143,8 @@ function noteIndexFailure(
   failuresOfIndex: Map<number, IndexFailures>,
 ): void {
   const failures = earlierFailures(pod) + (action.kind === 'ignore' ? 0 : 1);
-  const isOver = spec.backoffLimitPerIndex !== undefined && failures > spec.backoffLimitPerIndex;
-  if (action.kind === 'fail-index' || isOver) failedIndexes.add(index);
+  const isOverLimit = spec.backoffLimitPerIndex !== undefined && failures > spec.backoffLimitPerIndex;
+  if (action.kind === 'fail-index' || isOverLimit) failedIndexes.add(index);
   else if (failures >= (failuresOfIndex.get(index)?.count ?? 0))
     failuresOfIndex.set(index, { count: failures, lastMs: endTimeMs(pod), pod });
 }
@@ -162,7 +162,7 @@ function endTimeMs({ metadata, status }: Stored<Pod>): number {
  * The status to write before finalizers are removed. It lists the finished pods, so that they are counted even if the
  * plan is interrupted.
  */
-export function notedStatus(job: Job, tally: JobTally): JobStatus {
+export function statusWithUncountedPods(job: Job, tally: JobTally): JobStatus {
   const { status = {} } = job;
   const uids = (phase: string): readonly string[] =>
     tally.ended

@@ -5,8 +5,8 @@ import { serviceNameLabel, serviceOf } from '../endpoints/slice-labels.ts';
 import { sliceResource } from '../endpoints/slice-writes.ts';
 import { keyOf } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
-import { sameValue } from '../sameness.ts';
-import { answeringAddresses, type NodeAddresses, nodeAddresses } from './node-addresses.ts';
+import { sameValue } from '../semantic-equality.ts';
+import { ingressAddresses, type NodeAddresses, nodeAddresses } from './node-addresses.ts';
 import { type ClaimedPorts, isBalanced, nodePortsOf, portClaims } from './port-claims.ts';
 
 /** Services share the ports of the nodes, so they are reconciled together. */
@@ -14,7 +14,7 @@ const allBalancers = '*load-balancers';
 /** Kubernetes' name for a service that a load balancer cannot serve as it is. */
 const portsError = 'LoadBalancerPortsError';
 /** The maximum number of addresses in an event. The status lists all of them. */
-const addressesShownMax = 5;
+const eventAddressesMax = 5;
 
 type ServiceStatus = NonNullable<Service['status']>;
 
@@ -31,7 +31,7 @@ export const loadBalancerController: Controller = {
   ],
   reconcile(view, _key, now): Plan {
     const all = view.of(resources.services).list();
-    const services = all.filter(isConcerned);
+    const services = all.filter(isManaged);
     if (services.length === 0) return { writes: [] };
     const claimsOf = portClaims(services, all);
     const nodes = nodeAddresses(view.of(resources.nodes).list());
@@ -40,11 +40,11 @@ export const loadBalancerController: Controller = {
 };
 
 function usesNodePorts(service: Stored<Service>): boolean {
-  return isConcerned(service) || nodePortsOf(service).length > 0;
+  return isManaged(service) || nodePortsOf(service).length > 0;
 }
 
 /** Includes former load balancers that still have addresses in their status. */
-function isConcerned(service: Stored<Service>): boolean {
+function isManaged(service: Stored<Service>): boolean {
   if (service.spec.loadBalancerClass !== undefined || isDeleting(service)) return false;
   const ingress = service.status?.loadBalancer?.ingress ?? [];
   // This controller always lists the ports. An address without ports was assigned by another load balancer.
@@ -69,9 +69,9 @@ function statusWrites(
   claimed: ClaimedPorts,
   nodes: NodeAddresses,
 ): readonly Write[] {
-  const isAnswered = isBalanced(service) && claimed.ports.some(({ error }) => error === undefined);
+  const isServed = isBalanced(service) && claimed.ports.some(({ error }) => error === undefined);
   const slices = isLocal(service) ? slicesOf(view, service) : undefined;
-  const ips = isAnswered ? answeringAddresses(service, nodes, slices) : [];
+  const ips = isServed ? ingressAddresses(service, nodes, slices) : [];
   const { conditions: _before, ...others } = service.status ?? {};
   const conditions = conditionsOf(service, now, claimed);
   const status: ServiceStatus = {
@@ -109,10 +109,15 @@ function takenMessage({ metadata }: Service, { place, holder }: NonNullable<Clai
 function eventOf(about: Stored<Service>, ips: readonly string[], { taken }: ClaimedPorts): EventDraft {
   if (taken !== undefined) return { about, type: 'Warning', reason: 'PortInUse', message: takenMessage(about, taken) };
   if (!isBalanced(about))
-    return { about, type: 'Normal', reason: 'DeletedLoadBalancer', message: 'The nodes no longer serve this load balancer' };
+    return {
+      about,
+      type: 'Normal',
+      reason: 'DeletedLoadBalancer',
+      message: 'The nodes no longer serve this load balancer',
+    };
   if (ips.length === 0) return { about, type: 'Warning', reason: 'NoNodeAnswers', message: noNode(about) };
-  const more = ips.length > addressesShownMax ? ` and ${ips.length - addressesShownMax} more` : '';
-  const message = `Load balancer is available at ${ips.slice(0, addressesShownMax).join(', ')}${more}`;
+  const more = ips.length > eventAddressesMax ? ` and ${ips.length - eventAddressesMax} more` : '';
+  const message = `Load balancer is available at ${ips.slice(0, eventAddressesMax).join(', ')}${more}`;
   return { about, type: 'Normal', reason: 'EnsuredLoadBalancer', message };
 }
 

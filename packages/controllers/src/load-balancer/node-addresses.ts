@@ -22,15 +22,15 @@ export function nodeAddresses(nodes: readonly Stored<Node>[]): NodeAddresses {
 }
 
 /** `localTo` holds the slices of a Service that is served only by nodes with one of its endpoints. */
-export function answeringAddresses(
+export function ingressAddresses(
   { spec }: Service,
   nodes: NodeAddresses,
   localTo: readonly EndpointSlice[] | undefined,
 ): readonly string[] {
   const names = localTo === undefined ? [...nodes.keys()] : servingNodes(localTo);
   const all = [...new Set(names.flatMap((name) => nodes.get(name) ?? []))].sort(compareText);
-  const wished = all.filter((address) => address === spec.loadBalancerIP);
-  return wished.length > 0 ? wished : all;
+  const requested = all.filter((address) => address === spec.loadBalancerIP);
+  return requested.length > 0 ? requested : all;
 }
 
 function servingNodes(slices: readonly EndpointSlice[]): readonly string[] {

@@ -38,37 +38,37 @@ export function portClaims(
   for (const service of all) for (const place of nodePortsOf(service)) claim(place, service);
   const byAge = services.filter(isBalanced).sort(compareAge);
   for (const service of byAge) {
-    const answered = new Set((service.status?.loadBalancer?.ingress?.[0]?.ports ?? []).filter(isAnswered).map(placeOf));
-    for (const place of placesOf(service)) if (answered.has(place)) claim(place, service);
+    const served = new Set((service.status?.loadBalancer?.ingress?.[0]?.ports ?? []).filter(isServed).map(portKeyOf));
+    for (const place of portKeysOf(service)) if (served.has(place)) claim(place, service);
   }
-  for (const service of byAge) for (const place of placesOf(service)) claim(place, service);
+  for (const service of byAge) for (const place of portKeysOf(service)) claim(place, service);
   return (service) => {
     const key = objectKey(service);
-    const taken = placesOf(service).find((place) => holders.get(place) !== key);
+    const taken = portKeysOf(service).find((place) => holders.get(place) !== key);
     const ports = (service.spec.ports ?? []).map(({ port, protocol = 'TCP' }): PortClaim => {
-      const isOwn = holders.get(placeOf({ port, protocol })) === key;
+      const isOwn = holders.get(portKeyOf({ port, protocol })) === key;
       return isOwn ? { port, protocol } : { port, protocol, error: inUse };
     });
     return taken === undefined ? { ports } : { ports, taken: { place: taken, holder: holders.get(taken) ?? '' } };
   };
 }
 
-function isAnswered({ error }: PortClaim): boolean {
+function isServed({ error }: PortClaim): boolean {
   return error === undefined;
 }
 
 export function nodePortsOf({ spec }: Service): readonly string[] {
   const healthCheck = { nodePort: spec.healthCheckNodePort, protocol: 'TCP' };
   return [...(spec.ports ?? []), healthCheck].flatMap(({ nodePort: port, protocol = 'TCP' }) =>
-    port ? [placeOf({ port, protocol })] : [],
+    port ? [portKeyOf({ port, protocol })] : [],
   );
 }
 
-function placesOf({ spec }: Service): readonly string[] {
-  return (spec.ports ?? []).map(placeOf);
+function portKeysOf({ spec }: Service): readonly string[] {
+  return (spec.ports ?? []).map(portKeyOf);
 }
 
 /** e.g. `80/TCP`. */
-function placeOf({ port, protocol = 'TCP' }: { readonly port: number; readonly protocol?: string }): string {
+function portKeyOf({ port, protocol = 'TCP' }: { readonly port: number; readonly protocol?: string }): string {
   return `${port}/${protocol}`;
 }

@@ -2,7 +2,7 @@ import { type ConfigMap, frontProxyName, type Role, resources } from '@berth/api
 import type { Controller, Plan, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
-import { sameValue } from '../sameness.ts';
+import { sameValue } from '../semantic-equality.ts';
 import type { ControllerSettings } from '../settings.ts';
 
 const { configMaps, namespaces, roles } = resources;
@@ -32,8 +32,8 @@ export function extensionAuthenticationController({ rootCaPem }: Pick<Controller
       watch(roles.resource, readerName),
     ],
     reconcile(view): Plan {
-      const place = view.of(namespaces).get(namespace);
-      if (place === undefined || isDeleting(place)) return { writes: [] };
+      const systemNamespace = view.of(namespaces).get(namespace);
+      if (systemNamespace === undefined || isDeleting(systemNamespace)) return { writes: [] };
       const writes: Write[] = [];
       const found = view.of(configMaps).get(keyOf(namespace, name));
       const metadata = { name, namespace };

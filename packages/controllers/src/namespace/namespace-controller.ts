@@ -10,7 +10,7 @@ import {
   type Write,
 } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
-import { endLookAgainMs, postponedEnd } from '../order/end-order.ts';
+import { postponeDeletion, terminationPollMs } from '../order/end-order.ts';
 import { isDeleting } from '../ownership.ts';
 import { statusWrites } from '../status-write.ts';
 import { deletionConditions } from './namespace-conditions.ts';
@@ -23,7 +23,7 @@ const finalizer = 'kubernetes';
 const batch = 500;
 
 /** The polling interval while waiting for extension API servers. */
-const lookElsewhereMs = 500;
+const extensionPollMs = 500;
 
 /** Deletes the content of terminating namespaces, then finalizes them. */
 export const namespaceController: Controller = {
@@ -36,22 +36,23 @@ export const namespaceController: Controller = {
     const namespace = view.of(resources.namespaces).get(key);
     if (namespace === undefined || !isDeleting(namespace)) return { writes: [] };
     const remaining = contentOf(key, view);
-    const { isPutOff, writes } = deletions(remaining, view, now);
-    const elsewhere = view.extensionContent(namespace);
-    const waitsElsewhere = elsewhere === undefined || Object.values(elsewhere).some(({ length }) => length > 0);
-    const isEmpty = remaining.length === 0 && !waitsElsewhere;
+    const { isPostponed, writes } = deletions(remaining, view, now);
+    const extensionContent = view.extensionContent(namespace);
+    const waitsForExtensions =
+      extensionContent === undefined || Object.values(extensionContent).some(({ length }) => length > 0);
+    const isEmpty = remaining.length === 0 && !waitsForExtensions;
     const status: NamespaceStatus = {
       ...namespace.status,
       phase: 'Terminating',
-      conditions: deletionConditions(namespace.status?.conditions, remaining, elsewhere, now),
+      conditions: deletionConditions(namespace.status?.conditions, remaining, extensionContent, now),
     };
     return {
       writes: [
         ...writes,
         ...(isEmpty ? finalization(namespace) : statusWrites(resources.namespaces, namespace, status)),
       ],
-      ...(isPutOff ? { requeueAfterMs: endLookAgainMs } : {}),
-      ...(waitsElsewhere ? { requeueAfterMs: lookElsewhereMs } : {}),
+      ...(isPostponed ? { requeueAfterMs: terminationPollMs } : {}),
+      ...(waitsForExtensions ? { requeueAfterMs: extensionPollMs } : {}),
     };
   },
 };
@@ -63,22 +64,22 @@ function terminatingNamespace({ metadata }: AnyObject, view: View): readonly Rec
   return namespace !== undefined && isDeleting(namespace) ? [namespace.metadata.name] : [];
 }
 
-/** `isPutOff` is true if some pods are kept running for their dependents. */
+/** `isPostponed` is true if some pods are kept running for their dependents. */
 function deletions(
   remaining: readonly Remainder[],
   view: View,
   now: Now,
-): { readonly writes: readonly Write[]; readonly isPutOff: boolean } {
+): { readonly writes: readonly Write[]; readonly isPostponed: boolean } {
   const writes: Write[] = [];
-  let isPutOff = false;
+  let isPostponed = false;
   for (const { kind, objects } of deletable(remaining))
     for (const object of objects) {
       if (writes.length >= batch) break;
-      const instead = kind.resource === 'pods' ? postponedEnd(object as Stored<Pod>, view, now) : undefined;
-      isPutOff ||= instead !== undefined;
+      const instead = kind.resource === 'pods' ? postponeDeletion(object as Stored<Pod>, view, now) : undefined;
+      isPostponed ||= instead !== undefined;
       writes.push(...(instead ?? [deletion(kind.resource, object)]));
     }
-  return { writes, isPutOff };
+  return { writes, isPostponed };
 }
 
 function deletion(resource: string, object: AnyObject): Write {

@@ -13,7 +13,7 @@ export const systemNamespacesController: Controller = {
       keys: ({ metadata }) => (systemNamespaces.includes(metadata.name) ? [metadata.name] : []),
     },
   ],
-  standingKeys: systemNamespaces,
+  initialKeys: systemNamespaces,
   reconcile(view, key): Plan {
     if (view.of(resources.namespaces).get(key) !== undefined) return { writes: [] };
     const object = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: key } };

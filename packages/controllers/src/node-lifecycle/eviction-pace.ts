@@ -33,7 +33,7 @@ export function evictionDelayMs(nodeName: string, toleratedMs: number, view: Vie
   if (own === undefined || own.isHealthy) return 0;
   const cluster = all.filter(({ isHealthy, sinceMs }) => isHealthy || sinceMs >= own.sinceMs - incidentMs);
   const zone = cluster.filter((node) => node.zone === own.zone);
-  const startMs = view.agentsHeardSinceMs() ?? now.monotonicMs;
+  const startMs = view.agentsConnectedSinceMs() ?? now.monotonicMs;
   const turnMs = Math.max(turnIn('cluster', cluster, own, startMs), turnIn('zone', zone, own, startMs));
   return turnMs + toleratedMs - now.monotonicMs;
 }

@@ -1,8 +1,8 @@
 import { type Node, type NodeCondition, type Pod, resources, type Stored, unreachable } from '@berth/api';
 import { findCondition } from '../conditions.ts';
 import type { AnyObject, Controller, Now, Plan, View, Write } from '../controller.ts';
-import { commonSilenceMs, disconnection } from '../pod-disconnection.ts';
-import { sameValue } from '../sameness.ts';
+import { disconnection, outageDelayMs } from '../pod-disconnection.ts';
+import { sameValue } from '../semantic-equality.ts';
 import type { NodeLossSettings } from '../settings.ts';
 import { wantedTaints } from './condition-taints.ts';
 import { evictionDelayMs } from './eviction-pace.ts';
@@ -16,13 +16,13 @@ export function nodeLifecycleController(settings: NodeLossSettings): Controller 
     name: 'node-lifecycle',
     watches: [
       { resource: 'nodes', keys: (node) => [node.metadata.name] },
-      { resource: 'pods', keys: nodeConcernedBy },
+      { resource: 'pods', keys: nodeKeysOfPod },
     ],
     nodeSessionKeys: (nodeName) => [nodeName],
     reconcile(view, key, now): Plan {
       const node = view.of(resources.nodes).get(key);
       if (node === undefined) return { writes: [] };
-      return judge(node, view, now, settings);
+      return reconcileNode(node, view, now, settings);
     },
   };
 }
@@ -32,7 +32,7 @@ export function nodeLifecycleController(settings: NodeLossSettings): Controller 
  * Reconciliation visits every pod on the node, so running it for each pod change would be expensive on full nodes. A
  * change of the node itself always triggers it.
  */
-function nodeConcernedBy(object: AnyObject, view: View): readonly string[] {
+function nodeKeysOfPod(object: AnyObject, view: View): readonly string[] {
   const pod = object as Stored<Pod>;
   const node = view.of(resources.nodes).get(pod.spec.nodeName ?? '');
   if (node === undefined) return [];
@@ -41,11 +41,11 @@ function nodeConcernedBy(object: AnyObject, view: View): readonly string[] {
   return evicts || !isReady || disconnection(pod) !== undefined ? [node.metadata.name] : [];
 }
 
-function judge(node: Stored<Node>, view: View, now: Now, settings: NodeLossSettings): Plan {
+function reconcileNode(node: Stored<Node>, view: View, now: Now, settings: NodeLossSettings): Plan {
   const liveness = livenessOf(node.metadata.name, view, now, settings);
   const pods = view.of(resources.pods).by('node', node.metadata.name);
-  const judged = withConditions(node, conditionsFor(node, liveness, now));
-  const taints = wantedTaints(judged, now);
+  const updated = withConditions(node, conditionsFor(node, liveness, now));
+  const taints = wantedTaints(updated, now);
   const { name } = node.metadata;
   const heldMs = liveness.kind === 'lost' ? markingDelayMs(name, liveness.sinceMonotonicMs, view, now, settings) : 0;
   const evicted = evictions(
@@ -53,22 +53,22 @@ function judge(node: Stored<Node>, view: View, now: Now, settings: NodeLossSetti
     taints,
     now,
     (toleratedMs) =>
-      heldMs || commonSilenceMs(view, now, settings.newLeaderGraceMs) || evictionDelayMs(name, toleratedMs, view, now),
+      heldMs || outageDelayMs(view, now, settings.newLeaderGraceMs) || evictionDelayMs(name, toleratedMs, view, now),
   );
   const marks = liveness.kind === 'lost' ? markDisconnected(node, pods, now) : [];
   const marked = heldMs > 0 ? [] : marks;
-  const isHeardOf =
+  const isReachable =
     liveness.kind === 'connected' || (liveness.kind === 'silent' && view.nodeSession(name)?.isUnreported);
-  const unmarked = isHeardOf ? unmarkReported(pods) : [];
+  const unmarked = isReachable ? unmarkReported(pods) : [];
   const requeueAfterMs = Math.min(
     evicted.requeueAfterMs ?? Number.POSITIVE_INFINITY,
-    nextJudgementInMs(judged, liveness) ?? Number.POSITIVE_INFINITY,
+    nextCheckInMs(updated, liveness) ?? Number.POSITIVE_INFINITY,
     marks.length > marked.length ? heldMs : Number.POSITIVE_INFINITY,
   );
   return {
     writes: [
-      ...statusWrites(node, judged),
-      ...taintWrites(judged, taints),
+      ...statusWrites(node, updated),
+      ...taintWrites(updated, taints),
       ...marked.filter(({ kind }) => kind !== 'event'),
       ...unmarked,
       ...evicted.writes,
@@ -91,9 +91,9 @@ function conditionsFor(node: Stored<Node>, liveness: Liveness, now: Now): readon
   }
 }
 
-function nextJudgementInMs(judged: Stored<Node>, liveness: Liveness): number | undefined {
-  if (liveness.kind === 'silent') return liveness.judgedInMs;
-  return liveness.kind === 'connected' ? returnCheckInMs(judged, liveness.connectedForMs) : undefined;
+function nextCheckInMs(updated: Stored<Node>, liveness: Liveness): number | undefined {
+  if (liveness.kind === 'silent') return liveness.lostInMs;
+  return liveness.kind === 'connected' ? returnCheckInMs(updated, liveness.connectedForMs) : undefined;
 }
 
 function withConditions(node: Stored<Node>, conditions: readonly NodeCondition[]): Stored<Node> {

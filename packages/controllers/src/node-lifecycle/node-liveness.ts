@@ -8,7 +8,7 @@ import { nodeGraceMs } from './node-grace.ts';
 export type Liveness =
   | { readonly kind: 'connected'; readonly connectedForMs: number }
   /** Disconnected, but still within its grace period. */
-  | { readonly kind: 'silent'; readonly judgedInMs: number }
+  | { readonly kind: 'silent'; readonly lostInMs: number }
   | { readonly kind: 'lost'; readonly silentForMs: number; readonly sinceMonotonicMs: number };
 
 /** How long the gateway has to write `Ready` itself after a session begins. */
@@ -23,13 +23,13 @@ export function livenessOf(nodeName: string, view: View, now: Now, settings: Nod
     return { kind: 'connected', connectedForMs: now.monotonicMs - session.sinceMonotonicMs };
   }
   const graceEndsMs = now.hearingSinceMonotonicMs + settings.newLeaderGraceMs;
-  const judgedAtMs =
+  const lostAtMs =
     session === undefined
       ? graceEndsMs
       : Math.max(graceEndsMs, session.sinceMonotonicMs + nodeGraceMs(session, settings));
-  if (now.monotonicMs < judgedAtMs) return { kind: 'silent', judgedInMs: judgedAtMs - now.monotonicMs };
+  if (now.monotonicMs < lostAtMs) return { kind: 'silent', lostInMs: lostAtMs - now.monotonicMs };
   const silentForMs = now.monotonicMs - (session?.sinceMonotonicMs ?? now.hearingSinceMonotonicMs);
-  return { kind: 'lost', silentForMs, sinceMonotonicMs: judgedAtMs };
+  return { kind: 'lost', silentForMs, sinceMonotonicMs: lostAtMs };
 }
 
 /** The conditions of a lost node. Returns them unchanged if the loss is already recorded. */

@@ -1,7 +1,7 @@
 import { formatTime, type Node, type Pod, type PodCondition, type PodStatus, resources, type Stored } from '@berth/api';
 import { withCondition, withoutCondition } from '../conditions.ts';
 import type { Now, View, Write } from '../controller.ts';
-import { commonSilenceMs, disconnectedCondition, disconnection, nodeLostReason } from '../pod-disconnection.ts';
+import { disconnectedCondition, disconnection, nodeLostReason, outageDelayMs } from '../pod-disconnection.ts';
 import { isFinished, readyCondition } from '../pod-state.ts';
 import type { NodeLossSettings } from '../settings.ts';
 
@@ -24,9 +24,9 @@ export function markingDelayMs(
   const unreportedMs = isUnreported ? lostSinceMs + settings.nodeLossAfterMs - now.monotonicMs : 0;
   // The loss of the only node says nothing about the control plane.
   const isCommonOutage =
-    lostSinceMs <= (view.agentsHeardSinceMs() ?? Number.POSITIVE_INFINITY) &&
+    lostSinceMs <= (view.agentsConnectedSinceMs() ?? Number.POSITIVE_INFINITY) &&
     view.of(resources.nodes).list().length > 1;
-  return Math.max(0, unreportedMs, isCommonOutage ? commonSilenceMs(view, now, outageRecoveryMs) : 0);
+  return Math.max(0, unreportedMs, isCommonOutage ? outageDelayMs(view, now, outageRecoveryMs) : 0);
 }
 
 /** Marks every unfinished pod of a lost node as disconnected, meaning that its state is unknown. */

@@ -23,32 +23,32 @@ const dependentsEnded = 'berth.dev/DependentsEnded';
 /**
  * `kubectl delete -f` and Helm delete workloads one at a time, so dependents may still be deleted within this period.
  */
-const followMs = 5_000;
+const dependentsGraceMs = 5_000;
 /** After this time, a pod is deleted even if dependents are still running. */
-const endWaitMsMax = 600_000;
+const terminationWaitMsMax = 600_000;
 /** The wait is polled, because a watch on dependents would have to inspect every change of every pod. */
-export const endLookAgainMs = 1_000;
+export const terminationPollMs = 1_000;
 
 /**
  * A pod whose workload or namespace is deleted keeps running until the dependents that are also being deleted have
  * terminated. Returns the writes to make instead of the deletion, or undefined if the pod can be deleted now.
  */
-export function postponedEnd(pod: Stored<Pod>, view: View, now: Now): Plan['writes'] | undefined {
+export function postponeDeletion(pod: Stored<Pod>, view: View, now: Now): Plan['writes'] | undefined {
   const { namespace = '' } = pod.metadata;
   const workload = workloadOf(pod, view);
   if (workload === undefined) return undefined;
   const dependents = dependentsOf(workload, namespace, view);
-  if (dependents.length === 0 || !runs(pod) || !goes(pod, view)) return undefined;
+  if (dependents.length === 0 || !isRunning(pod) || !isBeingRemoved(pod, view)) return undefined;
   const sinceMs = parseTime(findCondition(pod.status?.conditions, dependentsEnded)?.lastTransitionTime ?? '');
   const waitedMs = now.wallMs - (sinceMs ?? now.wallMs);
-  if (waitedMs >= endWaitMsMax) return undefined;
-  const isInCircle = circleTest(workload, namespace, view);
+  if (waitedMs >= terminationWaitMsMax) return undefined;
+  const isInCycle = cycleTest(workload, namespace, view);
   const isNeeded = dependents.some(
-    (other) => runs(other) && (waitedMs < followMs || goes(other, view)) && !isInCircle(other),
+    (other) => isRunning(other) && (waitedMs < dependentsGraceMs || isBeingRemoved(other, view)) && !isInCycle(other),
   );
   if (!isNeeded) return undefined;
   if (sinceMs !== undefined) return [];
-  const message = `will be terminated after the pods that depend on ${dependencyName(workload)} and are also being deleted, at ${formatTime(now.wallMs + endWaitMsMax)} at the latest`;
+  const message = `will be terminated after the pods that depend on ${dependencyName(workload)} and are also being deleted, at ${formatTime(now.wallMs + terminationWaitMsMax)} at the latest`;
   const conditions = withCondition(pod.status?.conditions, {
     type: dependentsEnded,
     status: 'False',
@@ -66,16 +66,16 @@ function dependentsOf(workload: PodDependency, namespace: string, view: View): r
 }
 
 /** Pods on a lost node, and pods that only a finalizer keeps, are not waited for. */
-function runs(pod: Stored<Pod>): boolean {
-  const isOver = isFinished(pod) || pod.metadata.deletionGracePeriodSeconds === 0;
-  return !isOver && (pod.spec.nodeName ?? '') !== '' && disconnection(pod) === undefined;
+function isRunning(pod: Stored<Pod>): boolean {
+  const isTerminated = isFinished(pod) || pod.metadata.deletionGracePeriodSeconds === 0;
+  return !isTerminated && (pod.spec.nodeName ?? '') !== '' && disconnection(pod) === undefined;
 }
 
 /**
  * A workload that was created again with the same name does not count as deleted: it may need the names of the old
  * pods.
  */
-function goes(pod: Stored<Pod>, view: View): boolean {
+function isBeingRemoved(pod: Stored<Pod>, view: View): boolean {
   const { namespace = '' } = pod.metadata;
   if (isDeleting(pod) || isDeleting(view.of(namespaces).get(namespace) ?? pod)) return true;
   const workload = workloadOf(pod, view);
@@ -85,15 +85,15 @@ function goes(pod: Stored<Pod>, view: View): boolean {
 }
 
 /** Whether a dependent of `first` would in turn wait for `first`. Workloads in a cycle terminate together. */
-function circleTest(first: PodDependency, namespace: string, view: View): (dependent: Stored<Pod>) => boolean {
+function cycleTest(first: PodDependency, namespace: string, view: View): (dependent: Stored<Pod>) => boolean {
   const known = new Map<string, boolean>();
   return (dependent) => {
     const start = workloadOf(dependent, view);
     if (start === undefined) return false;
     const name = dependencyName(start);
-    const isInCircle = known.get(name) ?? withAllDependents(start, namespace, view).has(dependencyName(first));
-    known.set(name, isInCircle);
-    return isInCircle;
+    const isInCycle = known.get(name) ?? withAllDependents(start, namespace, view).has(dependencyName(first));
+    known.set(name, isInCycle);
+    return isInCycle;
   };
 }
 

@@ -18,16 +18,16 @@ import type { AnyObject, Controller, Plan, View } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import { isReady } from '../pod-state.ts';
-import { looksTroubled } from '../release/copy-trouble.ts';
+import { looksUnhealthy } from '../release/replica-health.ts';
 import { findWorkload, workloadOf, workloadResources } from './pod-workload.ts';
-import { copiesToReplace, isUpgrade } from './upgrade-order.ts';
+import { isUpgrade, replicasToReplace } from './upgrade-order.ts';
 
 const { pods } = resources;
 
 /** The condition on a gated pod that names the dependencies it waits for. */
 export const dependenciesReady = 'berth.dev/DependenciesReady';
 
-const circleMark = 'dependency cycle';
+const cycleMarker = 'dependency cycle';
 
 /** Removes the scheduling gate of a pod as soon as the workloads that it depends on are available. */
 export const podDependencyController: Controller = {
@@ -65,8 +65,8 @@ export function unmetDependencies(
 ): readonly string[] {
   return startDependencies(pod).flatMap((dependency) => {
     if (dependency.isOptional === true && hasFailed(find(dependency, namespace, view), view)) return [];
-    const faults = missingOf(dependency, namespace, view);
-    return faults.length > 0 ? faults : upgradeAhead(dependency, namespace, replaced, view);
+    const reasons = unmetReasonsWithCycle(dependency, namespace, view);
+    return reasons.length > 0 ? reasons : pendingRollout(dependency, namespace, replaced, view);
   });
 }
 
@@ -80,15 +80,15 @@ function podsWaitingForStart(pod: Stored<Pod>, view: View): readonly string[] {
   return waiting.filter((other) => startDependencies(other).some(isConcerned)).map(objectKey);
 }
 
-function hasFailed(workload: Counted | undefined, view: View): boolean {
+function hasFailed(workload: Workload | undefined, view: View): boolean {
   if (workload === undefined) return true;
   const isFailure = ({ status, type }: { readonly status: string; readonly type: string }): boolean =>
     type === 'Progressing' ? status === 'False' : status === 'True' && ['Failed', 'RolledBack'].includes(type);
-  const isTroubled = (pod: Stored<Pod>): boolean => !isReady(pod) && looksTroubled(pod);
-  return workload.status?.conditions?.some(isFailure) === true || podsOf(workload, view).some(isTroubled);
+  const isFailing = (pod: Stored<Pod>): boolean => !isReady(pod) && looksUnhealthy(pod);
+  return workload.status?.conditions?.some(isFailure) === true || podsOf(workload, view).some(isFailing);
 }
 
-function podsOf({ kind, metadata }: Counted, view: View): readonly Stored<Pod>[] {
+function podsOf({ kind, metadata }: Workload, view: View): readonly Stored<Pod>[] {
   const sets = kind === 'Deployment' ? view.of(resources.replicaSets).ownedBy(metadata.uid) : [{ metadata }];
   return sets.flatMap((set) => view.of(pods).ownedBy(set.metadata.uid)).filter((pod) => !isDeleting(pod));
 }
@@ -101,7 +101,7 @@ function waitingPods({ metadata }: AnyObject, view: View): readonly string[] {
     .map(objectKey);
 }
 
-interface Counted extends Stored<ApiObject> {
+interface Workload extends Stored<ApiObject> {
   readonly spec?: { readonly replicas?: number; readonly template?: PodTemplateSpec };
   readonly status?: {
     readonly observedGeneration?: number;
@@ -114,38 +114,42 @@ interface Counted extends Stored<ApiObject> {
 }
 
 /** Why a dependency is not satisfied, including any cycle that blocks it. Empty if it is satisfied. */
-function missingOf(dependency: StartDependency, namespace: string | undefined, view: View): readonly string[] {
-  const circle = circleFrom(dependency, namespace, view);
-  const why = circle.length === 0 ? '' : ` (${circleMark}: ${circle.join(' > ')}; remove one of these dependencies)`;
-  return faultOf(dependency, namespace, view).map((fault) => `${fault}${why}`);
+function unmetReasonsWithCycle(
+  dependency: StartDependency,
+  namespace: string | undefined,
+  view: View,
+): readonly string[] {
+  const cycle = cycleFrom(dependency, namespace, view);
+  const why = cycle.length === 0 ? '' : ` (${cycleMarker}: ${cycle.join(' > ')}; remove one of these dependencies)`;
+  return unmetReasons(dependency, namespace, view).map((reason) => `${reason}${why}`);
 }
 
 /** A path through unsatisfied dependencies back to `first`, in which no workload can start. Empty if there is none. */
-function circleFrom(first: StartDependency, namespace: string | undefined, view: View): readonly string[] {
+function cycleFrom(first: StartDependency, namespace: string | undefined, view: View): readonly string[] {
   const seen = new Set<string>();
-  const wayBack = (at: StartDependency): readonly string[] => {
-    if (faultOf(at, namespace, view).length === 0) return [];
+  const pathBack = (at: StartDependency): readonly string[] => {
+    if (unmetReasons(at, namespace, view).length === 0) return [];
     for (const next of startDependencies(find(at, namespace, view)?.spec?.template ?? {})) {
       if (dependencyName(next) === dependencyName(first)) return [dependencyName(at), dependencyName(next)];
       if (seen.has(dependencyName(next))) continue;
       seen.add(dependencyName(next));
-      const rest = wayBack(next);
+      const rest = pathBack(next);
       if (rest.length > 0) return [dependencyName(at), ...rest];
     }
     return [];
   };
-  return wayBack(first);
+  return pathBack(first);
 }
 
 /** A dependency is rolled out before its dependent, unless they depend on each other. */
-function upgradeAhead(
+function pendingRollout(
   dependency: PodDependency,
   namespace: string | undefined,
   replaced: () => PodDependency | undefined,
   view: View,
 ): readonly string[] {
   const found = find(dependency, namespace, view);
-  const own = found === undefined || copiesToReplace(found) <= 0 ? undefined : replaced();
+  const own = found === undefined || replicasToReplace(found) <= 0 ? undefined : replaced();
   if (own === undefined) return [];
   const needed = new Map([[dependencyName(dependency), dependency]]);
   for (const at of needed.values())
@@ -156,32 +160,33 @@ function upgradeAhead(
     : [`${dependencyName(dependency)} has not rolled out its current template`];
 }
 
-function find(dependency: PodDependency, namespace: string | undefined, view: View): Counted | undefined {
-  return findWorkload(dependency, namespace, view) as Counted | undefined;
+function find(dependency: PodDependency, namespace: string | undefined, view: View): Workload | undefined {
+  return findWorkload(dependency, namespace, view) as Workload | undefined;
 }
 
 /** One replica may be unavailable, so that a lost node does not prevent other workloads from starting. */
-function faultOf(dependency: StartDependency, namespace: string | undefined, view: View): readonly string[] {
+function unmetReasons(dependency: StartDependency, namespace: string | undefined, view: View): readonly string[] {
   const { kind, until } = dependency;
-  const called = dependencyName(dependency);
+  const displayName = dependencyName(dependency);
   const found = find(dependency, namespace, view);
-  if (found === undefined) return [`${called} does not exist`];
+  if (found === undefined) return [`${displayName} does not exist`];
   const { metadata, spec, status = {} } = found;
   const unstarted = () =>
-    podsOf(found, view).some((pod) => pod.status?.phase === 'Running') ? [] : [`${called} has no running pod`];
+    podsOf(found, view).some((pod) => pod.status?.phase === 'Running') ? [] : [`${displayName} has no running pod`];
   if (kind === 'Job') {
     if (findCondition(status.conditions, 'Complete')?.status === 'True') return [];
     if (until === 'started') return unstarted();
-    if (until === 'ready') return (status.ready ?? 0) > 0 ? [] : [`${called} has no ready pod`];
-    return [`${called} is not complete`];
+    if (until === 'ready') return (status.ready ?? 0) > 0 ? [] : [`${displayName} has no ready pod`];
+    return [`${displayName} is not complete`];
   }
-  if ((status.observedGeneration ?? 0) < (metadata.generation ?? 0)) return [`${called} has a change that its controller has not processed yet`];
+  if ((status.observedGeneration ?? 0) < (metadata.generation ?? 0))
+    return [`${displayName} has a change that its controller has not processed yet`];
   const wanted = kind === 'DaemonSet' ? (status.desiredNumberScheduled ?? 0) : (spec?.replicas ?? 1);
   if (until === 'started') return wanted === 0 ? [] : unstarted();
   const available = (kind === 'DaemonSet' ? status.numberAvailable : status.availableReplicas) ?? 0;
   return available >= Math.min(wanted, Math.max(1, wanted - 1))
     ? []
-    : [`${called} has ${available} of ${wanted} replicas available`];
+    : [`${displayName} has ${available} of ${wanted} replicas available`];
 }
 
 function waitWrites(pod: Stored<Pod>, what: string): Plan['writes'] {
@@ -190,7 +195,7 @@ function waitWrites(pod: Stored<Pod>, what: string): Plan['writes'] {
   const next: PodCondition = { type: dependenciesReady, status: 'False', reason: 'Waiting', message };
   const status = { ...pod.status, conditions: withCondition(pod.status?.conditions, next) };
   const object: Stored<Pod> = { ...pod, status };
-  const type = what.includes(circleMark) ? 'Warning' : 'Normal';
+  const type = what.includes(cycleMarker) ? 'Warning' : 'Normal';
   const event = { about: pod, type, reason: 'WaitingForDependency', message } as const;
   return [{ kind: 'updateStatus', resource: pods.resource, object, event }];
 }

@@ -17,7 +17,7 @@ import { labelOf, revisionOfPod } from '../revision-history.ts';
 const { controllerRevisions, pods, replicaSets } = resources;
 
 /** The number of replicas that a workload's rollout still has to replace. Excludes those that the user holds back. */
-export function copiesToReplace(workload: AnyObject): number {
+export function replicasToReplace(workload: AnyObject): number {
   if (workload.kind === 'Deployment') {
     const { spec, status } = workload as Stored<Deployment>;
     return spec.paused === true ? 0 : (status?.replicas ?? 0) - (status?.updatedReplicas ?? 0);
@@ -43,8 +43,8 @@ export function isUpgrade(pod: Stored<Pod>, view: View): boolean {
   if (owner.kind === 'ReplicaSet') {
     const own = view.of(replicaSets).get(keyOf(pod.metadata.namespace, owner.name));
     if (own === undefined) return false;
-    const family = view.of(replicaSets).ownedBy(controllerOf(own)?.uid ?? '');
-    return family.some((set) => revisionOf(set) < revisionOf(own) && (set.status?.readyReplicas ?? 0) > 0);
+    const siblings = view.of(replicaSets).ownedBy(controllerOf(own)?.uid ?? '');
+    return siblings.some((set) => revisionOf(set) < revisionOf(own) && (set.status?.readyReplicas ?? 0) > 0);
   }
   const numbers = new Map(
     view
@@ -52,7 +52,7 @@ export function isUpgrade(pod: Stored<Pod>, view: View): boolean {
       .ownedBy(owner.uid)
       .map((each) => [labelOf(each), each.revision]),
   );
-  const numberOf = (copy: Stored<Pod>): Int64 => numbers.get(revisionOfPod(copy)) ?? 0;
+  const numberOf = (replica: Stored<Pod>): Int64 => numbers.get(revisionOfPod(replica)) ?? 0;
   return view
     .of(pods)
     .ownedBy(owner.uid)

@@ -8,8 +8,8 @@ export function replacedPod({ metadata }: { readonly metadata: ObjectMeta }): st
 }
 
 /** The names of lost pods that have no active replacement yet, in order. */
-export function unreplaced(lost: readonly Stored<Pod>[], living: readonly Stored<Pod>[]): readonly string[] {
-  const replaced = new Set(living.map(replacedPod));
+export function unreplaced(lost: readonly Stored<Pod>[], active: readonly Stored<Pod>[]): readonly string[] {
+  const replaced = new Set(active.map(replacedPod));
   return lost.map(({ metadata }) => metadata.name).filter((name) => !replaced.has(name));
 }
 

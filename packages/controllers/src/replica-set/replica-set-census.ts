@@ -14,7 +14,7 @@ export interface CountedPod {
 }
 
 /** The pods of a ReplicaSet, classified by whether they count as replicas. */
-export interface Census {
+export interface PodCounts {
   readonly counted: readonly CountedPod[];
   /**
    * Pods on lost nodes, or restarting after their node returned. They are replaced and not counted, but kept in case
@@ -31,13 +31,13 @@ export interface Census {
  */
 const restartGraceMs = 120_000;
 
-export function takeCensus(
+export function countPods(
   replicaSet: Stored<ReplicaSet>,
   pods: readonly Stored<Pod>[],
   view: View,
   now: Now,
   settings: NodeLossSettings,
-): Census {
+): PodCounts {
   const minReadySeconds = replicaSet.spec.minReadySeconds ?? 0;
   // A replaced pod stays lost until its mark is removed, even if its node's session flaps.
   const replaced = new Set(pods.filter(isActive).map(replacedPod));

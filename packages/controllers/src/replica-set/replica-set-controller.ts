@@ -8,10 +8,10 @@ import { isReady } from '../pod-state.ts';
 import type { NodeLossSettings } from '../settings.ts';
 import { type DomainOf, upgradeDomains } from '../upgrade-domains.ts';
 import { rankForDeletion } from './deletion-rank.ts';
-import { restAfterRefusalsMs } from './refused-pods.ts';
+import { rejectionBackoffMs } from './rejection-backoff.ts';
 import { markReplacement, unreplaced } from './replacement.ts';
 import { type ReplicaOwner, replicaSetOwner } from './replica-owner.ts';
-import { type Census, type CountedPod, takeCensus } from './replica-set-census.ts';
+import { type CountedPod, countPods, type PodCounts } from './replica-set-census.ts';
 import { remainingConditions, replicaSetStatus, statusWrites, withFailure } from './replica-set-status.ts';
 
 /** Creations or deletions in one plan; the rest follows in the next. */
@@ -19,12 +19,12 @@ const burst = 500;
 
 /** Maintains `spec.replicas` active pods of a template. */
 export function replicaSetController(settings: NodeLossSettings, owner: ReplicaOwner = replicaSetOwner): Controller {
-  const censusOf = (
+  const countsOf = (
     view: View,
     replicaSet: Stored<ReplicaSet>,
     pods: readonly Stored<Pod>[],
     now: Parameters<Controller['reconcile']>[2],
-  ): Census => takeCensus(replicaSet, pods, view, now, settings);
+  ): PodCounts => countPods(replicaSet, pods, view, now, settings);
   return {
     name: owner.name,
     watches: [
@@ -35,24 +35,26 @@ export function replicaSetController(settings: NodeLossSettings, owner: ReplicaO
       const replicaSet = owner.get(view, key);
       if (replicaSet === undefined) return { writes: [] };
       const claims = claimDependents(view, replicaSet, resources.pods, replicaSet.spec.selector);
-      const census = censusOf(view, replicaSet, claims.owned, now);
-      const missing = (replicaSet.spec.replicas ?? 1) - census.counted.length;
-      const restMs = missing > 0 ? restAfterRefusalsMs(claims.owned, missing, now) : 0;
+      const counts = countsOf(view, replicaSet, claims.owned, now);
+      const missing = (replicaSet.spec.replicas ?? 1) - counts.counted.length;
+      const backoffMs = missing > 0 ? rejectionBackoffMs(claims.owned, missing, now) : 0;
       const scaling =
-        isDeleting(replicaSet) || restMs > 0 ? [] : scalingWrites(replicaSet, census, domainsLeft(replicaSet, view));
-      const lookAgainMs = [census.changesInMs ?? 0, restMs].filter((ms) => ms > 0);
-      const status = replicaSetStatus(replicaSet, census, remainingConditions(replicaSet, scaling.length === 0));
+        isDeleting(replicaSet) || backoffMs > 0
+          ? []
+          : scalingWrites(replicaSet, counts, scaleDownDomains(replicaSet, view));
+      const recheckInMs = [counts.changesInMs ?? 0, backoffMs].filter((ms) => ms > 0);
+      const status = replicaSetStatus(replicaSet, counts, remainingConditions(replicaSet, scaling.length === 0));
       return {
         writes: [...claims.writes, ...scaling, ...statusWrites(owner, replicaSet, status)],
-        ...(lookAgainMs.length === 0 ? {} : { requeueAfterMs: Math.min(...lookAgainMs) }),
+        ...(recheckInMs.length === 0 ? {} : { requeueAfterMs: Math.min(...recheckInMs) }),
       };
     },
-    refused(view, key, now, refusal): Plan {
+    rejected(view, key, now, rejection): Plan {
       const replicaSet = owner.get(view, key);
-      const { write } = refusal;
+      const { write } = rejection;
       if (replicaSet === undefined || (write.kind !== 'create' && write.kind !== 'delete')) return { writes: [] };
-      const census = censusOf(view, replicaSet, view.of(resources.pods).ownedBy(replicaSet.metadata.uid), now);
-      const status = replicaSetStatus(replicaSet, census, withFailure(replicaSet, refusal, now));
+      const counts = countsOf(view, replicaSet, view.of(resources.pods).ownedBy(replicaSet.metadata.uid), now);
+      const status = replicaSetStatus(replicaSet, counts, withFailure(replicaSet, rejection, now));
       const verb = write.kind === 'create' ? 'creating' : 'deleting';
       return {
         writes: [
@@ -62,7 +64,7 @@ export function replicaSetController(settings: NodeLossSettings, owner: ReplicaO
             about: replicaSet,
             type: 'Warning',
             reason: write.kind === 'create' ? 'FailedCreate' : 'FailedDelete',
-            message: `Error ${verb}: ${refusal.message}`,
+            message: `Error ${verb}: ${rejection.message}`,
           },
         ],
       };
@@ -82,7 +84,7 @@ function ownersOfPod(owner: ReplicaOwner, pod: AnyObject, view: View): readonly 
 }
 
 /** The upgrade domains, if this ReplicaSet is being replaced in a Deployment that is updated one domain at a time. */
-function domainsLeft(replicaSet: Stored<ReplicaSet>, view: View): DomainOf | undefined {
+function scaleDownDomains(replicaSet: Stored<ReplicaSet>, view: View): DomainOf | undefined {
   const owner = controllerOf(replicaSet);
   const isReplaced = (replicaSet.spec.replicas ?? 1) < (desiredReplicas(replicaSet) ?? 0);
   if (!isReplaced || owner?.kind !== 'Deployment') return undefined;
@@ -92,24 +94,24 @@ function domainsLeft(replicaSet: Stored<ReplicaSet>, view: View): DomainOf | und
 
 function scalingWrites(
   replicaSet: Stored<ReplicaSet>,
-  census: Census,
+  counts: PodCounts,
   domainOf: DomainOf | undefined,
 ): readonly Write[] {
   const wanted = replicaSet.spec.replicas ?? 1;
-  const missing = wanted - census.counted.length;
+  const missing = wanted - counts.counted.length;
   if (missing > 0) {
-    const living = census.counted.map(({ pod }) => pod);
-    const originals = unreplaced(census.lost, living);
+    const active = counts.counted.map(({ pod }) => pod);
+    const originals = unreplaced(counts.lost, active);
     return Array.from({ length: Math.min(missing, burst) }, (_, at) => creation(replicaSet, originals[at]));
   }
-  const lost = census.lost.map((pod) => ({ pod, ready: isReady(pod), available: false, disconnected: true }));
-  const surplus = leastMissed(census.counted, -missing, domainOf);
-  const hopeless = leastMissed(lost, lost.length - wanted);
-  return [...surplus, ...hopeless].slice(0, burst).map(({ pod }) => deletion(replicaSet, pod));
+  const lost = counts.lost.map((pod) => ({ pod, ready: isReady(pod), available: false, disconnected: true }));
+  const surplus = firstToDelete(counts.counted, -missing, domainOf);
+  const surplusLost = firstToDelete(lost, lost.length - wanted);
+  return [...surplus, ...surplusLost].slice(0, burst).map(({ pod }) => deletion(replicaSet, pod));
 }
 
 /** The first `count` pods in deletion order. */
-function leastMissed(pods: readonly CountedPod[], count: number, domainOf?: DomainOf): readonly CountedPod[] {
+function firstToDelete(pods: readonly CountedPod[], count: number, domainOf?: DomainOf): readonly CountedPod[] {
   return count <= 0 ? [] : rankForDeletion(pods, domainOf).slice(0, count);
 }
 

@@ -1,15 +1,15 @@
 import { formatTime, type ReplicaSet, type ReplicaSetCondition, type ReplicaSetStatus, type Stored } from '@berth/api';
 import { withCondition, withoutCondition } from '../conditions.ts';
-import type { Now, Refusal, Write } from '../controller.ts';
-import { sameValue } from '../sameness.ts';
+import type { Now, Write, WriteRejection } from '../controller.ts';
+import { sameValue } from '../semantic-equality.ts';
 import type { ReplicaOwner } from './replica-owner.ts';
-import type { Census } from './replica-set-census.ts';
+import type { PodCounts } from './replica-set-census.ts';
 
 const failureCondition = 'ReplicaFailure';
 
 export function replicaSetStatus(
   replicaSet: Stored<ReplicaSet>,
-  { counted }: Census,
+  { counted }: PodCounts,
   conditions: readonly ReplicaSetCondition[],
 ): ReplicaSetStatus {
   const wantedLabels = Object.entries(replicaSet.spec.template?.metadata?.labels ?? {});
@@ -45,14 +45,14 @@ export function remainingConditions(
 
 export function withFailure(
   replicaSet: Stored<ReplicaSet>,
-  refusal: Refusal,
+  rejection: WriteRejection,
   now: Now,
 ): readonly ReplicaSetCondition[] {
   return withCondition<ReplicaSetCondition>(replicaSet.status?.conditions, {
     type: failureCondition,
     status: 'True',
-    reason: refusal.write.kind === 'delete' ? 'FailedDelete' : 'FailedCreate',
-    message: refusal.message,
+    reason: rejection.write.kind === 'delete' ? 'FailedDelete' : 'FailedCreate',
+    message: rejection.message,
     lastTransitionTime: formatTime(now.wallMs),
   });
 }

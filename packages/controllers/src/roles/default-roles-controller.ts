@@ -15,7 +15,7 @@ import {
 } from '@berth/api';
 import type { Controller, Plan, View, Write } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
-import { sameValue } from '../sameness.ts';
+import { sameValue } from '../semantic-equality.ts';
 
 const { clusterRoleBindings, clusterRoles, namespaces, roleBindings, roles } = resources;
 
@@ -39,7 +39,7 @@ export const defaultRolesController: Controller = {
       keys: ({ metadata }) => (metadata.name === 'kube-system' ? [roles.resource, roleBindings.resource] : []),
     },
   ],
-  standingKeys: defaults.map(({ watch }) => watch.resource),
+  initialKeys: defaults.map(({ watch }) => watch.resource),
   reconcile: (view, key): Plan => ({
     writes: defaults.find(({ watch }) => watch.resource === key)?.writes(view) ?? [],
   }),

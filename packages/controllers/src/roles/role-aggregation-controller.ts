@@ -1,7 +1,7 @@
 import { aggregatedRules, type ClusterRole, isAggregated, resources, type Stored } from '@berth/api';
 import type { AnyObject, Controller, Plan, View } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';
-import { sameValue } from '../sameness.ts';
+import { sameValue } from '../semantic-equality.ts';
 
 const { clusterRoles } = resources;
 
@@ -15,25 +15,26 @@ export const roleAggregationController: Controller = {
     {
       resource: clusterRoles.resource,
       keys: (role, view) =>
-        wholes(view)
+        aggregatedRoles(view)
           .filter(
-            (whole) =>
-              whole.metadata.name === role.metadata.name || isAggregated(whole, role as AnyObject & ClusterRole),
+            (aggregate) =>
+              aggregate.metadata.name === role.metadata.name ||
+              isAggregated(aggregate, role as AnyObject & ClusterRole),
           )
           .map(({ metadata }) => metadata.name),
     },
   ],
   reconcile(view, key): Plan {
-    const whole = view.of(clusterRoles).get(key);
-    if (whole?.aggregationRule === undefined || isDeleting(whole)) return { writes: [] };
-    const rules = aggregatedRules(whole, view.of(clusterRoles).list());
-    if (sameValue(whole.rules, rules)) return { writes: [] };
-    const object: Stored<ClusterRole> = { ...whole, rules };
+    const aggregate = view.of(clusterRoles).get(key);
+    if (aggregate?.aggregationRule === undefined || isDeleting(aggregate)) return { writes: [] };
+    const rules = aggregatedRules(aggregate, view.of(clusterRoles).list());
+    if (sameValue(aggregate.rules, rules)) return { writes: [] };
+    const object: Stored<ClusterRole> = { ...aggregate, rules };
     return { writes: [{ kind: 'update', resource: clusterRoles.resource, object }] };
   },
 };
 
-function wholes(view: View) {
+function aggregatedRoles(view: View) {
   return view
     .of(clusterRoles)
     .list()

@@ -13,7 +13,7 @@ import {
 import type { NewObject, View, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import { controllerReference, isDeleting, withOwners } from '../ownership.ts';
-import { sameValue } from '../sameness.ts';
+import { sameValue } from '../semantic-equality.ts';
 
 const { persistentVolumeClaims } = resources;
 

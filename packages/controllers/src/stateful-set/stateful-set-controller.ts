@@ -4,12 +4,18 @@ import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write } from '.
 import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
 import { disconnection, wasReadyWhenDisconnected } from '../pod-disconnection.ts';
-import { availableInMs, isFinished, isReady, restAfterEndMs } from '../pod-state.ts';
+import { availableInMs, isFinished, isReady, replacementDelayMs } from '../pod-state.ts';
 import { progressOf } from '../release/set-progress.ts';
-import { readySecondsOf, releaseOf, revisionWatch, revisionWrites, type SetRelease } from '../release/set-release.ts';
+import {
+  type RolloutState,
+  readySecondsOf,
+  revisionWatch,
+  revisionWrites,
+  rolloutStateOf,
+} from '../release/set-rollout.ts';
 import { revisionOfPod, templateOf } from '../revision-history.ts';
 import { positiveCounts, statusWrites } from '../status-write.ts';
-import { copiesInTurn, type DomainOf, upgradeDomains } from '../upgrade-domains.ts';
+import { type DomainOf, replicasToUpdate, upgradeDomains } from '../upgrade-domains.ts';
 import { claimName, missingClaims, retentionWrites } from './stateful-claims.ts';
 import { ordinalOf, podCreation, podDeletion } from './stateful-pods.ts';
 
@@ -27,7 +33,7 @@ interface Replica {
   readonly isAvailable: boolean;
   readonly isUpdated: boolean;
   /** For a finished pod: the time until it can be replaced. */
-  readonly restMs: number;
+  readonly delayMs: number;
 }
 
 /** Maintains pods with stable names. They start in ascending order of ordinals and terminate in descending order. */
@@ -43,7 +49,7 @@ export const statefulSetController: Controller = {
     const statefulSet = view.of(statefulSets).get(key);
     return statefulSet === undefined || isDeleting(statefulSet) ? { writes: [] } : planOf(statefulSet, view, now);
   },
-  refused(view, key, now, { message, write }): Plan {
+  rejected(view, key, now, { message, write }): Plan {
     const statefulSet = view.of(statefulSets).get(key);
     if (statefulSet === undefined || write.kind !== 'create') return { writes: [] };
     const name = write.object.metadata.name;
@@ -53,35 +59,36 @@ export const statefulSetController: Controller = {
   },
 };
 
-/** After a `refusal` only the status is written. */
-function planOf(statefulSet: Stored<StatefulSet>, view: View, now: Now, refusal?: string): Plan {
+/** After a `rejection` only the status is written. */
+function planOf(statefulSet: Stored<StatefulSet>, view: View, now: Now, rejection?: string): Plan {
   const { replicas: wanted = 1, selector, updateStrategy } = statefulSet.spec;
   const isNumbered = (pod: Stored<Pod>): boolean => ordinalOf(statefulSet, pod) !== undefined;
   const { owned, writes: claims } = claimDependents(view, statefulSet, pods, selector, isNumbered);
-  const release = releaseOf(statefulSet, owned, view, now, statefulSet.status?.currentRevision);
-  if (release.state.kind === 'failed') return { writes: [release.state.write] };
-  const replicas = replicasOf(statefulSet, owned, release, now);
-  const living = replicas.filter(({ pod }) => !isFinished(pod));
-  const isComplete = living.length === wanted && living.every(({ isAvailable, isUpdated }) => isAvailable && isUpdated);
+  const rolloutState = rolloutStateOf(statefulSet, owned, view, now, statefulSet.status?.currentRevision);
+  if (rolloutState.state.kind === 'failed') return { writes: [rolloutState.state.write] };
+  const replicas = replicasOf(statefulSet, owned, rolloutState, now);
+  const unfinished = replicas.filter(({ pod }) => !isFinished(pod));
+  const isComplete =
+    unfinished.length === wanted && unfinished.every(({ isAvailable, isUpdated }) => isAvailable && isUpdated);
   const firstUpdated = updateStrategy?.type === 'OnDelete' ? Number.POSITIVE_INFINITY : partitionOf(statefulSet);
-  const spared = living.filter(
+  const notUpdated = unfinished.filter(
     ({ isUpdated, ordinal, pod }) => !isUpdated && ordinal < firstUpdated && !isDeleting(pod),
   ).length;
   const progress = progressOf(
-    { set: statefulSet, release, pods: owned, wanted, isComplete, spared, refusal },
+    { set: statefulSet, rolloutState, pods: owned, wanted, isComplete, notUpdated, rejection },
     view,
     now,
   );
-  const status = { ...statusOf(statefulSet, living, release, { isComplete }), ...progress.status };
-  const told = [...statusWrites(statefulSets, statefulSet, status), ...progress.events];
-  if (refusal !== undefined) return { writes: told };
+  const status = { ...statusOf(statefulSet, unfinished, rolloutState, { isComplete }), ...progress.status };
+  const statusAndEvents = [...statusWrites(statefulSets, statefulSet, status), ...progress.events];
+  if (rejection !== undefined) return { writes: statusAndEvents };
   return {
     writes: [
       ...claims,
       ...claimWrites(statefulSet, replicas, view),
-      ...revisionWrites(statefulSet, release, { isComplete: isComplete && wanted > 0 }),
-      ...nextSteps(statefulSet, replicas, release, view).slice(0, burst),
-      ...told,
+      ...revisionWrites(statefulSet, rolloutState, { isComplete: isComplete && wanted > 0 }),
+      ...nextSteps(statefulSet, replicas, rolloutState, view).slice(0, burst),
+      ...statusAndEvents,
     ],
     ...progress.requeue,
   };
@@ -106,17 +113,18 @@ function statefulSetOfClaim({ metadata: { name, namespace } }: AnyObject, view: 
 function replicasOf(
   statefulSet: Stored<StatefulSet>,
   owned: readonly Stored<Pod>[],
-  release: SetRelease,
+  rolloutState: RolloutState,
   now: Now,
 ): readonly Replica[] {
   return owned
     .flatMap((pod): readonly Replica[] => {
       const ordinal = ordinalOf(statefulSet, pod);
       if (ordinal === undefined) return [];
-      const isServing = !isFinished(pod) && availableInMs(pod, readySecondsOf(statefulSet, release, pod), now) === 0;
+      const isServing =
+        !isFinished(pod) && availableInMs(pod, readySecondsOf(statefulSet, rolloutState, pod), now) === 0;
       const isAvailable = isServing && !isDeleting(pod);
-      const isUpdated = revisionOfPod(pod) === release.label;
-      return [{ ordinal, pod, isServing, isAvailable, isUpdated, restMs: restAfterEndMs(pod, now) }];
+      const isUpdated = revisionOfPod(pod) === rolloutState.label;
+      return [{ ordinal, pod, isServing, isAvailable, isUpdated, delayMs: replacementDelayMs(pod, now) }];
     })
     .toSorted((left, right) => left.ordinal - right.ordinal);
 }
@@ -151,7 +159,7 @@ function claimWrites(statefulSet: Stored<StatefulSet>, replicas: readonly Replic
 function nextSteps(
   statefulSet: Stored<StatefulSet>,
   replicas: readonly Replica[],
-  release: SetRelease,
+  rolloutState: RolloutState,
   view: View,
 ): readonly Write[] {
   const isOrdered = statefulSet.spec.podManagementPolicy !== 'Parallel';
@@ -161,9 +169,9 @@ function nextSteps(
   let waitsForNode = false;
   for (let ordinal = first; ordinal < end; ordinal += 1) {
     const replica = byOrdinal.get(ordinal);
-    if (replica === undefined) steps.push(...missingPod(statefulSet, ordinal, release, view));
+    if (replica === undefined) steps.push(...missingPod(statefulSet, ordinal, rolloutState, view));
     else if (isFinished(replica.pod) && !isDeleting(replica.pod))
-      steps.push(...(replica.restMs > 0 ? [] : [podDeletion(statefulSet, replica.pod)]));
+      steps.push(...(replica.delayMs > 0 ? [] : [podDeletion(statefulSet, replica.pod)]));
     else if (replica.isAvailable || !isOrdered) continue;
     else if (wasReadyWhenDisconnected(replica.pod)) {
       // This pod has already started, so later pods may be created. Nothing is deleted until it is back.
@@ -175,11 +183,11 @@ function nextSteps(
   if (waitsForNode) return steps;
   const condemned = replicas.filter(({ ordinal }) => ordinal < first || ordinal >= end).toReversed();
   // Pods that have already finished are deleted without waiting.
-  const over = condemned.filter(({ pod }) => isFinished(pod) && !isDeleting(pod));
-  if (over.length > 0) return [...steps, ...over.map(({ pod }) => podDeletion(statefulSet, pod))];
-  const ending = isOrdered ? condemned.slice(0, 1).filter((last) => mayEnd(last, replicas)) : condemned;
-  steps.push(...ending.filter(({ pod }) => !isDeleting(pod)).map(({ pod }) => podDeletion(statefulSet, pod)));
-  if ((condemned.length > 0 && isOrdered) || release.state.kind === 'suspect') return steps;
+  const finished = condemned.filter(({ pod }) => isFinished(pod) && !isDeleting(pod));
+  if (finished.length > 0) return [...steps, ...finished.map(({ pod }) => podDeletion(statefulSet, pod))];
+  const toDelete = isOrdered ? condemned.slice(0, 1).filter((last) => canScaleDown(last, replicas)) : condemned;
+  steps.push(...toDelete.filter(({ pod }) => !isDeleting(pod)).map(({ pod }) => podDeletion(statefulSet, pod)));
+  if ((condemned.length > 0 && isOrdered) || rolloutState.state.kind === 'suspect') return steps;
   return [
     ...steps,
     ...updates(
@@ -194,7 +202,7 @@ function nextSteps(
  * Scaling down does not fix an unhealthy pod. An unavailable last pod is deleted only if it is the only unavailable
  * one.
  */
-function mayEnd(last: Replica, replicas: readonly Replica[]): boolean {
+function canScaleDown(last: Replica, replicas: readonly Replica[]): boolean {
   return isDeleting(last.pod) || replicas.every((other) => other === last || other.isAvailable) || last.isAvailable;
 }
 
@@ -202,7 +210,7 @@ function mayEnd(last: Replica, replicas: readonly Replica[]): boolean {
 function missingPod(
   statefulSet: Stored<StatefulSet>,
   ordinal: number,
-  { history, label, template }: SetRelease,
+  { history, label, template }: RolloutState,
   view: View,
 ): readonly Write[] {
   const { status } = statefulSet;
@@ -236,7 +244,7 @@ function isStuckInOldRevision(
   const hasServed =
     revision === statefulSet.status?.currentRevision &&
     replicas.some((other) => other.ordinal > ordinal && other.isAvailable && revisionOfPod(other.pod) === revision);
-  return !hasServed && revision !== sparedRevision(statefulSet, replicas);
+  return !hasServed && revision !== protectedRevision(statefulSet, replicas);
 }
 
 /**
@@ -244,7 +252,7 @@ function isStuckInOldRevision(
  * that fails a probe or has lost its node may recover, but not with a broken revision, and a database would then be
  * missing two replicas.
  */
-function sparedRevision({ status }: Stored<StatefulSet>, replicas: readonly Replica[]): string | undefined {
+function protectedRevision({ status }: Stored<StatefulSet>, replicas: readonly Replica[]): string | undefined {
   return replicas.some(({ isAvailable, isUpdated }) => isUpdated && !isAvailable) ? status?.currentRevision : undefined;
 }
 
@@ -262,15 +270,15 @@ function updates(
   const old = replicas.filter(
     ({ isUpdated, ordinal, pod }) => !isUpdated && !isDeleting(pod) && ordinal >= partitionOf(statefulSet),
   );
-  const isWell =
+  const isHealthy =
     replicas.length >= wanted &&
     replicas.every(({ isAvailable, isUpdated, pod }) => isAvailable || !(isUpdated || isDeleting(pod)));
-  const inTurn = copiesInTurn(old, domainOf, { isWell, nodeOf: ({ pod }) => pod.spec.nodeName });
-  const spared = sparedRevision(statefulSet, replicas);
+  const inTurn = replicasToUpdate(old, domainOf, { isHealthy, nodeOf: ({ pod }) => pod.spec.nodeName });
+  const keptRevision = protectedRevision(statefulSet, replicas);
   for (const replica of old.toReversed()) {
     // A disconnected pod may still serve, and could not be replaced before its node is back.
     if (disconnection(replica.pod) !== undefined) continue;
-    if (!replica.isAvailable && revisionOfPod(replica.pod) === spared) continue;
+    if (!replica.isAvailable && revisionOfPod(replica.pod) === keptRevision) continue;
     if (replica.isAvailable) {
       if (!inTurn.includes(replica)) continue;
       if (unavailable >= maxUnavailable) break;
@@ -284,26 +292,26 @@ function updates(
 /** A revision that was rolled back stays the `updateRevision`, so that clients do not consider the rollout complete. */
 function statusOf(
   { metadata, spec, status: before }: Stored<StatefulSet>,
-  living: readonly Replica[],
-  { history: { updateRevision }, label }: SetRelease,
+  unfinished: readonly Replica[],
+  { history: { updateRevision }, label }: RolloutState,
   { isComplete }: { readonly isComplete: boolean },
 ): StatefulSetStatus {
   const countOf = (revision: string): number =>
-    living.filter(({ pod }) => revisionOfPod(pod) === revision && !isDeleting(pod)).length;
+    unfinished.filter(({ pod }) => revisionOfPod(pod) === revision && !isDeleting(pod)).length;
   // As in Kubernetes, only a rolling update moves the current revision.
   const isRolledOut = isComplete && spec.updateStrategy?.type !== 'OnDelete';
   const currentRevision = isRolledOut ? label : (before?.currentRevision ?? updateRevision);
   return {
     observedGeneration: metadata.generation ?? 0,
-    replicas: living.length,
+    replicas: unfinished.length,
     ...positiveCounts({
-      readyReplicas: living.filter(({ pod }) => isReady(pod)).length,
+      readyReplicas: unfinished.filter(({ pod }) => isReady(pod)).length,
       currentReplicas: countOf(currentRevision),
       updatedReplicas: countOf(updateRevision),
     }),
     currentRevision,
     updateRevision,
     collisionCount: before?.collisionCount ?? 0,
-    availableReplicas: living.filter(({ isServing }) => isServing).length,
+    availableReplicas: unfinished.filter(({ isServing }) => isServing).length,
   };
 }

@@ -25,9 +25,9 @@ const { csiDrivers, persistentVolumeClaims, persistentVolumes, pods, volumeAttac
 export const attachmentController: Controller = {
   name: 'attach-detach',
   watches: [
-    { resource: pods.resource, keys: placesOfPod },
-    { resource: persistentVolumeClaims.resource, keys: placesOfClaim },
-    { resource: volumeAttachments.resource, keys: placesOfAttachment },
+    { resource: pods.resource, keys: keysOfPod },
+    { resource: persistentVolumeClaims.resource, keys: keysOfClaim },
+    { resource: volumeAttachments.resource, keys: keysOfAttachment },
   ],
   reconcile(view, key): Plan {
     const { name: volumeName, namespace: nodeName = '' } = splitKey(key);
@@ -35,8 +35,8 @@ export const attachmentController: Controller = {
     const attachment = view.of(volumeAttachments).get(name);
     const volume = view.of(persistentVolumes).get(volumeName);
     const { resource } = volumeAttachments;
-    if (volume !== undefined && isAttached(volume, view) && isUsed(volume, nodeName, view)) {
-      if (attachment !== undefined || isTaken(volume, view)) return { writes: [] };
+    if (volume !== undefined && requiresAttachment(volume, view) && isUsed(volume, nodeName, view)) {
+      if (attachment !== undefined || isAttachedElsewhere(volume, view)) return { writes: [] };
       const object: NewObject & Pick<VolumeAttachment, 'spec'> = {
         apiVersion: 'storage.k8s.io/v1',
         kind: 'VolumeAttachment',
@@ -51,7 +51,7 @@ export const attachmentController: Controller = {
 };
 
 /** Whether the volume has to be attached to a node before it can be mounted. */
-function isAttached(volume: PersistentVolume, view: View): boolean {
+function requiresAttachment(volume: PersistentVolume, view: View): boolean {
   const driver = volume.spec?.csi?.driver;
   if (driver === undefined || volumeFolder(volume) !== undefined) return false;
   return view.of(csiDrivers).get(driver)?.spec.attachRequired !== false;
@@ -61,7 +61,7 @@ function isAttached(volume: PersistentVolume, view: View): boolean {
  * A single-node volume must be detached before it is attached elsewhere, because not every driver rejects a second
  * attachment.
  */
-function isTaken({ metadata, spec }: Stored<PersistentVolume>, view: View): boolean {
+function isAttachedElsewhere({ metadata, spec }: Stored<PersistentVolume>, view: View): boolean {
   const isShared = spec?.accessModes?.some((mode) => mode.endsWith('Many')) === true;
   return !isShared && attachedNodes(metadata.name, view).length > 0;
 }
@@ -83,7 +83,7 @@ function isUsed({ spec }: PersistentVolume, nodeName: string, view: View): boole
     .some((pod) => pod.metadata.namespace === namespace && podClaims(pod).some((claim) => claim.name === name));
 }
 
-function placesOfPod(object: AnyObject, view: View): readonly ReconcileKey[] {
+function keysOfPod(object: AnyObject, view: View): readonly ReconcileKey[] {
   const pod = object as Stored<Pod>;
   const { nodeName = '' } = pod.spec;
   if (nodeName === '') return [];
@@ -95,17 +95,17 @@ function placesOfPod(object: AnyObject, view: View): readonly ReconcileKey[] {
 }
 
 /** The attachment's own key, and the keys of attachments that may be waiting for its deletion. */
-function placesOfAttachment(object: AnyObject, view: View): readonly ReconcileKey[] {
+function keysOfAttachment(object: AnyObject, view: View): readonly ReconcileKey[] {
   const { nodeName, source } = (object as Stored<VolumeAttachment>).spec;
   const { persistentVolumeName } = source;
   if (persistentVolumeName === undefined) return [];
   const { name = '', namespace } = view.of(persistentVolumes).get(persistentVolumeName)?.spec?.claimRef ?? {};
   const users = view.of(pods).by('claim', keyOf(namespace, name));
-  return [keyOf(nodeName, persistentVolumeName), ...users.flatMap((pod) => placesOfPod(pod, view))];
+  return [keyOf(nodeName, persistentVolumeName), ...users.flatMap((pod) => keysOfPod(pod, view))];
 }
 
 /** The keys for nodes where pods use the claim, and for nodes where its volume is still attached. */
-function placesOfClaim(object: AnyObject, view: View): readonly ReconcileKey[] {
+function keysOfClaim(object: AnyObject, view: View): readonly ReconcileKey[] {
   const { metadata, spec } = object as Stored<PersistentVolumeClaim>;
   const { volumeName } = spec ?? {};
   if (volumeName === undefined) return [];

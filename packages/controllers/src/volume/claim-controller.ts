@@ -13,12 +13,12 @@ import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write } from '.
 import { keyOf, objectKey } from '../object-key.ts';
 import { isDeleting, withFinalizers } from '../ownership.ts';
 import { statusWrites } from '../status-write.ts';
-import { growth } from './claim-growth.ts';
-import { type Wait, waitForEnd, waitForNode, withWait } from './claim-wait.ts';
+import { expansionWrites } from './claim-expansion.ts';
+import { type Wait, waitForNode, waitForPodTermination, withWait } from './claim-wait.ts';
 import { defaultClass } from './default-class.ts';
 import { boundStatus, volumeStatus, wasBound, withClaim, withVolume } from './volume-binding.ts';
-import { classOf, findVolume, isKeptFor, mismatchOf } from './volume-matching.ts';
-import { absenceOf, forProvisioner, waiting } from './waiting-claim.ts';
+import { classOf, findVolume, isReservedFor, mismatchOf } from './volume-matching.ts';
+import { forProvisioner, pendingReasonOf, waiting } from './waiting-claim.ts';
 
 const { nodes, persistentVolumeClaims, persistentVolumes, pods, storageClasses } = resources;
 
@@ -32,7 +32,7 @@ export const claimController: Controller = {
     { resource: persistentVolumeClaims.resource, keys: (claim) => [objectKey(claim)] },
     { resource: persistentVolumes.resource, keys: claimsOfVolume },
     { resource: storageClasses.resource, keys: (_class, view) => unboundClaims(view) },
-    { resource: pods.resource, keys: endingClaims },
+    { resource: pods.resource, keys: claimsWaitingForPod },
     { resource: nodes.resource, keys: claimsOnNode },
   ],
   reconcile(view, key, now): Plan {
@@ -56,13 +56,13 @@ function unboundClaims(view: View): readonly ObjectKey[] {
 
 /** Claims with their data on the disk of a node, or in use there. */
 function claimsOnNode({ metadata }: AnyObject, view: View): readonly ObjectKey[] {
-  const folders = view
+  const local = view
     .of(persistentVolumes)
     .list()
     .filter((volume) => volumeFolder(volume)?.nodeName === metadata.name)
     .flatMap((volume) => claimsOfVolume(volume, view));
   const used = view.of(pods).by('node', metadata.name).flatMap(claimsOfPod);
-  return [...new Set([...folders, ...used])];
+  return [...new Set([...local, ...used])];
 }
 
 function claimsOfPod(pod: Stored<Pod>): readonly ObjectKey[] {
@@ -70,7 +70,7 @@ function claimsOfPod(pod: Stored<Pod>): readonly ObjectKey[] {
 }
 
 /** The pod's claims that are waiting for it to be deleted or scheduled. */
-function endingClaims(object: AnyObject, view: View): readonly ObjectKey[] {
+function claimsWaitingForPod(object: AnyObject, view: View): readonly ObjectKey[] {
   return claimsOfPod(object as Stored<Pod>).filter((key) => {
     const claim = view.of(persistentVolumeClaims).get(key);
     return claim !== undefined && (isDeleting(claim) || claim.status?.phase !== 'Bound');
@@ -84,14 +84,18 @@ function writesFor(claim: Stored<PersistentVolumeClaim>, view: View, now: Now): 
     if (!isProtected) return [];
     const user = userOf(claim, view);
     if (user !== undefined)
-      return noted(claim, waitForEnd(user, view.of(persistentVolumes).get(claim.spec?.volumeName ?? '')), now);
+      return waitWrites(
+        claim,
+        waitForPodTermination(user, view.of(persistentVolumes).get(claim.spec?.volumeName ?? '')),
+        now,
+      );
     const others = finalizers.filter((finalizer) => finalizer !== claimFinalizer);
     return [update(withFinalizers(claim, others))];
   }
   // Earlier releases created claims without the protection finalizer.
   if (!isProtected) return [update(withFinalizers(claim, [...finalizers, claimFinalizer]))];
-  if (claim.spec?.volumeName === undefined) return seek(claim, view, now);
-  return wasBound(claim) ? keep(claim, view, now) : bindNamed(claim, claim.spec.volumeName, view, now);
+  if (claim.spec?.volumeName === undefined) return findAndBind(claim, view, now);
+  return wasBound(claim) ? syncBoundClaim(claim, view, now) : bindNamed(claim, claim.spec.volumeName, view, now);
 }
 
 /** A scheduled pod that uses the claim. An unscheduled pod does not block deletion: it waits for a new claim. */
@@ -102,29 +106,33 @@ function userOf({ metadata }: Stored<PersistentVolumeClaim>, view: View): Stored
     .find(({ spec }) => (spec.nodeName ?? '') !== '');
 }
 
-function seek(claim: Stored<PersistentVolumeClaim>, view: View, now: Now): readonly Write[] {
+function findAndBind(claim: Stored<PersistentVolumeClaim>, view: View, now: Now): readonly Write[] {
   const storageClass = view.of(storageClasses).get(classOf(claim));
   const isDelayed = storageClass?.volumeBindingMode === 'WaitForFirstConsumer';
   // Until its first pod is scheduled, such a claim is bound only to a volume that is reserved for it.
   const found = findVolume(claim, view.of(persistentVolumes).list(), () => !isDelayed);
   if (found !== undefined) return binding(claim, found, now);
-  const late = namedStorageClass(claim) === undefined ? defaultClass(view) : undefined;
-  if (late !== undefined) return [update({ ...claim, spec: { ...claim.spec, storageClassName: late.metadata.name } })];
-  const told = storageClass === undefined ? undefined : forProvisioner(claim, storageClass, userOf(claim, view));
-  return [...(told === undefined ? [] : [update(told)]), ...waiting(claim, absenceOf(claim, storageClass), now)];
+  const fallbackClass = namedStorageClass(claim) === undefined ? defaultClass(view) : undefined;
+  if (fallbackClass !== undefined)
+    return [update({ ...claim, spec: { ...claim.spec, storageClassName: fallbackClass.metadata.name } })];
+  const annotated = storageClass === undefined ? undefined : forProvisioner(claim, storageClass, userOf(claim, view));
+  return [
+    ...(annotated === undefined ? [] : [update(annotated)]),
+    ...waiting(claim, pendingReasonOf(claim, storageClass), now),
+  ];
 }
 
 /** Binds a claim that names its volume in `spec.volumeName`. */
 function bindNamed(claim: Stored<PersistentVolumeClaim>, volumeName: string, view: View, now: Now): readonly Write[] {
   const volume = view.of(persistentVolumes).get(volumeName);
-  const refuse = (reason: string, message: string) => waiting(claim, { type: 'Warning', reason, message }, now);
-  if (volume === undefined) return refuse('FailedBinding', `volume "${volumeName}" not found`);
-  if (volume.spec?.claimRef !== undefined && !isKeptFor(volume, claim))
-    return refuse('FailedBinding', `volume "${volumeName}" already bound to a different claim.`);
+  const fail = (reason: string, message: string) => waiting(claim, { type: 'Warning', reason, message }, now);
+  if (volume === undefined) return fail('FailedBinding', `volume "${volumeName}" not found`);
+  if (volume.spec?.claimRef !== undefined && !isReservedFor(volume, claim))
+    return fail('FailedBinding', `volume "${volumeName}" already bound to a different claim.`);
   const mismatch = mismatchOf(volume, claim);
   return mismatch === undefined
     ? binding(claim, volume, now)
-    : refuse('VolumeMismatch', `Cannot bind to requested volume "${volumeName}": ${mismatch}`);
+    : fail('VolumeMismatch', `Cannot bind to requested volume "${volumeName}": ${mismatch}`);
 }
 
 /** Updates the volume first. If the plan is interrupted, the volume's `claimRef` lets the binding resume. */
@@ -144,19 +152,19 @@ function binding(
 }
 
 /** A binding is permanent. If the volume disappears, the claim becomes `Lost` and is not bound again. */
-function keep(claim: Stored<PersistentVolumeClaim>, view: View, now: Now): readonly Write[] {
+function syncBoundClaim(claim: Stored<PersistentVolumeClaim>, view: View, now: Now): readonly Write[] {
   const volume = view.of(persistentVolumes).get(claim.spec?.volumeName ?? '');
   if (volume === undefined)
     return lost(claim, 'ClaimLost', 'Bound claim has lost its PersistentVolume. Data on the volume is lost!');
   if (volume.spec?.claimRef === undefined) return binding(claim, volume, now);
-  if (!isKeptFor(volume, claim))
+  if (!isReservedFor(volume, claim))
     return lost(claim, 'ClaimMisbound', 'Two claims are bound to the same volume, this one is bound incorrectly');
   if (claim.status?.phase !== 'Bound') return statusWrites(persistentVolumeClaims, claim, boundStatus(claim, volume));
-  const growing = growth(claim, volume);
-  return growing.length > 0 ? growing : noted(claim, waitForNode(claim, volume, view), now);
+  const growing = expansionWrites(claim, volume);
+  return growing.length > 0 ? growing : waitWrites(claim, waitForNode(claim, volume, view), now);
 }
 
-function noted(claim: Stored<PersistentVolumeClaim>, wait: Wait | undefined, now: Now): readonly Write[] {
+function waitWrites(claim: Stored<PersistentVolumeClaim>, wait: Wait | undefined, now: Now): readonly Write[] {
   return statusWrites(persistentVolumeClaims, claim, withWait(claim, wait, now));
 }
 

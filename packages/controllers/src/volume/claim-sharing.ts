@@ -12,7 +12,7 @@ export function claimSharing({ spec }: PersistentVolumeClaim): ClaimSharing {
 }
 
 /** Whether a pod uses a claim that does not allow concurrent writers on other nodes. */
-export function writesAlone(pod: Stored<Pod>, view: View): boolean {
+export function usesExclusiveClaim(pod: Stored<Pod>, view: View): boolean {
   return podClaims(pod).some(({ name }) => {
     const claim = view.of(resources.persistentVolumeClaims).get(keyOf(pod.metadata.namespace, name));
     return claim !== undefined && claimSharing(claim) !== 'everywhere';

@@ -41,9 +41,9 @@ export function withWait({ status }: Pick<Claim, 'status'>, wait: Wait | undefin
 
 /** The wait of a claim that is not being deleted. */
 export function waitForNode(claim: Claim, volume: Stored<PersistentVolume>, view: View): Wait | undefined {
-  const folder = volumeFolder(volume);
-  if (folder !== undefined) return waitForHome(folder.nodeName, view);
-  const writer = claimSharing(claim) === 'everywhere' ? undefined : silentUser(claim, view);
+  const local = volumeFolder(volume);
+  if (local !== undefined) return waitForVolumeNode(local.nodeName, view);
+  const writer = claimSharing(claim) === 'everywhere' ? undefined : userOnUnreachableNode(claim, view);
   if (writer === undefined) return undefined;
   const { nodeName = '' } = writer.spec;
   return {
@@ -53,19 +53,19 @@ export function waitForNode(claim: Claim, volume: Stored<PersistentVolume>, view
   };
 }
 
-function silentUser({ metadata }: Claim, view: View): Stored<Pod> | undefined {
+function userOnUnreachableNode({ metadata }: Claim, view: View): Stored<Pod> | undefined {
   return view
     .of(resources.pods)
     .by('claim', keyOf(metadata.namespace, metadata.name))
-    .find(({ spec }) => isSilent(view.of(resources.nodes).get(spec.nodeName ?? '')));
+    .find(({ spec }) => isUnreachable(view.of(resources.nodes).get(spec.nodeName ?? '')));
 }
 
-function isSilent(node: Node | undefined): boolean {
+function isUnreachable(node: Node | undefined): boolean {
   return findCondition(node?.status?.conditions, 'Ready')?.status === 'Unknown';
 }
 
 /** The wait of a claim that is deleted while a pod uses it. */
-export function waitForEnd({ metadata }: Stored<Pod>, volume: Stored<PersistentVolume> | undefined): Wait {
+export function waitForPodTermination({ metadata }: Stored<Pod>, volume: Stored<PersistentVolume> | undefined): Wait {
   const isKept = volume?.spec?.persistentVolumeReclaimPolicy !== 'Delete';
   return {
     reason: 'InUse',
@@ -74,7 +74,7 @@ export function waitForEnd({ metadata }: Stored<Pod>, volume: Stored<PersistentV
   };
 }
 
-function waitForHome(nodeName: string, view: View): Wait | undefined {
+function waitForVolumeNode(nodeName: string, view: View): Wait | undefined {
   const node = view.of(resources.nodes).get(nodeName);
   const what = `for node ${nodeName}, which stores the volume's data`;
   if (node === undefined)
@@ -83,7 +83,7 @@ function waitForHome(nodeName: string, view: View): Wait | undefined {
       what,
       outlook: 'the node was removed: if its data is lost, delete the claim; a StatefulSet creates a new, empty one',
     };
-  if (!isSilent(node)) return undefined;
+  if (!isUnreachable(node)) return undefined;
   return {
     reason: 'NodeSilent',
     what,

@@ -13,7 +13,7 @@ const { namespaces, storageClasses } = resources;
 const className = 'standard';
 const systemNamespace = 'kube-system';
 /** Set on `kube-system` once the class has been created, so that it is not created again after a user deletes it. */
-const madeAnnotation = 'berth.dev/default-storage-class';
+const createdAnnotation = 'berth.dev/default-storage-class';
 
 export function defaultClass(view: View): Stored<StorageClass> | undefined {
   return defaultAmong(view.of(storageClasses).list());
@@ -30,22 +30,22 @@ export const defaultClassController: Controller = {
   ],
   reconcile(view, key): Plan {
     const namespace = view.of(namespaces).get(key);
-    if (namespace === undefined || namespace.metadata.annotations?.[madeAnnotation] !== undefined)
+    if (namespace === undefined || namespace.metadata.annotations?.[createdAnnotation] !== undefined)
       return { writes: [] };
     const { metadata } = namespace;
-    const annotations = { ...metadata.annotations, [madeAnnotation]: className };
-    const note: Write = {
+    const annotations = { ...metadata.annotations, [createdAnnotation]: className };
+    const mark: Write = {
       kind: 'update',
       resource: namespaces.resource,
       object: { ...namespace, metadata: { ...metadata, annotations } },
     };
-    if (view.of(storageClasses).get(className) !== undefined) return { writes: [note] };
-    const object = folderClass({ isDefault: defaultClass(view) === undefined });
-    return { writes: [{ kind: 'create', resource: storageClasses.resource, object }, note] };
+    if (view.of(storageClasses).get(className) !== undefined) return { writes: [mark] };
+    const object = localStorageClass({ isDefault: defaultClass(view) === undefined });
+    return { writes: [{ kind: 'create', resource: storageClasses.resource, object }, mark] };
   },
 };
 
-function folderClass({ isDefault }: { readonly isDefault: boolean }): NewObject & StorageClass {
+function localStorageClass({ isDefault }: { readonly isDefault: boolean }): NewObject & StorageClass {
   return {
     apiVersion: 'storage.k8s.io/v1',
     kind: 'StorageClass',
@@ -53,7 +53,8 @@ function folderClass({ isDefault }: { readonly isDefault: boolean }): NewObject 
       name: className,
       annotations: {
         [defaultClassAnnotation]: String(isDefault),
-        'kubernetes.io/description': 'Directories on the node where the first pod of a claim runs. The data stays on that node.',
+        'kubernetes.io/description':
+          'Directories on the node where the first pod of a claim runs. The data stays on that node.',
       },
     },
     provisioner: folderDriver,

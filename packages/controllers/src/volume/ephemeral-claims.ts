@@ -10,7 +10,7 @@ const { persistentVolumeClaims, pods } = resources;
 export const ephemeralClaimController: Controller = {
   name: 'ephemeral-volume',
   watches: [
-    { resource: pods.resource, keys: (pod) => (bringsClaims(pod as Stored<Pod>) ? [objectKey(pod)] : []) },
+    { resource: pods.resource, keys: (pod) => (hasEphemeralVolumes(pod as Stored<Pod>) ? [objectKey(pod)] : []) },
     {
       resource: persistentVolumeClaims.resource,
       keys(claim) {
@@ -32,7 +32,7 @@ export const ephemeralClaimController: Controller = {
       writes: missing.map(({ name, volume }) => ({ kind: 'create', resource, object: claimFor(pod, name, volume) })),
     };
   },
-  refused(view, key, _now, { message }): Plan {
+  rejected(view, key, _now, { message }): Plan {
     const pod = view.of(pods).get(key);
     if (pod === undefined) return { writes: [] };
     const text = `ephemeral volume controller could not create a claim: ${message}`;
@@ -40,7 +40,7 @@ export const ephemeralClaimController: Controller = {
   },
 };
 
-function bringsClaims({ spec }: Stored<Pod>): boolean {
+function hasEphemeralVolumes({ spec }: Stored<Pod>): boolean {
   return spec.volumes?.some(({ ephemeral }) => ephemeral !== undefined) === true;
 }
 

@@ -33,7 +33,7 @@ export function wasBound({ metadata }: PersistentVolumeClaim): boolean {
 }
 
 /** Whether the controller chose the binding, as opposed to a user. */
-export function foundByItself({ metadata }: PersistentVolume): boolean {
+export function isBoundByController({ metadata }: PersistentVolume): boolean {
   return metadata.annotations?.[boundByController] !== undefined;
 }
 

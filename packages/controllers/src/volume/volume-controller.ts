@@ -12,9 +12,9 @@ import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write } from '.
 import { keyOf } from '../object-key.ts';
 import { isDeleting, withFinalizers } from '../ownership.ts';
 import { statusWrites } from '../status-write.ts';
-import { provisionedBy } from './folder-provisioning.ts';
-import { foundByItself, volumeStatus } from './volume-binding.ts';
-import { isKeptFor } from './volume-matching.ts';
+import { provisionedBy } from './local-provisioning.ts';
+import { isBoundByController, volumeStatus } from './volume-binding.ts';
+import { isReservedFor } from './volume-matching.ts';
 
 const { nodes, persistentVolumeClaims, persistentVolumes } = resources;
 
@@ -35,12 +35,12 @@ export const volumeController: Controller = {
   reconcile(view, key, now): Plan {
     const volume = view.of(persistentVolumes).get(key);
     if (volume === undefined) return { writes: [] };
-    if (isDeleting(volume)) return ending(volume, view, now);
+    if (isDeleting(volume)) return finalize(volume, view, now);
     const finalizers = volume.metadata.finalizers ?? [];
     // Earlier releases created volumes without the protection finalizer.
     if (!finalizers.includes(volumeFinalizer))
       return { writes: [update(withFinalizers(volume, [...finalizers, volumeFinalizer]))] };
-    return { writes: following(volume, view, now) };
+    return { writes: syncPhase(volume, view, now) };
   },
 };
 
@@ -69,10 +69,10 @@ function volumesOfRemovedNode({ metadata: { name } }: AnyObject, view: View): re
 function claimOf(volume: Stored<PersistentVolume>, view: View): Stored<PersistentVolumeClaim> | undefined {
   const { name = '', namespace } = volume.spec?.claimRef ?? {};
   const claim = view.of(persistentVolumeClaims).get(keyOf(namespace, name));
-  return claim !== undefined && isKeptFor(volume, claim) ? claim : undefined;
+  return claim !== undefined && isReservedFor(volume, claim) ? claim : undefined;
 }
 
-function following(volume: Stored<PersistentVolume>, view: View, { wallMs }: Now): readonly Write[] {
+function syncPhase(volume: Stored<PersistentVolume>, view: View, { wallMs }: Now): readonly Write[] {
   const status = (phase: 'Available' | 'Bound' | 'Released'): readonly Write[] =>
     statusWrites(persistentVolumes, volume, volumeStatus(volume, phase, wallMs));
   const { claimRef } = volume.spec ?? {};
@@ -85,9 +85,9 @@ function following(volume: Stored<PersistentVolume>, view: View, { wallMs }: Now
   // The claim controller will complete the binding.
   if (volumeName === undefined) return [];
   // The claim has been bound to another volume in the meantime.
-  if (!foundByItself(volume)) return status('Available');
+  if (!isBoundByController(volume)) return status('Available');
   const { claimRef: _, ...spec } = volume.spec ?? {};
-  return wasMade(volume) ? released(volume, wallMs) : [update({ ...volume, spec })];
+  return wasProvisioned(volume) ? released(volume, wallMs) : [update({ ...volume, spec })];
 }
 
 function released(volume: Stored<PersistentVolume>, wallMs: number): readonly Write[] {
@@ -102,11 +102,19 @@ function released(volume: Stored<PersistentVolume>, wallMs: number): readonly Wr
         return wasBoundHere(volume)
           ? [...release, { kind: 'delete', resource, key, uid, resourceVersion }]
           : failed(volume, wallMs, neverBound);
-      return wasMade(volume) || spec.csi !== undefined
+      return wasProvisioned(volume) || spec.csi !== undefined
         ? release
-        : failed(volume, wallMs, 'no provisioner can delete a volume of this type: remove its data, then delete the volume');
+        : failed(
+            volume,
+            wallMs,
+            'no provisioner can delete a volume of this type: remove its data, then delete the volume',
+          );
     case 'Recycle':
-      return failed(volume, wallMs, 'the reclaim policy Recycle is not supported: empty the volume, then remove its spec.claimRef');
+      return failed(
+        volume,
+        wallMs,
+        'the reclaim policy Recycle is not supported: empty the volume, then remove its spec.claimRef',
+      );
     default:
       return release;
   }
@@ -126,7 +134,7 @@ function failed(volume: Stored<PersistentVolume>, wallMs: number, message: strin
   return writes.map((write) => ({ ...write, event }));
 }
 
-function wasMade({ metadata }: PersistentVolume): boolean {
+function wasProvisioned({ metadata }: PersistentVolume): boolean {
   return metadata.annotations?.[provisionedBy] !== undefined;
 }
 
@@ -134,7 +142,7 @@ function wasMade({ metadata }: PersistentVolume): boolean {
  * A deleted volume is kept while it is bound. Then its directory is removed, if the reclaim policy says so, and then
  * the object.
  */
-function ending(volume: Stored<PersistentVolume>, view: View, { wallMs }: Now): Plan {
+function finalize(volume: Stored<PersistentVolume>, view: View, { wallMs }: Now): Plan {
   const { metadata, spec } = volume;
   const finalizers = metadata.finalizers ?? [];
   const without = (gone: string): Plan => {

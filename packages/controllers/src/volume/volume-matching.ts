@@ -15,7 +15,7 @@ export function classOf(object: PersistentVolume | PersistentVolumeClaim): strin
 }
 
 /** Whether the volume is reserved for this claim, by name alone or by name and uid. */
-export function isKeptFor({ spec }: PersistentVolume, { metadata }: Stored<PersistentVolumeClaim>): boolean {
+export function isReservedFor({ spec }: PersistentVolume, { metadata }: Stored<PersistentVolumeClaim>): boolean {
   const { name, namespace, uid } = spec?.claimRef ?? {};
   return (
     name === metadata.name &&
@@ -30,7 +30,7 @@ export function mismatchOf(volume: PersistentVolume, claim: Stored<PersistentVol
   if (compareQuantities(parseQuantity(size ?? '0'), parseQuantity(wanted ?? '0')) < 0)
     return 'requested PV is too small';
   // A claim without a class gets the default one. That must not prevent it from binding to its reserved volume.
-  if (classOf(volume) !== classOf(claim) && !isKeptFor(volume, claim)) return 'storageClassName does not match';
+  if (classOf(volume) !== classOf(claim) && !isReservedFor(volume, claim)) return 'storageClassName does not match';
   if ((volume.spec?.volumeMode ?? 'Filesystem') !== (claim.spec?.volumeMode ?? 'Filesystem'))
     return 'incompatible volumeMode';
   const modes = volume.spec?.accessModes ?? [];
@@ -62,7 +62,7 @@ export function freeVolumes(
   const terms = selector === undefined ? [] : labelSelectorTerms(selector);
   return volumes.filter((volume) => {
     const { metadata, spec } = volume;
-    const isFree = spec?.claimRef === undefined ? matchesLabels(terms, metadata.labels) : isKeptFor(volume, claim);
+    const isFree = spec?.claimRef === undefined ? matchesLabels(terms, metadata.labels) : isReservedFor(volume, claim);
     return isFree && metadata.deletionTimestamp === undefined && mismatchOf(volume, claim) === undefined;
   });
 }

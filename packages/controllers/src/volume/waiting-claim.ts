@@ -10,7 +10,7 @@ import {
 } from '@berth/api';
 import { findCondition, withCondition } from '../conditions.ts';
 import type { EventDraft, Now, Write } from '../controller.ts';
-import { folderFault } from './folder-provisioning.ts';
+import { localProvisioningError } from './local-provisioning.ts';
 import { boundCondition } from './volume-binding.ts';
 import { classOf } from './volume-matching.ts';
 
@@ -27,27 +27,31 @@ const provisionerAnnotations = [
 /** The node for which the provisioner should create the volume. */
 const nodeAnnotation = 'volume.kubernetes.io/selected-node';
 
-type Absence = Pick<EventDraft, 'type' | 'reason' | 'message'>;
+type PendingReason = Pick<EventDraft, 'type' | 'reason' | 'message'>;
 
 /** Why a claim without `volumeName` is still pending, and what would help. */
-export function absenceOf(
+export function pendingReasonOf(
   claim: Stored<PersistentVolumeClaim>,
   storageClass: Stored<StorageClass> | undefined,
-): Absence {
+): PendingReason {
   const name = classOf(claim);
   const none = 'no persistent volumes available for this claim';
   if (name === '') return { type: 'Normal', reason: 'FailedBinding', message: `${none} and no storage class is set` };
-  const failed = (message: string): Absence => ({ type: 'Warning', reason: 'ProvisioningFailed', message });
+  const failed = (message: string): PendingReason => ({ type: 'Warning', reason: 'ProvisioningFailed', message });
   if (storageClass === undefined) return failed(`storageclass.storage.k8s.io "${name}" not found`);
   const { provisioner, volumeBindingMode } = storageClass;
-  const fault = provisioner === folderDriver ? folderFault(storageClass, claim) : undefined;
-  if (fault !== undefined) return failed(fault);
+  const error = provisioner === folderDriver ? localProvisioningError(storageClass, claim) : undefined;
+  if (error !== undefined) return failed(error);
   if (volumeBindingMode === 'WaitForFirstConsumer') {
     const message = 'waiting for first consumer to be created before binding';
     return { type: 'Normal', reason: 'WaitForFirstConsumer', message };
   }
   if (provisioner === noProvisioner)
-    return { type: 'Normal', reason: 'FailedBinding', message: `${none}, and storage class ${name} does not provision volumes` };
+    return {
+      type: 'Normal',
+      reason: 'FailedBinding',
+      message: `${none}, and storage class ${name} does not provision volumes`,
+    };
   const message =
     `Waiting for a volume to be created either by the external provisioner '${provisioner}' or manually by the system administrator. ` +
     'If volume creation is delayed, please verify that the provisioner is running and correctly registered.';
@@ -55,8 +59,12 @@ export function absenceOf(
 }
 
 /** Records the reason in the claim's status, and once as an event. */
-export function waiting(claim: Stored<PersistentVolumeClaim>, absence: Absence, { wallMs }: Now): readonly Write[] {
-  const { message, reason } = absence;
+export function waiting(
+  claim: Stored<PersistentVolumeClaim>,
+  pending: PendingReason,
+  { wallMs }: Now,
+): readonly Write[] {
+  const { message, reason } = pending;
   const before = findCondition(claim.status?.conditions, boundCondition);
   if (before?.reason === reason && before.message === message) return [];
   const lastTransitionTime = formatTime(wallMs);
@@ -64,11 +72,11 @@ export function waiting(claim: Stored<PersistentVolumeClaim>, absence: Absence, 
   const conditions = withCondition<PersistentVolumeClaimCondition>(claim.status?.conditions, condition);
   const object = { ...claim, status: { ...claim.status, phase: 'Pending', conditions } };
   const { resource } = persistentVolumeClaims;
-  return [{ kind: 'updateStatus', resource, object, event: { about: claim, ...absence } }];
+  return [{ kind: 'updateStatus', resource, object, event: { about: claim, ...pending } }];
 }
 
 /** Whether an external provisioner creates the volumes of this class. */
-export function isProvisionedOutside({ provisioner }: StorageClass): boolean {
+export function isProvisionedExternally({ provisioner }: StorageClass): boolean {
   return provisioner !== folderDriver && provisioner !== noProvisioner;
 }
 
@@ -85,11 +93,11 @@ export function forProvisioner(
   const { annotations } = metadata;
   const { provisioner, volumeBindingMode } = storageClass;
   const isDelayed = volumeBindingMode === 'WaitForFirstConsumer';
-  if (!isProvisionedOutside(storageClass) || (isDelayed && user === undefined)) return undefined;
-  const told = {
+  if (!isProvisionedExternally(storageClass) || (isDelayed && user === undefined)) return undefined;
+  const required = {
     ...Object.fromEntries(provisionerAnnotations.map((name) => [name, provisioner])),
     ...(isDelayed ? { [nodeAnnotation]: user?.spec.nodeName ?? '' } : {}),
   };
-  if (Object.entries(told).every(([name, value]) => annotations?.[name] === value)) return undefined;
-  return { ...claim, metadata: { ...metadata, annotations: { ...annotations, ...told } } };
+  if (Object.entries(required).every(([name, value]) => annotations?.[name] === value)) return undefined;
+  return { ...claim, metadata: { ...metadata, annotations: { ...annotations, ...required } } };
 }

@@ -7,7 +7,7 @@ import type { PodId } from '../pod/pod-table.ts';
 import type { PodClass } from '../ranking/pod-class.ts';
 import { bestFilling, type Filler } from './device-filling.ts';
 
-export interface BatchParts {
+export interface BatchDependencies {
   readonly cluster: Cluster;
   classOf(pod: PodId): PodClass;
   /** Whether the pod is scheduled independently (no gang, no pinned node), so that it can share a device. */
@@ -28,7 +28,7 @@ interface PodFiller extends Filler {
  * one at a time with the best combination of fractional requests that fits the node's CPU. All other pods follow,
  * largest first.
  */
-export function placeBatch(pods: readonly PodId[], parts: BatchParts): void {
+export function placeBatch(pods: readonly PodId[], parts: BatchDependencies): void {
   const { cluster } = parts;
   const bySize = pods
     .map((pod) => ({ pod, size: sizeOf(pod, cluster) }))
@@ -62,7 +62,7 @@ function amountOf({ columns, amounts }: SpecFacts['requests'], column: number): 
 }
 
 /** The pod's demand for a fraction of one device, if it has no other device demand. */
-function partOf(pod: PodId, parts: BatchParts): SpecFacts['devices'][number] | undefined {
+function partOf(pod: PodId, parts: BatchDependencies): SpecFacts['devices'][number] | undefined {
   const { devices } = parts.cluster.pods.specs[pod] as SpecFacts;
   const [demand] = devices;
   const isPart = devices.length === 1 && demand !== undefined && demand.units < unitsPerDevice;
@@ -70,14 +70,14 @@ function partOf(pod: PodId, parts: BatchParts): SpecFacts['devices'][number] | u
 }
 
 interface Filling {
-  readonly parts: BatchParts;
+  readonly parts: BatchDependencies;
   readonly table: DeviceTable;
   readonly fillers: readonly PodFiller[];
   /** Grows as devices are filled. */
   readonly placed: Set<PodId>;
 }
 
-function fillersOf(pods: readonly PodId[], parts: BatchParts): readonly PodFiller[] {
+function fillersOf(pods: readonly PodId[], parts: BatchDependencies): readonly PodFiller[] {
   const fillers = [...Map.groupBy(pods, (pod) => parts.classOf(pod))].map(([podClass, members]) => {
     const [first] = members as [PodId, ...PodId[]];
     const { requests } = parts.cluster.pods.specs[first] as SpecFacts;
@@ -110,8 +110,8 @@ function fillDevice({ parts, table, fillers, placed }: Filling, slot: number, de
   const { nodes } = parts.cluster;
   const suitable = fillers.filter(({ podClass, count }) => count > 0 && podClass.admits(slot));
   const share = (column: number): number => (nodes.free[slot * nodes.stride + column] as number) / sharers;
-  const room = { units: table.freeOf(slot, device), cpu: share(cpuColumn), memory: share(memoryColumn) };
-  for (const index of bestFilling(suitable, room)) {
+  const capacity = { units: table.freeOf(slot, device), cpu: share(cpuColumn), memory: share(memoryColumn) };
+  for (const index of bestFilling(suitable, capacity)) {
     const filler = suitable[index] as PodFiller;
     // Another rule, such as topology spread, may now reject a pod that fitted before the last placement.
     if (!filler.podClass.admits(slot)) continue;

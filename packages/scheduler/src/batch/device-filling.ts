@@ -11,7 +11,7 @@ export interface Filler {
 }
 
 /** The maximum number of combinations to try for one device. */
-const looksMax = 20_000;
+const attemptsMax = 20_000;
 
 /**
  * Finds the combination of fillers that uses the most device units, and among those the most CPU. Returns indexes into
@@ -24,7 +24,7 @@ export function bestFilling(
   let best: readonly number[] = [];
   let bestUnits = 0;
   let bestCpu = 0;
-  let looks = 0;
+  let attempts = 0;
   const picked: number[] = [];
   const extend = (from: number, unitsLeft: number, cpuLeft: number, memoryLeft: number): void => {
     const used = units - unitsLeft;
@@ -34,11 +34,11 @@ export function bestFilling(
       bestUnits = used;
       bestCpu = usedCpu;
     }
-    for (let at = from; at < fillers.length && bestUnits < units && looks < looksMax; at += 1) {
+    for (let at = from; at < fillers.length && bestUnits < units && attempts < attemptsMax; at += 1) {
       const filler = fillers[at] as Filler;
       if (filler.units > unitsLeft || filler.cpu > cpuLeft || filler.memory > memoryLeft) continue;
       if (filler.count === 0) continue;
-      looks += 1;
+      attempts += 1;
       filler.count -= 1;
       picked.push(at);
       extend(at, unitsLeft - filler.units, cpuLeft - filler.cpu, memoryLeft - filler.memory);

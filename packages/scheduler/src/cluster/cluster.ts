@@ -160,7 +160,7 @@ export class Cluster {
     if (labels === undefined) this.namespaces.remove(namespace);
     else this.namespaces.set(namespace, labels);
     for (const set of affected) {
-      this.topology.acquaint(set);
+      this.topology.linkCounters(set);
       this.#countAll(set, 1);
     }
     this.topology.namespacesChanged();

@@ -23,28 +23,28 @@ export interface NearestMiss {
 export const pinnedElsewhere = "node(s) didn't match Pod's node affinity/selector";
 
 /** Used in place of a pinned slot for a pod that is not pinned to a node. */
-export const namesNoNode = -2;
+export const notPinned = -2;
 
-/** Evaluates every rule on every node. `pin` is the slot of the node that the pod is pinned to, or `namesNoNode`. */
+/** Evaluates every rule on every node. `pin` is the slot of the node that the pod is pinned to, or `notPinned`. */
 export function diagnose(cluster: Cluster, podClass: PodClass, pin: number): Diagnosis {
   const { nodes } = cluster;
   const { checks, facts } = podClass.rules;
-  const tally = new Tally();
+  const counter = new ReasonCounter();
   let nearest = -1;
   let fewest = checks.length + 2;
   for (let slot = 0; slot < nodes.slots; slot += 1) {
     if (nodes.facts[slot] === undefined) continue;
-    tally.begin();
+    counter.begin();
     let failed = 0;
-    if (pin !== namesNoNode && pin !== slot) {
-      tally.add(pinnedElsewhere, 'nothing');
+    if (pin !== notPinned && pin !== slot) {
+      counter.add(pinnedElsewhere, 'nothing');
       failed = 1;
     }
-    const refusing = facts.refusing(slot);
+    const rejecting = facts.rejecting(slot);
     for (let at = 0; at < checks.length; at += 1) {
       const check = checks[at] as Check;
-      if (isPassed(check, slot, refusing)) continue;
-      if (failed === 0) check.explain(slot, tally);
+      if (isPassed(check, slot, rejecting)) continue;
+      if (failed === 0) check.explain(slot, counter);
       failed += 1;
     }
     if (failed > fewest || (failed === fewest && !isEarlier(cluster, slot, nearest))) continue;
@@ -53,8 +53,8 @@ export function diagnose(cluster: Cluster, podClass: PodClass, pin: number): Dia
   }
   return {
     nodes: nodes.count,
-    reasons: tally.reasons,
-    hopeless: tally.hopeless,
+    reasons: counter.reasons,
+    hopeless: counter.hopeless,
     nearest: nearest < 0 ? undefined : miss(cluster, checks, nearest, pin),
   };
 }
@@ -63,17 +63,17 @@ export function diagnose(cluster: Cluster, podClass: PodClass, pin: number): Dia
 export function firstReasons(
   checks: readonly Check[],
   slot: number,
-): { readonly reasons: readonly string[]; readonly isHopeless: boolean } {
+): { readonly reasons: readonly string[]; readonly isUnresolvable: boolean } {
   const reasons: string[] = [];
-  let isHopeless = false;
+  let isUnresolvable = false;
   const check = checks.find((each) => !each.admits(slot));
   check?.explain(slot, {
     add: (text, cure) => {
       reasons.push(text);
-      if (cure === 'nothing') isHopeless = true;
+      if (cure === 'nothing') isUnresolvable = true;
     },
   });
-  return { reasons, isHopeless };
+  return { reasons, isUnresolvable };
 }
 
 /** All reasons why a class does not fit on a node. */
@@ -85,7 +85,7 @@ function reasonsAgainst(checks: readonly Check[], slot: number): readonly string
 }
 
 function miss(cluster: Cluster, checks: readonly Check[], slot: number, pin: number): NearestMiss {
-  const elsewhere = pin !== namesNoNode && pin !== slot ? [pinnedElsewhere] : [];
+  const elsewhere = pin !== notPinned && pin !== slot ? [pinnedElsewhere] : [];
   return { node: cluster.nodes.nameOf(slot), reasons: [...elsewhere, ...reasonsAgainst(checks, slot)] };
 }
 
@@ -95,27 +95,27 @@ function isEarlier({ nodes }: Cluster, left: number, right: number): boolean {
 }
 
 /** Counts reasons. Optimized for few distinct texts, where the next is usually the same as the last. */
-class Tally implements ReasonSink {
+class ReasonCounter implements ReasonSink {
   readonly #texts: string[] = [];
   readonly #counts: number[] = [];
   readonly #places = new Map<string, number>();
   #last = -1;
   hopeless = 0;
-  #isHopeless = false;
+  #isUnresolvable = false;
 
   get reasons(): ReadonlyMap<string, number> {
     return new Map(this.#texts.map((text, at) => [text, this.#counts[at] as number]));
   }
 
   begin(): void {
-    this.#isHopeless = false;
+    this.#isUnresolvable = false;
   }
 
   add(text: string, cure: 'pods' | 'nothing'): void {
     if (this.#last < 0 || this.#texts[this.#last] !== text) this.#last = this.#placeOf(text);
     this.#counts[this.#last] = (this.#counts[this.#last] as number) + 1;
-    if (cure === 'pods' || this.#isHopeless) return;
-    this.#isHopeless = true;
+    if (cure === 'pods' || this.#isUnresolvable) return;
+    this.#isUnresolvable = true;
     this.hopeless += 1;
   }
 

@@ -1,7 +1,7 @@
 import type { Cluster } from '../cluster/cluster.ts';
 import { type Check, isPassed, type PodClass } from '../ranking/pod-class.ts';
 import type { ReasonSink } from '../rule/reason.ts';
-import { namesNoNode, pinnedElsewhere } from './diagnosis.ts';
+import { notPinned, pinnedElsewhere } from './diagnosis.ts';
 import type { NodeVerdict, RuleRefusal, ScorePart } from './explanation.ts';
 
 /**
@@ -15,8 +15,8 @@ export interface Verdicts {
 
 const noParts: readonly ScorePart[] = [];
 
-/** Evaluates every rule on every node. `pin` is the slot of the node that the pod is pinned to, or `namesNoNode`. */
-export function judge(cluster: Cluster, podClass: PodClass, pin: number): Verdicts {
+/** Evaluates every rule on every node. `pin` is the slot of the node that the pod is pinned to, or `notPinned`. */
+export function evaluateNodes(cluster: Cluster, podClass: PodClass, pin: number): Verdicts {
   const { checks, facts } = podClass.rules;
   // Iterate in tie-breaking order, so that ties need no sorting later.
   const order = cluster.nodes.order.slots();
@@ -26,39 +26,39 @@ export function judge(cluster: Cluster, podClass: PodClass, pin: number): Verdic
   for (let at = 0; at < order.length; at += 1) {
     const slot = order[at] as number;
     findings.begin();
-    if (pin !== namesNoNode && pin !== slot) {
+    if (pin !== notPinned && pin !== slot) {
       findings.enter('NodeAffinity');
       findings.add(pinnedElsewhere);
     }
-    const refusing = facts.refusing(slot);
+    const rejecting = facts.rejecting(slot);
     for (let index = 0; index < checks.length; index += 1) {
       const check = checks[index] as Check;
-      if (isPassed(check, slot, refusing)) continue;
+      if (isPassed(check, slot, rejecting)) continue;
       findings.enter(check.rule);
       check.explain(slot, findings);
     }
     found[at] = findings.present;
     rules[at] = findings.rules;
   }
-  const places = placesByCount(rules, checks.length + 1);
+  const places = indexesByCount(rules, checks.length + 1);
   const fits = fitsAmong(podClass, order, places, rules);
   const nodes: NodeVerdict[] = fits.map(({ slot, score }) => ({
     node: cluster.nodes.nameOf(slot),
-    refusals: findings.refusalsOf(0),
+    refusals: findings.rejectionsOf(0),
     score,
     parts: podClass.partsOf(slot),
   }));
   const slots = places.map((place) => order[place] as number);
   slots.set(fits.map(({ slot }) => slot));
   for (let at = fits.length; at < places.length; at += 1) {
-    const refusals = findings.refusalsOf(found[places[at] as number] as number);
+    const refusals = findings.rejectionsOf(found[places[at] as number] as number);
     nodes.push({ node: cluster.nodes.nameOf(slots[at] as number), refusals, score: undefined, parts: noParts });
   }
   return { nodes, slots };
 }
 
 /** A stable counting sort: returns the indexes of `numbers`, ordered by their values, which range from 0 to `most`. */
-function placesByCount(numbers: Int32Array, most: number): Int32Array {
+function indexesByCount(numbers: Int32Array, most: number): Int32Array {
   const starts = new Int32Array(most + 2);
   for (const number of numbers) starts[number + 1] = (starts[number + 1] as number) + 1;
   for (let number = 1; number < starts.length; number += 1)
@@ -127,16 +127,16 @@ class Findings implements ReasonSink {
   }
 
   /** The result is shared by all nodes with the same rejections. */
-  refusalsOf(number: number): readonly RuleRefusal[] {
+  rejectionsOf(number: number): readonly RuleRefusal[] {
     const found = this.#all[number] as Finding;
     found.refusals ??= this.#refusals(number);
     return found.refusals;
   }
 
-  #extend(next: Map<string, number>, word: string, rule: string | undefined, reason: string): number {
+  #extend(next: Map<string, number>, key: string, rule: string | undefined, reason: string): number {
     const number = this.#all.length;
     this.#all.push(finding(this.present, rule, reason));
-    next.set(word, number);
+    next.set(key, number);
     return number;
   }
 

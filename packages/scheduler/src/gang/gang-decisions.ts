@@ -1,6 +1,6 @@
 import type { Cluster } from '../cluster/cluster.ts';
-import { diagnose, namesNoNode } from '../explain/diagnosis.ts';
-import { sentence } from '../explain/sentence.ts';
+import { diagnose, notPinned } from '../explain/diagnosis.ts';
+import { failureMessage } from '../explain/failure-message.ts';
 import { type PodId, podState } from '../pod/pod-table.ts';
 import type { PendingQueue } from '../queue/pending-queue.ts';
 import type { PodClass } from '../ranking/pod-class.ts';
@@ -8,7 +8,7 @@ import type { Refusal } from '../session/session.ts';
 import { GangPlacer, type GangShortfall } from './gang-placer.ts';
 import type { Gang, GangTable } from './gang-table.ts';
 
-export interface GangParts {
+export interface GangDependencies {
   readonly cluster: Cluster;
   readonly queue: PendingQueue;
   readonly gangs: GangTable;
@@ -18,15 +18,15 @@ export interface GangParts {
 /** Receives the decision for each pod of a gang. */
 export interface GangSink {
   placed(pod: PodId, score: number): void;
-  refused(pod: PodId, refusal: Refusal): void;
+  rejected(pod: PodId, rejection: Refusal): void;
 }
 
 /** Schedules a gang as a whole when any of its pods reaches the head of the queue. */
 export class GangDecisions {
-  readonly #parts: GangParts;
+  readonly #parts: GangDependencies;
   readonly #placer: GangPlacer;
 
-  constructor(parts: GangParts) {
+  constructor(parts: GangDependencies) {
     this.#parts = parts;
     this.#placer = new GangPlacer(parts.cluster, parts.classOf);
   }
@@ -38,9 +38,9 @@ export class GangDecisions {
     gangs.parked.add(gang);
     if (this.#present(gang) < gang.size) {
       cluster.pods.state[first] = podState.parked;
-      sink.refused(
+      sink.rejected(
         first,
-        this.#refusal(first, `waiting for the other pods of gang "${gang.key}": it needs ${gang.size} at once`),
+        this.#rejection(first, `waiting for the other pods of gang "${gang.key}": it needs ${gang.size} at once`),
       );
       return;
     }
@@ -52,22 +52,22 @@ export class GangDecisions {
       for (const [at, pod] of waiting.entries()) sink.placed(pod, result.scores[at] as number);
       return;
     }
-    const refusal = this.#refusal(result.stuck, this.#shortfall(gang, waiting, result));
+    const rejection = this.#rejection(result.stuck, this.#shortfall(gang, waiting, result));
     for (const pod of waiting) {
       cluster.pods.state[pod] = podState.parked;
-      sink.refused(pod, refusal);
+      sink.rejected(pod, rejection);
     }
   }
 
   /** Requeues rejected gangs after a change that could make them fit. */
-  revive(): void {
+  requeue(): void {
     const { cluster, gangs, queue } = this.#parts;
     for (const gang of gangs.parked) {
       const waiting = this.#waiting(gang);
       const [first] = waiting;
-      const isWorthIt = gang.triedAt !== cluster.version && this.#present(gang) >= gang.size;
+      const shouldRetry = gang.triedAt !== cluster.version && this.#present(gang) >= gang.size;
       if (first === undefined) gangs.parked.delete(gang);
-      if (first === undefined || !isWorthIt || this.#parts.classOf(first).best() < 0) continue;
+      if (first === undefined || !shouldRetry || this.#parts.classOf(first).best() < 0) continue;
       gangs.parked.delete(gang);
       for (const pod of waiting) {
         cluster.pods.state[pod] = podState.pending;
@@ -97,10 +97,10 @@ export class GangDecisions {
     return `gang "${gang.key}" needs ${waiting.length} pod(s) placed at once${where}, at most ${placed} fit`;
   }
 
-  #refusal(pod: PodId, message: string): Refusal {
+  #rejection(pod: PodId, message: string): Refusal {
     const podClass = this.#parts.classOf(pod);
-    const diagnosis = diagnose(this.#parts.cluster, podClass, namesNoNode);
+    const diagnosis = diagnose(this.#parts.cluster, podClass, notPinned);
     const isAlone = podClass.best() < 0;
-    return { message: isAlone ? `${sentence(diagnosis)} ${message}.` : `${message}.`, diagnosis };
+    return { message: isAlone ? `${failureMessage(diagnosis)} ${message}.` : `${message}.`, diagnosis };
   }
 }

@@ -72,23 +72,23 @@ export class GangPlacer {
       const slot = this.#cluster.pods.slot[pod] as number;
       if (slot >= 0) return [key.domainOf[slot] as number];
     }
-    const room = this.#roomIn(key.domainOf, key.domains, members);
+    const capacity = this.#capacityByDomain(key.domainOf, key.domains, members);
     return Array.from({ length: key.domains }, (_, domain) => domain)
-      .filter((domain) => key.nodesIn(domain) > 0 && (room[domain] as number) >= members.length)
-      .sort((left, right) => (room[left] as number) - (room[right] as number) || left - right);
+      .filter((domain) => key.nodesIn(domain) > 0 && (capacity[domain] as number) >= members.length)
+      .sort((left, right) => (capacity[left] as number) - (capacity[right] as number) || left - right);
   }
 
   /**
    * How many pods like the first fit in each domain, by requests alone. Each node's count is capped at the number of
    * members.
    */
-  #roomIn(domainOf: Int32Array, domains: number, members: readonly PodId[]): Float64Array {
+  #capacityByDomain(domainOf: Int32Array, domains: number, members: readonly PodId[]): Float64Array {
     const { nodes, pods } = this.#cluster;
     const first = members[0] as PodId;
     const { columns, amounts } = (pods.specs[first] as SpecFacts).requests;
     const podClass = this.#classOf(first);
     const isUniform = members.every((pod) => pods.specs[pod] === pods.specs[first]);
-    const room = new Float64Array(domains);
+    const capacity = new Float64Array(domains);
     for (let slot = 0; slot < nodes.slots; slot += 1) {
       const domain = domainOf[slot] as number;
       if (domain < 0 || podClass.rules.facts.isUnfit(slot)) continue;
@@ -97,8 +97,8 @@ export class GangPlacer {
         const free = nodes.free[slot * nodes.stride + (columns[at] as number)] as number;
         fits = Math.min(fits, Math.max(0, Math.floor(free / (amounts[at] as number))));
       }
-      room[domain] = (room[domain] as number) + (isUniform ? fits : members.length);
+      capacity[domain] = (capacity[domain] as number) + (isUniform ? fits : members.length);
     }
-    return room;
+    return capacity;
   }
 }

@@ -1,5 +1,5 @@
 import type { PodId } from '../pod/pod-table.ts';
-import type { GangNote } from './gang-note.ts';
+import type { GangSpec } from './gang-spec.ts';
 
 /** Pods that are placed together or not at all. */
 export class Gang {
@@ -11,7 +11,7 @@ export class Gang {
   /** The cluster version at the last attempt, or -1 to force a retry. */
   triedAt = -1;
 
-  constructor({ key, size, topologyKey }: GangNote) {
+  constructor({ key, size, topologyKey }: GangSpec) {
     this.key = key;
     this.size = size;
     this.topologyKey = topologyKey;
@@ -29,7 +29,7 @@ export class GangTable {
     return this.#byPod.get(pod);
   }
 
-  join(pod: PodId, note: GangNote): void {
+  join(pod: PodId, note: GangSpec): void {
     let gang = this.#gangs.get(note.key);
     if (gang === undefined) {
       gang = new Gang(note);

@@ -5,11 +5,11 @@ export function grownCapacity(present: number, wanted: number): number {
   return capacity;
 }
 
-/** From here on `thriftyCapacity` adds a quarter at a time. */
+/** From here on `compactCapacity` adds a quarter at a time. */
 const largeFrom = 16_384;
 
 /** Like `grownCapacity`, for tables so large that leaving half of them empty would waste significant memory. */
-export function thriftyCapacity(present: number, wanted: number): number {
+export function compactCapacity(present: number, wanted: number): number {
   if (wanted <= largeFrom) return grownCapacity(present, wanted);
   let capacity = Math.max(largeFrom, present);
   while (capacity < wanted) capacity += capacity >> 2;

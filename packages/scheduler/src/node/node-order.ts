@@ -3,7 +3,7 @@ import { grownFloats, grownInts } from './growth.ts';
 const lowestRank = -(2 ** 31);
 const highestRank = 2 ** 31 - 1;
 /** If more nodes than this are added at once, a full sort is cheaper than inserting each. */
-const singlyMax = 16;
+const singleInsertsMax = 16;
 
 /**
  * A fixed order of all nodes for breaking ties, by a hash of their names. It does not depend on the order in which
@@ -39,7 +39,7 @@ export class NodeOrder {
   }
 
   remove(slot: number): void {
-    const place = this.#placeOf(slot);
+    const place = this.#indexOf(slot);
     if (place < this.#count && this.#ordered[place] === slot) {
       this.#ordered.copyWithin(place, place + 1, this.#count);
       this.#count -= 1;
@@ -50,7 +50,7 @@ export class NodeOrder {
   /** Ranks the nodes that were added since the last call. */
   settle(): void {
     if (this.#arrived.length === 0) return;
-    if (this.#arrived.length > singlyMax || this.#count === 0) this.#sortAll();
+    if (this.#arrived.length > singleInsertsMax || this.#count === 0) this.#sortAll();
     else for (const slot of this.#arrived) this.#insert(slot);
     this.#arrived = [];
   }
@@ -64,29 +64,29 @@ export class NodeOrder {
     this.#ordered.set(this.#arrived, this.#count);
     this.#count += this.#arrived.length;
     this.#ordered.subarray(0, this.#count).sort((left, right) => this.#compare(left, right));
-    this.#number();
+    this.#renumber();
   }
 
   #insert(slot: number): void {
-    const place = this.#placeOf(slot);
+    const place = this.#indexOf(slot);
     this.#ordered.copyWithin(place + 1, place, this.#count);
     this.#ordered[place] = slot;
     this.#count += 1;
     const before = place === 0 ? lowestRank : (this.ranks[this.#ordered[place - 1] as number] as number);
     const after = place === this.#count - 1 ? highestRank : (this.ranks[this.#ordered[place + 1] as number] as number);
-    if (after - before < 2) this.#number();
+    if (after - before < 2) this.#renumber();
     else this.ranks[slot] = before + Math.floor((after - before) / 2);
   }
 
   /** Reassigns evenly spaced ranks. */
-  #number(): void {
+  #renumber(): void {
     const gap = Math.floor((highestRank - lowestRank) / (this.#count + 1));
     for (let place = 0; place < this.#count; place += 1)
       this.ranks[this.#ordered[place] as number] = lowestRank + (place + 1) * gap;
   }
 
   /** Where the slot is among the ordered ones, or belongs. */
-  #placeOf(slot: number): number {
+  #indexOf(slot: number): number {
     let low = 0;
     let high = this.#count;
     while (low < high) {

@@ -1,7 +1,7 @@
 import type { Cluster } from '../cluster/cluster.ts';
 import type { PodId } from '../pod/pod-table.ts';
 import type { PodClass } from '../ranking/pod-class.ts';
-import { Trial } from './trial.ts';
+import { Simulation } from './simulation.ts';
 
 /** How many more replicas of a pod fit. */
 export interface Headroom {
@@ -12,19 +12,19 @@ export interface Headroom {
   readonly byNode: ReadonlyMap<string, number>;
 }
 
-/** Places the unplaced `copies` one at a time, with all rules, until one does not fit or none is left. */
-export function tryHeadroom(cluster: Cluster, copies: readonly PodId[], classOf: (pod: PodId) => PodClass): Headroom {
-  using trial = new Trial(cluster);
+/** Places the unplaced `replicas` one at a time, with all rules, until one does not fit or none is left. */
+export function tryHeadroom(cluster: Cluster, replicas: readonly PodId[], classOf: (pod: PodId) => PodClass): Headroom {
+  using simulation = new Simulation(cluster);
   const byNode = new Map<string, number>();
   let fits = 0;
-  for (const pod of copies) {
+  for (const pod of replicas) {
     const podClass = classOf(pod);
     const slot = podClass.best();
     if (slot < 0) break;
-    trial.place(pod, slot, podClass.chooseDevices(slot));
+    simulation.place(pod, slot, podClass.chooseDevices(slot));
     const name = cluster.nodes.nameOf(slot);
     byNode.set(name, (byNode.get(name) ?? 0) + 1);
     fits += 1;
   }
-  return { fits, isLimited: fits === copies.length, byNode };
+  return { fits, isLimited: fits === replicas.length, byNode };
 }

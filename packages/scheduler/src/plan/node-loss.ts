@@ -4,7 +4,7 @@ import type { NodeFacts } from '../node/node-facts.ts';
 import type { SpecFacts } from '../pod/pod-spec.ts';
 import { type PodId, podState } from '../pod/pod-table.ts';
 import type { PodClass } from '../ranking/pod-class.ts';
-import { Trial } from './trial.ts';
+import { Simulation } from './simulation.ts';
 
 /** What happens when nodes are lost. */
 export interface NodeLoss {
@@ -21,17 +21,17 @@ const unreachable = { key: 'node.kubernetes.io/unreachable', effect: 'NoExecute'
  * again as if they were new, highest priority first. No pods are preempted for them.
  */
 export function tryNodeLoss(cluster: Cluster, slots: readonly number[], classOf: (pod: PodId) => PodClass): NodeLoss {
-  using trial = new Trial(cluster);
-  for (const slot of slots) trial.relabel(slot, lost(cluster.nodes.facts[slot] as NodeFacts));
+  using simulation = new Simulation(cluster);
+  for (const slot of slots) simulation.relabel(slot, lost(cluster.nodes.facts[slot] as NodeFacts));
   const leaving = slots.flatMap((slot) => cluster.podsOn(slot)).filter((pod) => leaves(cluster, pod));
   leaving.sort((left, right) => priorityOf(cluster, right) - priorityOf(cluster, left) || left - right);
-  for (const pod of leaving) trial.remove(pod);
+  for (const pod of leaving) simulation.remove(pod);
   const stranded: string[] = [];
   for (const pod of leaving) {
     const podClass = classOf(pod);
     const slot = podClass.best();
     if (slot < 0) stranded.push(cluster.pods.uids[pod] as string);
-    else trial.place(pod, slot, podClass.chooseDevices(slot));
+    else simulation.place(pod, slot, podClass.chooseDevices(slot));
   }
   return { moved: leaving.length - stranded.length, stranded };
 }
@@ -46,11 +46,11 @@ function lost(facts: NodeFacts): NodeFacts {
  */
 function leaves({ pods }: Cluster, pod: PodId): boolean {
   const { tolerations } = pods.specs[pod] as SpecFacts;
-  const isPromised = pods.state[pod] === podState.nominated;
+  const isNominated = pods.state[pod] === podState.nominated;
   const stays = tolerations.some(
     (toleration) => toleration.tolerationSeconds === undefined && tolerates(toleration, unreachable),
   );
-  return !stays && !isPromised && pods.terminating[pod] === 0;
+  return !stays && !isNominated && pods.terminating[pod] === 0;
 }
 
 function priorityOf({ pods }: Cluster, pod: PodId): number {

@@ -4,7 +4,7 @@ import { type PodId, podState } from '../pod/pod-table.ts';
 import type { Budget, BudgetTable } from '../preemption/disruption-budget.ts';
 import { unfit } from '../ranking/facts-table.ts';
 import type { PodClass } from '../ranking/pod-class.ts';
-import { Trial } from './trial.ts';
+import { Simulation } from './simulation.ts';
 
 export interface RebalanceLimits {
   /** Moves that the plan may have, e.g. what is left of the moves allowed in this hour. */
@@ -41,7 +41,7 @@ export function planMoves(
   classOf: (pod: PodId) => PodClass,
   isMovable: (pod: PodId) => boolean,
 ): RebalancePlan {
-  using trial = new Trial(cluster);
+  using simulation = new Simulation(cluster);
   const candidates = cluster.pods.ids().filter((pod) => isSettled(cluster, pod) && isMovable(pod));
   const promising = candidates
     .map((pod) => ({ pod, gain: gainOf(cluster, pod, classOf).gain }))
@@ -66,8 +66,8 @@ export function planMoves(
     moves.push({ uid: cluster.pods.uids[pod] as string, from, to: cluster.nodes.nameOf(to), gain });
     for (const budget of budgets.of(cluster.pods.labels[pod] as LabelSet))
       spent.set(budget, (spent.get(budget) ?? 0) + 1);
-    trial.remove(pod);
-    trial.place(pod, to, classOf(pod).chooseDevices(to));
+    simulation.remove(pod);
+    simulation.place(pod, to, classOf(pod).chooseDevices(to));
   }
   return { moves, heldByBudgets, isLimited };
 }
@@ -79,8 +79,8 @@ function gainOf(
   classOf: (pod: PodId) => PodClass,
 ): { readonly gain: number; readonly to: number } {
   const from = cluster.pods.slot[pod] as number;
-  using trial = new Trial(cluster);
-  trial.remove(pod);
+  using simulation = new Simulation(cluster);
+  simulation.remove(pod);
   const podClass = classOf(pod);
   const to = podClass.best();
   if (to < 0 || to === from) return { gain: 0, to: from };

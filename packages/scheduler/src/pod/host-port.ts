@@ -1,4 +1,4 @@
-import type { PlacingSpec } from './scheduling-view.ts';
+import type { PlacementSpec } from './scheduling-view.ts';
 
 /** A port of the node itself that a pod occupies. */
 export interface HostPort {
@@ -10,7 +10,7 @@ export interface HostPort {
 
 const everyAddress = '0.0.0.0';
 
-export function hostPorts(spec: PlacingSpec): readonly HostPort[] {
+export function hostPorts(spec: PlacementSpec): readonly HostPort[] {
   const sidecars = spec.initContainers?.filter((container) => container.restartPolicy === 'Always') ?? [];
   return [...sidecars, ...spec.containers].flatMap((container) =>
     (container.ports ?? [])

@@ -6,7 +6,7 @@ import {
   nodeRequirement,
 } from '@berth/api';
 import { labelOf, type NodeFacts } from '../node/node-facts.ts';
-import type { PlacingSpec } from './scheduling-view.ts';
+import type { PlacementSpec } from './scheduling-view.ts';
 
 /** A pod's selection of nodes by label or field. Selections with equal keys match the same nodes. */
 export interface NodeSelection {
@@ -22,7 +22,7 @@ export interface NodePreference extends NodeSelection {
 const nameField = 'metadata.name';
 
 /** `nodeSelector` and required node affinity together; undefined when the pod has neither. */
-export function nodeSelection(spec: PlacingSpec): NodeSelection | undefined {
+export function nodeSelection(spec: PlacementSpec): NodeSelection | undefined {
   const labels = Object.entries(spec.nodeSelector ?? {}).sort(([left], [right]) => (left < right ? -1 : 1));
   const required = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms;
   const terms = required?.map((term) => compileTerm(term, false));

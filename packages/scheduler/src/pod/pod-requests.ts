@@ -2,7 +2,7 @@ import { resourceAmount } from '@berth/api';
 import { type DeviceDemand, deviceDemand, shareSuffix } from '../device/device-demand.ts';
 import type { Amounts } from '../node/node-table.ts';
 import { cpuColumn, memoryColumn, podsColumn, type ResourceTable } from '../node/resource-table.ts';
-import type { PlacingSpec } from './scheduling-view.ts';
+import type { PlacementSpec } from './scheduling-view.ts';
 
 /** A pod's requests, and the amounts used for scoring. */
 export interface PodRequests extends Amounts {
@@ -25,7 +25,7 @@ type List = Readonly<Record<string, string>> | undefined;
  * sidecars started before it, plus the pod's overhead. Pod-level requests take precedence.
  */
 export function podRequests(
-  spec: PlacingSpec,
+  spec: PlacementSpec,
   resources: ResourceTable,
   deviceResources: readonly string[],
 ): PodRequests {

@@ -1,11 +1,11 @@
 import { deepEqual, type PodAffinity, type Toleration, type TopologySpreadConstraint } from '@berth/api';
 import type { DeviceDemand } from '../device/device-demand.ts';
-import { gangNote } from '../gang/gang-note.ts';
+import { gangSpecOf } from '../gang/gang-spec.ts';
 import type { ResourceTable } from '../node/resource-table.ts';
 import { type HostPort, hostPorts } from './host-port.ts';
 import { type NodePreference, type NodeSelection, nodePreferences, nodeSelection } from './node-selection.ts';
 import { type PodRequests, podRequests } from './pod-requests.ts';
-import type { PlacingSpec, SchedulingView } from './scheduling-view.ts';
+import type { PlacementSpec, SchedulingView } from './scheduling-view.ts';
 
 /** The properties of a pod's spec that rules read, computed once for all pods with the same spec. */
 export interface SpecFacts {
@@ -41,7 +41,7 @@ const familiesMax = 4096;
 
 interface Entry {
   readonly facts: SpecFacts;
-  readonly spec: PlacingSpec;
+  readonly spec: PlacementSpec;
   readonly key: string;
   references: number;
 }
@@ -69,7 +69,7 @@ export class PodSpecs {
   acquire(pod: SchedulingView, family: string): SpecFacts {
     const { placing } = pod;
     let entry = this.#recent.get(family);
-    const gangTopology = gangNote(pod)?.topologyKey;
+    const gangTopology = gangSpecOf(pod)?.topologyKey;
     const isSame =
       entry !== undefined &&
       entry.references > 0 &&
@@ -93,7 +93,7 @@ export class PodSpecs {
     this.#byId.delete(facts.id);
   }
 
-  #find(spec: PlacingSpec, gangTopology: string | undefined): Entry {
+  #find(spec: PlacementSpec, gangTopology: string | undefined): Entry {
     const key = `${gangTopology ?? ''} ${JSON.stringify(spec)}`;
     let entry = this.#byKey.get(key);
     if (entry === undefined) {
@@ -109,7 +109,7 @@ export class PodSpecs {
 
 const none: PodAffinity = {};
 
-function specFacts(id: number, spec: PlacingSpec, requests: PodRequests): Omit<SpecFacts, 'gangTopology'> {
+function specFacts(id: number, spec: PlacementSpec, requests: PodRequests): Omit<SpecFacts, 'gangTopology'> {
   const affinity = spec.affinity?.podAffinity ?? none;
   const antiAffinity = spec.affinity?.podAntiAffinity ?? none;
   return {

@@ -30,15 +30,15 @@ const specFields = [
  * The part of a spec that affects placement. It is compared as a whole, and is the cache key for everything derived
  * from it.
  */
-export interface PlacingSpec extends Pick<PodSpec, (typeof specFields)[number]> {
-  readonly containers: readonly PlacingContainer[];
-  readonly initContainers?: readonly PlacingContainer[];
+export interface PlacementSpec extends Pick<PodSpec, (typeof specFields)[number]> {
+  readonly containers: readonly PlacementContainer[];
+  readonly initContainers?: readonly PlacementContainer[];
   /** Names of volume claims, in the pod's own namespace. */
   readonly claims?: readonly string[];
 }
 
 /** `resources` has only requests, and `ports` has only host ports. */
-export type PlacingContainer = Pick<Container, 'ports' | 'resources' | 'restartPolicy'>;
+export type PlacementContainer = Pick<Container, 'ports' | 'resources' | 'restartPolicy'>;
 
 /** All that the scheduler reads of a pod. Pods with equal views are the same to it. */
 export interface SchedulingView {
@@ -52,7 +52,7 @@ export interface SchedulingView {
   readonly owner: string;
   /** Only the annotations that the scheduler reads. */
   readonly annotations: Readonly<Record<string, string>>;
-  readonly placing: PlacingSpec;
+  readonly placing: PlacementSpec;
   /**
    * The node that affinity pins the pod to, as for DaemonSet pods. It is kept separate so that such pods share one
    * spec.
@@ -81,7 +81,7 @@ export function schedulingView(pod: Pod): SchedulingView {
     labels: metadata.labels ?? none,
     owner: metadata.ownerReferences?.find(({ controller }) => controller === true)?.uid ?? '',
     annotations: knownAnnotations(metadata.annotations),
-    placing: placingSpec(pod, pin !== undefined),
+    placing: placementSpec(pod, pin !== undefined),
     phase: phaseOf(pod),
     ...given('pin', pin),
     ...given('nodeName', spec.nodeName),
@@ -104,12 +104,12 @@ function knownAnnotations(annotations: Readonly<Record<string, string>> | undefi
 }
 
 /** Fields are always in the same order and never undefined, so equal specs serialize identically. */
-export function placingSpec(pod: Pod, isPinned = false): PlacingSpec {
+export function placementSpec(pod: Pod, isPinned = false): PlacementSpec {
   const spec = countedSpec(pod);
-  const placing: { -readonly [K in keyof PlacingSpec]: PlacingSpec[K] } = {
-    containers: spec.containers.map(placingContainer),
+  const placing: { -readonly [K in keyof PlacementSpec]: PlacementSpec[K] } = {
+    containers: spec.containers.map(placementContainer),
   };
-  if (spec.initContainers !== undefined) placing.initContainers = spec.initContainers.map(placingContainer);
+  if (spec.initContainers !== undefined) placing.initContainers = spec.initContainers.map(placementContainer);
   const claims = podClaims(pod);
   if (claims.length > 0) placing.claims = claims.map(({ name }) => name);
   for (const name of specFields) if (spec[name] !== undefined) Object.assign(placing, { [name]: spec[name] });
@@ -117,7 +117,7 @@ export function placingSpec(pod: Pod, isPinned = false): PlacingSpec {
   return placing;
 }
 
-function placingContainer({ resources, ports, restartPolicy }: Container): PlacingContainer {
+function placementContainer({ resources, ports, restartPolicy }: Container): PlacementContainer {
   const hostPorts = ports?.filter(({ hostPort = 0 }) => hostPort > 0) ?? [];
   return {
     ...(resources?.requests === undefined ? {} : { resources: { requests: resources.requests } }),

@@ -35,7 +35,7 @@ export function softSpread(subject: Subject, settings: RuleSettings): readonly R
       .filter((constraint) => constraint.whenUnsatisfiable === 'ScheduleAnyway')
       .map((constraint) => resolve(constraint, subject, []));
   if (labels.owner === '') return [];
-  return settings.defaultSpread.map((wish) => ofOwner(wish, subject));
+  return settings.defaultSpread.map((constraint) => ofOwner(constraint, subject));
 }
 
 function ofOwner({ topologyKey, maxSkew }: DefaultSpread, { spec, labels }: Subject): ResolvedSpread {

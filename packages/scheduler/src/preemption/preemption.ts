@@ -10,14 +10,14 @@ import { VictimRanking } from './victim-ranking.ts';
 import { VictimSearch } from './victim-search.ts';
 
 /** A node and the pods to remove from it, so that a pod fits. */
-export interface Room {
+export interface PreemptionCandidate {
   readonly slot: number;
   /** The pods that must be evicted. */
   readonly victims: readonly PodId[];
   /** The pods that must be gone first: the victims, and pods that are already terminating. */
   readonly awaited: readonly PodId[];
   /** Nominated pods of lower priority that lose their nomination. */
-  readonly outbid: readonly PodId[];
+  readonly displaced: readonly PodId[];
 }
 
 /** Finds preemption candidates for pods of higher priority, and tracks nominations. */
@@ -40,7 +40,7 @@ export class Preemption {
   }
 
   /** The cheapest candidate for a class. If `pin` is not negative, it is the only slot allowed. */
-  find(podClass: PodClass, pin: number): Room | undefined {
+  find(podClass: PodClass, pin: number): PreemptionCandidate | undefined {
     if (!this.canHelp(podClass)) return undefined;
     const slot = pin >= 0 ? pin : this.#rankingOf(podClass).best();
     if (slot < 0 || !this.#search.search(podClass, slot)) return undefined;
@@ -49,12 +49,12 @@ export class Preemption {
     if (!podClass.subject.spec.preempts && victims.length > 0) return undefined;
     const { state } = this.#cluster.pods;
     const going = leaving.filter((pod) => state[pod] !== podState.nominated);
-    const outbid = leaving.filter((pod) => state[pod] === podState.nominated);
-    return { slot, victims: [...victims], awaited: [...victims, ...going], outbid };
+    const displaced = leaving.filter((pod) => state[pod] === podState.nominated);
+    return { slot, victims: [...victims], awaited: [...victims, ...going], displaced };
   }
 
   /** Nominates the pod, and counts it on the node where its victims are being evicted. */
-  promise(pod: PodId, { slot, victims, awaited }: Room): void {
+  nominate(pod: PodId, { slot, victims, awaited }: PreemptionCandidate): void {
     const { pods } = this.#cluster;
     for (const victim of victims) {
       pods.doomed[victim] = 1;

@@ -51,10 +51,10 @@ export class VictimRanking {
     else {
       for (let entry = this.#cursor; entry < changes.head; entry += 1) {
         const slot = changes.slotAt(entry);
-        if (changes.isLast(entry, slot)) this.#renew(slot);
+        if (changes.isLast(entry, slot)) this.#update(slot);
       }
       const { scarce } = this.#budgets;
-      for (let at = this.#scarceSeen; at < scarce.length; at += 1) this.#renewUnder(scarce[at] as Budget);
+      for (let at = this.#scarceSeen; at < scarce.length; at += 1) this.#updateForBudget(scarce[at] as Budget);
     }
     this.#cursor = changes.head;
     this.#budgetVersion = this.#budgets.version;
@@ -62,13 +62,13 @@ export class VictimRanking {
   }
 
   /** Updates the nodes that run pods of a budget. */
-  #renewUnder(budget: Budget): void {
+  #updateForBudget(budget: Budget): void {
     const { labelSets, pods } = this.#cluster;
     for (const set of labelSets.all()) {
       if (!this.#budgets.of(set).includes(budget)) continue;
       for (let pod = set.firstPod; pod >= 0; pod = pods.nextWithLabels[pod] as number) {
         const slot = pods.slot[pod] as number;
-        if (slot >= 0) this.#renew(slot);
+        if (slot >= 0) this.#update(slot);
       }
     }
   }
@@ -80,16 +80,16 @@ export class VictimRanking {
       this.#possible = new Uint8Array(this.#leaves);
       this.#winners = new Int32Array(this.#leaves * 2).fill(-1);
     }
-    for (let slot = 0; slot < this.#nodes.slots; slot += 1) this.#appraise(slot);
-    for (let place = this.#leaves - 1; place >= 1; place -= 1) this.#winners[place] = this.#play(place);
+    for (let slot = 0; slot < this.#nodes.slots; slot += 1) this.#evaluate(slot);
+    for (let place = this.#leaves - 1; place >= 1; place -= 1) this.#winners[place] = this.#winnerOf(place);
   }
 
-  #renew(slot: number): void {
-    this.#appraise(slot);
-    for (let place = (this.#leaves + slot) >> 1; place >= 1; place >>= 1) this.#winners[place] = this.#play(place);
+  #update(slot: number): void {
+    this.#evaluate(slot);
+    for (let place = (this.#leaves + slot) >> 1; place >= 1; place >>= 1) this.#winners[place] = this.#winnerOf(place);
   }
 
-  #appraise(slot: number): void {
+  #evaluate(slot: number): void {
     const search = this.#search;
     const isPossible = this.#nodes.facts[slot] !== undefined && search.search(this.#podClass, slot);
     this.#possible[slot] = isPossible ? 1 : 0;
@@ -103,7 +103,7 @@ export class VictimRanking {
     this.#costs[base + 4] = -search.earliest;
   }
 
-  #play(place: number): number {
+  #winnerOf(place: number): number {
     const left = this.#winners[place * 2] as number;
     const right = this.#winners[place * 2 + 1] as number;
     if (left < 0) return right;

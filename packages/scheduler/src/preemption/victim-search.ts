@@ -43,7 +43,7 @@ export class VictimSearch implements VictimCost {
   readonly #budgets: BudgetTable;
   readonly #lower: PodId[] = [];
   readonly #violating: PodId[] = [];
-  readonly #harmless: PodId[] = [];
+  readonly #nonViolating: PodId[] = [];
   readonly #going: PodId[] = [];
 
   constructor(cluster: Cluster, budgets: BudgetTable) {
@@ -64,10 +64,10 @@ export class VictimSearch implements VictimCost {
     const isPossible = podClass.admits(slot);
     if (isPossible) {
       this.#classify();
-      this.#takeBack(this.#violating, podClass, slot);
+      this.#reprieve(this.#violating, podClass, slot);
       this.violations = this.victims.length;
-      this.#takeBack(this.#harmless, podClass, slot);
-      this.#takeBack(this.#going, podClass, slot);
+      this.#reprieve(this.#nonViolating, podClass, slot);
+      this.#reprieve(this.#going, podClass, slot);
       this.#addUp();
       for (const pod of this.victims) this.#cluster.resume(pod);
       for (const pod of this.leaving) this.#cluster.resume(pod);
@@ -82,7 +82,7 @@ export class VictimSearch implements VictimCost {
     empty(this.leaving);
     empty(this.#lower);
     empty(this.#violating);
-    empty(this.#harmless);
+    empty(this.#nonViolating);
     empty(this.#going);
     this.violations = 0;
   }
@@ -126,7 +126,7 @@ export class VictimSearch implements VictimCost {
         budget.demandMax = Math.max(budget.demandMax, budget.taken);
         if (budget.taken > budget.allowed) isViolating = true;
       });
-      (isViolating ? this.#violating : this.#harmless).push(pod);
+      (isViolating ? this.#violating : this.#nonViolating).push(pod);
     }
   }
 
@@ -136,7 +136,7 @@ export class VictimSearch implements VictimCost {
       if (!Object.hasOwn(budget.counted, names[pod] as string)) visit(budget);
   }
 
-  #takeBack(from: readonly PodId[], podClass: PodClass, slot: number): void {
+  #reprieve(from: readonly PodId[], podClass: PodClass, slot: number): void {
     for (const pod of from) {
       this.#cluster.resume(pod);
       if (podClass.admits(slot)) continue;

@@ -23,7 +23,7 @@ export class PendingQueue {
     this.#places = grownInts(this.#places, this.#pods.capacity, -1);
     if (this.length === this.#heap.length)
       this.#heap = grownInts(this.#heap, grownCapacity(this.#heap.length, this.length + 1), -1);
-    this.#rise(pod, this.length++);
+    this.#siftUp(pod, this.length++);
   }
 
   /** The next pod to decide on, or -1. */
@@ -42,11 +42,11 @@ export class PendingQueue {
     if (place === this.length) return;
     const last = this.#heap[this.length] as number;
     const parent = (place - 1) >> 1;
-    if (place > 0 && this.precedes(last, this.#heap[parent] as number)) this.#rise(last, place);
-    else this.#sink(last, place);
+    if (place > 0 && this.precedes(last, this.#heap[parent] as number)) this.#siftUp(last, place);
+    else this.#siftDown(last, place);
   }
 
-  #rise(pod: PodId, from: number): void {
+  #siftUp(pod: PodId, from: number): void {
     let place = from;
     while (place > 0) {
       const parent = (place - 1) >> 1;
@@ -58,7 +58,7 @@ export class PendingQueue {
     this.#set(pod, place);
   }
 
-  #sink(pod: PodId, from: number): void {
+  #siftDown(pod: PodId, from: number): void {
     let place = from;
     for (;;) {
       let child = place * 2 + 1;

@@ -9,7 +9,7 @@ import { Layout } from './layout.ts';
 import { groupingKeys, PodClass, type PreparedRules, type SharedRanking } from './pod-class.ts';
 import { Ranking } from './ranking.ts';
 import { prepareRules } from './rule-preparation.ts';
-import { UsageAppraisal } from './usage-appraisal.ts';
+import { UsageEvaluator } from './usage-evaluator.ts';
 import { WinnerSearch } from './winner-search.ts';
 
 /**
@@ -18,7 +18,7 @@ import { WinnerSearch } from './winner-search.ts';
 const rankingBytesMax = 64 * 1024 * 1024;
 const classesMax = 8_192;
 /** The limits are checked once for this many new classes. */
-const roomInterval = 64;
+const evictionInterval = 64;
 
 /** All pod classes in use, indexed by the keys of their rules. */
 export class ClassTable {
@@ -47,7 +47,7 @@ export class ClassTable {
     const parked: PodId[] = [];
     for (const podClass of [...this.#classes.values()]) {
       for (const pod of podClass.parked) parked.push(pod);
-      for (const pod of podClass.parkedByName) parked.push(pod);
+      for (const pod of podClass.parkedPinned) parked.push(pod);
       this.#drop(podClass);
     }
     return parked;
@@ -60,7 +60,7 @@ export class ClassTable {
     const key = classKey(subject, profile, settings);
     let podClass = this.#classes.get(key);
     if (podClass === undefined) {
-      if (this.#made++ % roomInterval === 0) this.#makeRoom();
+      if (this.#made++ % evictionInterval === 0) this.#evictIdleClasses();
       podClass = this.#make(key, subject, profile, settings);
       this.#classes.set(key, podClass);
     }
@@ -107,9 +107,9 @@ export class ClassTable {
     let shared = this.#rankings.get(key);
     if (shared === undefined) {
       const tests = rules.usageTests.map(({ test }) => test);
-      const appraisal = new UsageAppraisal(rules.facts, tests, rules.usageScores);
-      const ranking = new Ranking(this.#cluster.nodes, this.#layout(grouping), appraisal);
-      shared = { key, appraisal, ranking, references: 0 };
+      const evaluator = new UsageEvaluator(rules.facts, tests, rules.usageScores);
+      const ranking = new Ranking(this.#cluster.nodes, this.#layout(grouping), evaluator);
+      shared = { key, evaluator, ranking, references: 0 };
       this.#rankings.set(key, shared);
     }
     shared.references += 1;
@@ -162,18 +162,18 @@ export class ClassTable {
   }
 
   /** Classes with parked pods are never evicted. */
-  #makeRoom(): void {
-    if (!this.#isCrowded(1)) return;
+  #evictIdleClasses(): void {
+    if (!this.#exceedsLimits(1)) return;
     const idle = [...this.#classes.values()].filter(({ hasParked }) => !hasParked);
     idle.sort((left, right) => left.lastUsed - right.lastUsed);
     for (const [at, podClass] of idle.entries()) {
-      if (at % roomInterval === 0 && !this.#isCrowded(0.5)) return;
+      if (at % evictionInterval === 0 && !this.#exceedsLimits(0.5)) return;
       this.#drop(podClass);
     }
   }
 
   /** Whether the classes use more than this fraction of either limit. */
-  #isCrowded(part: number): boolean {
+  #exceedsLimits(part: number): boolean {
     let bytes = 0;
     for (const podClass of this.#classes.values()) bytes += podClass.bytes;
     for (const { ranking } of this.#rankings.values()) bytes += ranking.bytes;

@@ -33,7 +33,7 @@ export class FactsTable {
   readonly #nodes: NodeTable;
   #values: Int32Array = new Int32Array(0);
   /** The bits of the tests that reject each node. */
-  #refusing: Int32Array = new Int32Array(0);
+  #rejecting: Int32Array = new Int32Array(0);
   #versions: Int32Array = new Int32Array(0);
 
   constructor(nodes: NodeTable, key: string, tests: readonly NamedFactsTest[], scores: readonly WeightedFactsScore[]) {
@@ -48,15 +48,15 @@ export class FactsTable {
   }
 
   /** The bits (`bitOf`) of all tests that reject the node. */
-  refusing(slot: number): number {
+  rejecting(slot: number): number {
     this.valueOf(slot);
-    return this.#refusing[slot] as number;
+    return this.#rejecting[slot] as number;
   }
 
   valueOf(slot: number): number {
     if (slot >= this.#values.length) {
       this.#values = grownInts(this.#values, this.#nodes.capacity, unfit);
-      this.#refusing = grownInts(this.#refusing, this.#nodes.capacity, 0);
+      this.#rejecting = grownInts(this.#rejecting, this.#nodes.capacity, 0);
       this.#versions = grownInts(this.#versions, this.#nodes.capacity, -1);
     }
     const version = this.#nodes.factsVersion[slot] as number;
@@ -70,13 +70,13 @@ export class FactsTable {
   #evaluate(slot: number, facts: NodeFacts | undefined): number {
     if (facts === undefined) return unfit;
     let isFit = true;
-    let refusing = 0;
+    let rejecting = 0;
     for (let at = 0; at < this.tests.length; at += 1) {
       if ((this.tests[at] as NamedFactsTest).admits(facts)) continue;
       isFit = false;
-      refusing |= bitOf(at);
+      rejecting |= bitOf(at);
     }
-    this.#refusing[slot] = refusing;
+    this.#rejecting[slot] = rejecting;
     if (!isFit) return unfit;
     let total = 0;
     for (const { weight, score } of this.scores) total += weight * score(facts);

@@ -39,23 +39,23 @@ export class Layout {
   constructor(nodes: NodeTable, keys: readonly TopologyKey[]) {
     this.#nodes = nodes;
     this.keys = keys;
-    this.#arrange();
+    this.#rebuild();
   }
 
   /** Processes the nodes that were added or changed since the last call. */
   settle(): void {
     const { relabelled } = this.#nodes;
     if (this.#cursor === relabelled.head) return;
-    if (!relabelled.reaches(this.#cursor) || !this.#seatArrivals()) this.#arrange();
+    if (!relabelled.reaches(this.#cursor) || !this.#assignNewNodes()) this.#rebuild();
     this.#cursor = relabelled.head;
   }
 
   /** False when one of them finds no free leaf. */
-  #seatArrivals(): boolean {
+  #assignNewNodes(): boolean {
     const { relabelled } = this.#nodes;
     for (let entry = this.#cursor; entry < relabelled.head; entry += 1) {
       const slot = relabelled.slotAt(entry);
-      if (relabelled.isLast(entry, slot) && !this.#seat(slot)) return false;
+      if (relabelled.isLast(entry, slot) && !this.#assignNode(slot)) return false;
     }
     return true;
   }
@@ -63,7 +63,7 @@ export class Layout {
   /**
    * Returns false if the node needs a leaf and none is free. A removed node keeps its leaf until its slot is reused.
    */
-  #seat(slot: number): boolean {
+  #assignNode(slot: number): boolean {
     if (this.#nodes.facts[slot] === undefined) return true;
     if (slot >= this.groupOf.length) {
       this.groupOf = grownInts(this.groupOf, this.#nodes.capacity, -1);
@@ -86,7 +86,7 @@ export class Layout {
   }
 
   /** Rebuilds the layout, leaving space for full groups to double in size. */
-  #arrange(): void {
+  #rebuild(): void {
     const { slots, facts, capacity } = this.#nodes;
     const members = new Map<string, number[]>();
     for (let slot = 0; slot < slots; slot += 1) {

@@ -6,8 +6,8 @@ import type { Refusal } from '../session/session.ts';
 import type { Counter } from '../topology/counter.ts';
 import type { TopologyKey } from '../topology/topology-key.ts';
 import { type FactsTable, unfit } from './facts-table.ts';
-import { type Appraisal, Ranking } from './ranking.ts';
-import { passes, sumOf, type UsageAppraisal, type WeightedScore } from './usage-appraisal.ts';
+import { type NodeEvaluator, Ranking } from './ranking.ts';
+import { passes, sumOf, type UsageEvaluator, type WeightedScore } from './usage-evaluator.ts';
 import type { Adjustment, WinnerSearch } from './winner-search.ts';
 
 /** One filter prepared for the class, under the name of its rule; in the order of the profile. */
@@ -24,8 +24,8 @@ export interface Check extends UsageTest {
 }
 
 /** Whether the node passes the check. `rejecting` holds the node's bits from the facts table of the class. */
-export function isPassed(check: Check, slot: number, refusing: number): boolean {
-  return check.factsBit === 0 ? check.admits(slot) : (refusing & check.factsBit) === 0;
+export function isPassed(check: Check, slot: number, rejecting: number): boolean {
+  return check.factsBit === 0 ? check.admits(slot) : (rejecting & check.factsBit) === 0;
 }
 
 export interface PreparedScore {
@@ -50,20 +50,20 @@ export interface PreparedRules {
 /** A ranking by facts and usage, and the classes that share it. */
 export interface SharedRanking {
   readonly key: string;
-  readonly appraisal: UsageAppraisal;
+  readonly evaluator: UsageEvaluator;
   readonly ranking: Ranking;
   references: number;
 }
 
 /** A class gets its own ranking if a search in the shared one visits more nodes than this. */
-const looksMax = 128;
+const visitsMax = 128;
 
 /**
  * An equivalence class of pods that all rules treat identically, with cached results for the nodes. Rules about
  * multi-node domains are evaluated once per node group when a pod is placed. Rules about single-node domains adjust a
  * node's score in the shared ranking.
  */
-export class PodClass implements Appraisal, Adjustment {
+export class PodClass implements NodeEvaluator, Adjustment {
   readonly key: string;
   readonly profile: Profile;
   readonly subject: Subject;
@@ -73,12 +73,12 @@ export class PodClass implements Appraisal, Adjustment {
   /** The currently unschedulable pods of this class, except pinned ones. */
   readonly parked: Set<PodId> = new Set();
   /** The unschedulable pods that are pinned to a node. */
-  readonly parkedByName: Set<PodId> = new Set();
+  readonly parkedPinned: Set<PodId> = new Set();
   /**
    * The last rejection reported for the parked pods. `rejectedAt` is its cluster version. Pinned pods get their own.
    */
-  refusal: Refusal | undefined;
-  refusedAt = -1;
+  rejection: Refusal | undefined;
+  rejectedAt = -1;
   /** Number of the last decision it took part in. */
   lastUsed = 0;
   /** False once the class has been dropped. Its pods then get a new one. */
@@ -95,7 +95,7 @@ export class PodClass implements Appraisal, Adjustment {
   /** A private ranking, used if adjustments affect too many nodes or could raise a score. */
   #own: Ranking | undefined;
   /** The position in `relieved` up to which the class is known to be unschedulable, or -1. */
-  #hopelessTo = -1;
+  #unschedulableUpTo = -1;
   /** Whether the initial scan for any fitting node has been done. */
   #isTried = false;
 
@@ -117,8 +117,8 @@ export class PodClass implements Appraisal, Adjustment {
     this.#cluster = cluster;
     this.#search = search;
     const tests = rules.topologyTests.map(({ test }) => test);
-    this.#nodeTests = tests.filter((test) => !isAskedPerGroup(test));
-    this.#groupTests = tests.filter(isAskedPerGroup);
+    this.#nodeTests = tests.filter((test) => !isEvaluatedPerGroup(test));
+    this.#groupTests = tests.filter(isEvaluatedPerGroup);
     this.#epochs = new Float64Array(this.#nodeTests.length).fill(-1);
     this.#nodeScores = rules.topologyScores.filter(({ of }) => of.topologyKey.crowded === 0);
     this.#groupScores = rules.topologyScores.filter(({ of }) => of.topologyKey.crowded > 0);
@@ -127,7 +127,7 @@ export class PodClass implements Appraisal, Adjustment {
   }
 
   get hasParked(): boolean {
-    return this.parked.size > 0 || this.parkedByName.size > 0;
+    return this.parked.size > 0 || this.parkedPinned.size > 0;
   }
 
   /** Bytes of what it does not share. */
@@ -137,27 +137,27 @@ export class PodClass implements Appraisal, Adjustment {
 
   /** The slot of the best node, or -1 if no node fits. */
   best(): number {
-    const best = this.#isStillHopeless() ? -1 : this.#findBest();
+    const best = this.#isStillUnschedulable() ? -1 : this.#findBest();
     if (best < 0) this.bestScore = unfit;
     const isByNode = this.rules.topologyTests.length === 0;
-    this.#hopelessTo = best < 0 && isByNode ? this.#cluster.nodes.relieved.head : -1;
+    this.#unschedulableUpTo = best < 0 && isByNode ? this.#cluster.nodes.relieved.head : -1;
     return best;
   }
 
   /** Whether any node fits. If none did before, only nodes that gained capacity or changed since are checked. */
   fitsAnywhere(): boolean {
-    return this.#hopelessTo < 0 ? this.best() >= 0 : !this.#isStillHopeless();
+    return this.#unschedulableUpTo < 0 ? this.best() >= 0 : !this.#isStillUnschedulable();
   }
 
   /** False also when that is not known. */
-  #isStillHopeless(): boolean {
+  #isStillUnschedulable(): boolean {
     const { relieved } = this.#cluster.nodes;
-    if (this.#hopelessTo < 0 || !relieved.reaches(this.#hopelessTo)) return false;
-    for (let entry = this.#hopelessTo; entry < relieved.head; entry += 1) {
+    if (this.#unschedulableUpTo < 0 || !relieved.reaches(this.#unschedulableUpTo)) return false;
+    for (let entry = this.#unschedulableUpTo; entry < relieved.head; entry += 1) {
       const slot = relieved.slotAt(entry);
       if (relieved.isLast(entry, slot) && this.admits(slot)) return false;
     }
-    this.#hopelessTo = relieved.head;
+    this.#unschedulableUpTo = relieved.head;
     return true;
   }
 
@@ -172,7 +172,7 @@ export class PodClass implements Appraisal, Adjustment {
     this.shared.ranking.settle();
     const best = this.#search.search(this.shared.ranking, this, this.#cluster.nodes.order.ranks);
     this.bestScore = this.#search.bestScore;
-    if (this.#search.looks > looksMax) this.#own = new Ranking(this.#cluster.nodes, this.shared.ranking.layout, this);
+    if (this.#search.visits > visitsMax) this.#own = new Ranking(this.#cluster.nodes, this.shared.ranking.layout, this);
     return best;
   }
 
@@ -212,7 +212,7 @@ export class PodClass implements Appraisal, Adjustment {
 
   /** The total score of a node, or `unfit` if any rule rejects it. */
   scoreOf(slot: number): number {
-    const score = this.appraise(slot);
+    const score = this.evaluate(slot);
     const points = score === unfit ? unfit : this.groupPoints(slot);
     return points === unfit ? unfit : score + points;
   }
@@ -232,11 +232,11 @@ export class PodClass implements Appraisal, Adjustment {
 
   /** Whether the class fits on a node by all rules, as the cluster is at this moment. */
   admits(slot: number): boolean {
-    return this.shared.appraisal.admits(slot) && passes(this.#nodeTests, slot) && passes(this.#groupTests, slot);
+    return this.shared.evaluator.admits(slot) && passes(this.#nodeTests, slot) && passes(this.#groupTests, slot);
   }
 
-  appraise(slot: number): number {
-    const score = this.shared.appraisal.appraise(slot);
+  evaluate(slot: number): number {
+    const score = this.shared.evaluator.evaluate(slot);
     const points = score === unfit ? unfit : this.nodePoints(slot);
     return points === unfit ? unfit : score + points;
   }
@@ -249,27 +249,27 @@ export class PodClass implements Appraisal, Adjustment {
     return passes(this.#groupTests, slot) ? sumOf(this.#groupScores, slot) : unfit;
   }
 
-  hasTurned(): boolean {
-    let turned = false;
+  hasGlobalChange(): boolean {
+    let changed = false;
     for (let at = 0; at < this.#nodeTests.length; at += 1) {
       const epoch = (this.#nodeTests[at] as TopologyTest).epoch();
       if (this.#epochs[at] === epoch) continue;
       this.#epochs[at] = epoch;
-      turned = true;
+      changed = true;
     }
-    return turned;
+    return changed;
   }
 }
 
 /** Tests of single-node domains are part of the node's own result. The others are evaluated when a pod is placed. */
-function isAskedPerGroup({ topologyKey, changesByDecision }: TopologyTest): boolean {
+function isEvaluatedPerGroup({ topologyKey, changesByDecision }: TopologyTest): boolean {
   return topologyKey.crowded > 0 || changesByDecision === true;
 }
 
 /** The keys by which the nodes of a class are grouped. */
 export function groupingKeys(rules: PreparedRules): readonly TopologyKey[] {
   const keys = new Set<TopologyKey>();
-  for (const { test } of rules.topologyTests) if (isAskedPerGroup(test)) keys.add(test.topologyKey);
+  for (const { test } of rules.topologyTests) if (isEvaluatedPerGroup(test)) keys.add(test.topologyKey);
   for (const { of } of rules.topologyScores) if (of.topologyKey.crowded > 0) keys.add(of.topologyKey);
   return [...keys].sort((left, right) => (left.name < right.name ? -1 : 1));
 }

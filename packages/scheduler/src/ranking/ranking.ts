@@ -4,11 +4,11 @@ import { unfit } from './facts-table.ts';
 import type { Layout } from './layout.ts';
 
 /** Scores nodes for a ranking. */
-export interface Appraisal {
+export interface NodeEvaluator {
   /** The score of a node by everything that changes only when the node itself is touched; `unfit` when it does not fit. */
-  appraise(slot: number): number;
+  evaluate(slot: number): number;
   /** Whether answers for untouched nodes may have changed since the last call. */
-  hasTurned(): boolean;
+  hasGlobalChange(): boolean;
 }
 
 /**
@@ -20,17 +20,17 @@ export class Ranking {
   /** By slot. */
   scores: Int32Array = new Int32Array(0);
   readonly #nodes: NodeTable;
-  readonly #appraisal: Appraisal;
+  readonly #evaluator: NodeEvaluator;
   /** By base + inner place: the slot that won there, or -1. */
   #winners: Int32Array = new Int32Array(0);
   #layoutVersion = -1;
   #cursor = 0;
   #relabelled = 0;
 
-  constructor(nodes: NodeTable, layout: Layout, appraisal: Appraisal) {
+  constructor(nodes: NodeTable, layout: Layout, evaluator: NodeEvaluator) {
     this.#nodes = nodes;
     this.layout = layout;
-    this.#appraisal = appraisal;
+    this.#evaluator = evaluator;
   }
 
   /** False until it is settled for the first time. */
@@ -49,14 +49,14 @@ export class Ranking {
     this.layout.settle();
     // A reused slot may have the same score as before, but a different tie-breaking rank.
     const isReordered = this.#relabelled !== relabelled.head;
-    const turned = this.#appraisal.hasTurned();
-    if (turned || this.#layoutVersion !== this.layout.version || !changes.reaches(this.#cursor)) {
+    const hasChanged = this.#evaluator.hasGlobalChange();
+    if (hasChanged || this.#layoutVersion !== this.layout.version || !changes.reaches(this.#cursor)) {
       this.#build();
     } else if (this.#cursor !== changes.head) {
       if (this.scores.length < this.#nodes.slots) this.scores = grownInts(this.scores, this.#nodes.capacity, unfit);
       for (let entry = this.#cursor; entry < changes.head; entry += 1) {
         const slot = changes.slotAt(entry);
-        if (changes.isLast(entry, slot)) this.#renew(slot, isReordered);
+        if (changes.isLast(entry, slot)) this.#update(slot, isReordered);
       }
     }
     this.#cursor = changes.head;
@@ -70,8 +70,8 @@ export class Ranking {
     return (place >= (leaves[group] as number) ? slotAt[at] : this.#winners[at]) as number;
   }
 
-  #renew(slot: number, isReordered: boolean): void {
-    const score = this.#appraisal.appraise(slot);
+  #update(slot: number, isReordered: boolean): void {
+    const score = this.#evaluator.evaluate(slot);
     if (score === this.scores[slot] && !isReordered) return;
     this.scores[slot] = score;
     const group = this.layout.groupOf[slot] as number;
@@ -80,13 +80,13 @@ export class Ranking {
     const leaves = this.layout.leaves[group] as number;
     const winners = this.#winners;
     for (let place = (this.layout.leafOf[slot] as number) >> 1; place >= 1; place >>= 1) {
-      const winner = this.#play(base, leaves, place);
+      const winner = this.#winnerOf(base, leaves, place);
       if (winners[base + place] === winner && winner !== slot) return;
       winners[base + place] = winner;
     }
   }
 
-  #play(base: number, leaves: number, place: number): number {
+  #winnerOf(base: number, leaves: number, place: number): number {
     const isLowest = place * 2 >= leaves;
     const source = isLowest ? this.layout.slotAt : this.#winners;
     const left = source[base + place * 2] as number;
@@ -104,14 +104,14 @@ export class Ranking {
     if (this.scores.length < this.#nodes.capacity) this.scores = new Int32Array(this.#nodes.capacity);
     this.scores.fill(unfit);
     for (let slot = 0; slot < this.#nodes.slots; slot += 1)
-      if ((layout.groupOf[slot] as number) >= 0) this.scores[slot] = this.#appraisal.appraise(slot);
+      if ((layout.groupOf[slot] as number) >= 0) this.scores[slot] = this.#evaluator.evaluate(slot);
     if (this.#winners.length !== layout.treeLength) this.#winners = new Int32Array(layout.treeLength);
     this.#winners.fill(-1);
     for (let group = 0; group < layout.groups; group += 1) {
       const base = layout.bases[group] as number;
       const leaves = layout.leaves[group] as number;
       for (let place = leaves - 1; place >= 1; place -= 1)
-        this.#winners[base + place] = this.#play(base, leaves, place);
+        this.#winners[base + place] = this.#winnerOf(base, leaves, place);
     }
     this.#layoutVersion = layout.version;
   }

@@ -21,7 +21,7 @@ export interface Adjustment {
 export class WinnerSearch {
   bestScore: number = unfit;
   /** The number of nodes visited in the last search. */
-  looks = 0;
+  visits = 0;
   /** A binary heap of trees, best first. Each has a group, a root index and an upper bound for its scores. */
   #size = 0;
   #groups: Int32Array = new Int32Array(0);
@@ -32,7 +32,7 @@ export class WinnerSearch {
   /** The slot of the best node, or -1. The ranking is settled. */
   search(ranking: Ranking, adjustment: Adjustment, ranks: Int32Array): number {
     this.#size = 0;
-    this.looks = 0;
+    this.visits = 0;
     this.bestScore = unfit;
     let best = -1;
     for (let group = 0; group < ranking.layout.groups; group += 1) {
@@ -46,7 +46,7 @@ export class WinnerSearch {
       const bound = this.#bounds[0] as number;
       const isBetter = best < 0 || bound > this.bestScore;
       if (!isBetter && (bound < this.bestScore || (ranks[slot] as number) > (ranks[best] as number))) break;
-      this.looks += 1;
+      this.visits += 1;
       const points = adjustment.nodePoints(slot);
       const score = points === unfit ? unfit : bound + points;
       const isTie = score === this.bestScore && best >= 0 && (ranks[slot] as number) < (ranks[best] as number);

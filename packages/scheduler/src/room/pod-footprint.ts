@@ -3,25 +3,25 @@ import { devicesAnnotation, standardDeviceResources } from '../device/devices.ts
 import type { ResourceTable } from '../node/resource-table.ts';
 import { type HostPort, hostPorts } from '../pod/host-port.ts';
 import { type PodRequests, podRequests } from '../pod/pod-requests.ts';
-import { placingSpec } from '../pod/scheduling-view.ts';
+import { placementSpec } from '../pod/scheduling-view.ts';
 
 /** The resources that a pod uses on its node. */
 export interface PodFootprint {
   readonly requests: PodRequests;
   readonly ports: readonly HostPort[];
   /** The value of its devices annotation. */
-  readonly deviceNote: string | undefined;
+  readonly deviceAssignment: string | undefined;
   /** Whether the pod has finished and uses no resources. */
-  readonly isOver: boolean;
+  readonly isFinished: boolean;
 }
 
 export function podFootprint(pod: Pod, resources: ResourceTable): PodFootprint {
   const { metadata, status } = pod;
-  const placing = placingSpec(pod);
+  const placing = placementSpec(pod);
   return {
     requests: podRequests(placing, resources, standardDeviceResources),
     ports: hostPorts(placing),
-    deviceNote: metadata.annotations?.[devicesAnnotation],
-    isOver: isFinalPhase(status?.phase),
+    deviceAssignment: metadata.annotations?.[devicesAnnotation],
+    isFinished: isFinalPhase(status?.phase),
   };
 }

@@ -1,27 +1,27 @@
 import { placeBatch } from '../batch/batch-placement.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { namesNoNode } from '../explain/diagnosis.ts';
-import { refuse } from '../explain/refusal.ts';
+import { notPinned } from '../explain/diagnosis.ts';
+import { buildRejection } from '../explain/rejection.ts';
 import { GangDecisions } from '../gang/gang-decisions.ts';
 import type { GangTable } from '../gang/gang-table.ts';
 import type { LabelSet } from '../pod/label-set.ts';
 import type { SpecFacts } from '../pod/pod-spec.ts';
 import { type PodId, podState } from '../pod/pod-table.ts';
-import type { Preemption, Room } from '../preemption/preemption.ts';
+import type { Preemption, PreemptionCandidate } from '../preemption/preemption.ts';
 import type { Profile } from '../profile.ts';
 import type { PendingQueue } from '../queue/pending-queue.ts';
 import type { ClassTable } from '../ranking/class-table.ts';
 import { unfit } from '../ranking/facts-table.ts';
 import type { PodClass } from '../ranking/pod-class.ts';
 import type { DecisionLog } from '../record/decision-log.ts';
-import type { Parking } from './parking.ts';
 import type { DecisionSink, Refusal } from './session.ts';
+import type { UnschedulablePods } from './unschedulable-pods.ts';
 
-export interface DecisionParts {
+export interface DecisionDependencies {
   readonly cluster: Cluster;
   readonly queue: PendingQueue;
   readonly classes: ClassTable;
-  readonly parking: Parking;
+  readonly unschedulablePods: UnschedulablePods;
   readonly preemption: Preemption;
   readonly gangs: GangTable;
   readonly records: DecisionLog;
@@ -30,27 +30,27 @@ export interface DecisionParts {
 
 /** Takes pods from the queue, and places, nominates or rejects each. */
 export class DecisionMaker {
-  readonly #parts: DecisionParts;
+  readonly #parts: DecisionDependencies;
   readonly #cluster: Cluster;
   readonly #gangDecisions: GangDecisions;
   /** Parked pods whose rejection reasons have to be reported again. */
   readonly #outdated = new Set<PodId>();
   #decisions = 0;
   /** The cluster version at which parked pods were last checked for a retry. */
-  #weighedTo = 0;
+  #checkedVersion = 0;
 
-  constructor(parts: DecisionParts) {
+  constructor(parts: DecisionDependencies) {
     this.#parts = parts;
     this.#cluster = parts.cluster;
     this.#gangDecisions = new GangDecisions({ ...parts, classOf: (pod) => this.classOf(pod) });
   }
 
   get hasWork(): boolean {
-    const { queue, parking, classes, gangs } = this.#parts;
+    const { queue, unschedulablePods, classes, gangs } = this.#parts;
     if (queue.length > 0) return true;
     const { topology, version } = this.#cluster;
-    const hasParked = parking.size > 0 || gangs.parked.size > 0;
-    return hasParked && (this.#weighedTo !== version || classes.shape !== topology.shape);
+    const hasParked = unschedulablePods.size > 0 || gangs.parked.size > 0;
+    return hasParked && (this.#checkedVersion !== version || classes.shape !== topology.shape);
   }
 
   schedule(limit: number, sink: DecisionSink): number {
@@ -77,7 +77,7 @@ export class DecisionMaker {
       placeBatch(set, {
         cluster: this.#cluster,
         classOf: (pod) => this.classOf(pod),
-        isSingle: (pod) => gangs.of(pod) === undefined && this.pinOf(pod) === namesNoNode,
+        isSingle: (pod) => gangs.of(pod) === undefined && this.pinOf(pod) === notPinned,
         decide: (pod) => {
           // A gang is decided with the first of its pods.
           if (pods.state[pod] === podState.pending) this.#decide(pod, sink);
@@ -91,40 +91,40 @@ export class DecisionMaker {
   }
 
   review(limit: number, sink: Pick<DecisionSink, 'unschedulable'>): number {
-    const { parking } = this.#parts;
+    const { unschedulablePods } = this.#parts;
     const { pods } = this.#cluster;
     this.#prepare();
     if (this.#outdated.size === 0) this.#findOutdated();
-    let told = 0;
+    let reported = 0;
     for (const pod of this.#outdated) {
-      if (told === limit) break;
+      if (reported === limit) break;
       this.#outdated.delete(pod);
-      const podClass = parking.classOf(pod);
+      const podClass = unschedulablePods.classOf(pod);
       if (podClass === undefined || pods.state[pod] === podState.nominated) continue;
-      sink.unschedulable(pods.uids[pod] as string, this.#refusal(podClass, this.pinOf(pod)));
-      told += 1;
+      sink.unschedulable(pods.uids[pod] as string, this.#rejection(podClass, this.pinOf(pod)));
+      reported += 1;
     }
-    return told;
+    return reported;
   }
 
   /** Moves a parked or nominated pod back to the queue. */
-  revive(pod: PodId): void {
-    const { parking, queue } = this.#parts;
-    parking.remove(pod);
+  requeue(pod: PodId): void {
+    const { unschedulablePods, queue } = this.#parts;
+    unschedulablePods.remove(pod);
     if (this.#cluster.pods.state[pod] !== podState.nominated) this.#cluster.pods.state[pod] = podState.pending;
     queue.push(pod);
   }
 
   /** Ranks new nodes, and requeues parked pods that a change may have made schedulable. */
   #prepare(): void {
-    const { classes, parking } = this.#parts;
+    const { classes, unschedulablePods } = this.#parts;
     const { nodes } = this.#cluster;
     nodes.order.settle();
-    for (const pod of classes.settle()) this.revive(pod);
-    if (this.#weighedTo === this.#cluster.version) return;
-    this.#weighedTo = this.#cluster.version;
-    for (const podClass of parking.classes) this.#reviveFirst(podClass);
-    this.#gangDecisions.revive();
+    for (const pod of classes.settle()) this.requeue(pod);
+    if (this.#checkedVersion === this.#cluster.version) return;
+    this.#checkedVersion = this.#cluster.version;
+    for (const podClass of unschedulablePods.classes) this.#requeueFirst(podClass);
+    this.#gangDecisions.requeue();
   }
 
   #decide(pod: PodId, sink: DecisionSink): void {
@@ -134,8 +134,8 @@ export class DecisionMaker {
     const gang = this.#parts.gangs.of(pod);
     if (gang !== undefined) {
       this.#gangDecisions.decide(gang, pod, {
-        placed: (member, score) => this.#tellPlaced(member, score, sink),
-        refused: (member, refusal) => sink.unschedulable(pods.uids[member] as string, refusal),
+        placed: (member, score) => this.#reportPlaced(member, score, sink),
+        rejected: (member, rejection) => sink.unschedulable(pods.uids[member] as string, rejection),
       });
       return;
     }
@@ -145,38 +145,38 @@ export class DecisionMaker {
       this.#place(pod, podClass, slot, podClass.chooseDevices(slot), sink);
       return;
     }
-    const room = pin === -1 ? undefined : this.#parts.preemption.find(podClass, pin);
-    if (room !== undefined) {
-      this.#makeRoom(pod, podClass, room, pin, sink);
+    const candidate = pin === -1 ? undefined : this.#parts.preemption.find(podClass, pin);
+    if (candidate !== undefined) {
+      this.#preempt(pod, podClass, candidate, pin, sink);
       return;
     }
     pods.state[pod] = podState.parked;
-    this.#parts.parking.add(pod, podClass, pin !== namesNoNode);
-    sink.unschedulable(pods.uids[pod] as string, this.#refusal(podClass, pin));
+    this.#parts.unschedulablePods.add(pod, podClass, pin !== notPinned);
+    sink.unschedulable(pods.uids[pod] as string, this.#rejection(podClass, pin));
   }
 
   /** Prefers the nominated node if the pod now fits there. Otherwise chooses the best node. */
   #slotFor(pod: PodId, podClass: PodClass, pin: number): number {
     const { pods } = this.#cluster;
     const isNominated = pods.state[pod] === podState.nominated;
-    const promised = isNominated ? this.#parts.preemption.revoke(pod) : this.#promisedSlot(pod);
+    const nominated = isNominated ? this.#parts.preemption.revoke(pod) : this.#nominatedSlot(pod);
     pods.state[pod] = podState.pending;
     pods.promises.delete(pod);
-    if (promised >= 0 && pin === namesNoNode) {
-      podClass.bestScore = podClass.scoreOf(promised);
-      if (podClass.bestScore !== unfit) return promised;
+    if (nominated >= 0 && pin === notPinned) {
+      podClass.bestScore = podClass.scoreOf(nominated);
+      if (podClass.bestScore !== unfit) return nominated;
     }
     return this.#choose(podClass, pin);
   }
 
   /** The slot of the nominated node in the pod's stored status, or -1. */
-  #promisedSlot(pod: PodId): number {
+  #nominatedSlot(pod: PodId): number {
     const { pods, nodes } = this.#cluster;
     return pods.promises.size === 0 ? -1 : nodes.slotOf(pods.promises.get(pod) ?? '');
   }
 
   #choose(podClass: PodClass, pin: number): number {
-    if (pin === namesNoNode) return podClass.best();
+    if (pin === notPinned) return podClass.best();
     podClass.bestScore = pin < 0 ? unfit : podClass.scoreOf(pin);
     return podClass.bestScore === unfit ? -1 : pin;
   }
@@ -190,11 +190,11 @@ export class DecisionMaker {
   ): void {
     this.#cluster.pods.state[pod] = podState.assumed;
     this.#cluster.place(pod, slot, devices);
-    this.#tellPlaced(pod, podClass.bestScore, sink);
-    if (podClass.hasParked) this.#reviveFirst(podClass);
+    this.#reportPlaced(pod, podClass.bestScore, sink);
+    if (podClass.hasParked) this.#requeueFirst(podClass);
   }
 
-  #tellPlaced(pod: PodId, score: number, sink: DecisionSink): void {
+  #reportPlaced(pod: PodId, score: number, sink: DecisionSink): void {
     const { pods, nodes } = this.#cluster;
     const { devices: demands } = pods.specs[pod] as SpecFacts;
     const devices = demands.length === 0 ? undefined : this.#cluster.devices.describe(pod, demands);
@@ -205,40 +205,40 @@ export class DecisionMaker {
   }
 
   /** Displaced nominations are cancelled immediately. Running victims must terminate before the pod is placed. */
-  #makeRoom(pod: PodId, podClass: PodClass, room: Room, pin: number, sink: DecisionSink): void {
-    const { preemption, parking } = this.#parts;
+  #preempt(pod: PodId, podClass: PodClass, candidate: PreemptionCandidate, pin: number, sink: DecisionSink): void {
+    const { preemption, unschedulablePods } = this.#parts;
     const { pods, nodes } = this.#cluster;
-    for (const outbid of room.outbid) {
-      preemption.revoke(outbid);
-      pods.state[outbid] = podState.parked;
-      this.revive(outbid);
+    for (const displaced of candidate.displaced) {
+      preemption.revoke(displaced);
+      pods.state[displaced] = podState.parked;
+      this.requeue(displaced);
     }
-    if (room.awaited.length === 0) {
-      podClass.bestScore = podClass.scoreOf(room.slot);
-      this.#place(pod, podClass, room.slot, podClass.chooseDevices(room.slot), sink);
+    if (candidate.awaited.length === 0) {
+      podClass.bestScore = podClass.scoreOf(candidate.slot);
+      this.#place(pod, podClass, candidate.slot, podClass.chooseDevices(candidate.slot), sink);
       return;
     }
-    preemption.promise(pod, room);
-    parking.add(pod, podClass, pin !== namesNoNode);
-    const victims = room.victims.map((victim) => pods.uids[victim] as string);
-    sink.preempting(pods.uids[pod] as string, nodes.nameOf(room.slot), victims);
+    preemption.nominate(pod, candidate);
+    unschedulablePods.add(pod, podClass, pin !== notPinned);
+    const victims = candidate.victims.map((victim) => pods.uids[victim] as string);
+    sink.preempting(pods.uids[pod] as string, nodes.nameOf(candidate.slot), victims);
   }
 
   /** Requeues the first parked pod of a class that can now be scheduled. */
-  #reviveFirst(podClass: PodClass): void {
+  #requeueFirst(podClass: PodClass): void {
     if (podClass.parked.size > 0) {
-      const isRoom = podClass.fitsAnywhere();
+      const fits = podClass.fitsAnywhere();
       for (const pod of podClass.parked) {
-        if (!isRoom && this.#cluster.pods.state[pod] === podState.nominated) continue;
-        if (!isRoom && !this.#couldPreempt(pod, podClass, namesNoNode)) break;
-        this.revive(pod);
+        if (!fits && this.#cluster.pods.state[pod] === podState.nominated) continue;
+        if (!fits && !this.#couldPreempt(pod, podClass, notPinned)) break;
+        this.requeue(pod);
         return;
       }
     }
-    for (const pod of podClass.parkedByName) {
+    for (const pod of podClass.parkedPinned) {
       const pin = this.pinOf(pod);
       if (this.#choose(podClass, pin) < 0 && !this.#couldPreempt(pod, podClass, pin)) continue;
-      this.revive(pod);
+      this.requeue(pod);
       return;
     }
   }
@@ -250,27 +250,27 @@ export class DecisionMaker {
   }
 
   /** The rejection is cached for all unpinned pods of a class until the cluster changes. */
-  #refusal(podClass: PodClass, pin: number): Refusal {
+  #rejection(podClass: PodClass, pin: number): Refusal {
     const { version } = this.#cluster;
-    if (pin === namesNoNode && podClass.refusal !== undefined && podClass.refusedAt === version)
-      return podClass.refusal;
-    const refusal = refuse(this.#cluster, this.#parts.preemption, podClass, pin);
-    if (pin === namesNoNode) {
-      podClass.refusal = refusal;
-      podClass.refusedAt = version;
+    if (pin === notPinned && podClass.rejection !== undefined && podClass.rejectedAt === version)
+      return podClass.rejection;
+    const rejection = buildRejection(this.#cluster, this.#parts.preemption, podClass, pin);
+    if (pin === notPinned) {
+      podClass.rejection = rejection;
+      podClass.rejectedAt = version;
     }
-    return refusal;
+    return rejection;
   }
 
   /** Finds parked pods whose reasons have changed since they were reported. */
   #findOutdated(): void {
     const { version } = this.#cluster;
-    for (const podClass of this.#parts.parking.classes) {
-      if (podClass.refusedAt === version) continue;
-      const before = podClass.refusal?.message;
-      const isNews = this.#refusal(podClass, namesNoNode).message !== before;
-      if (isNews) for (const pod of podClass.parked) this.#outdated.add(pod);
-      for (const pod of podClass.parkedByName) this.#outdated.add(pod);
+    for (const podClass of this.#parts.unschedulablePods.classes) {
+      if (podClass.rejectedAt === version) continue;
+      const before = podClass.rejection?.message;
+      const hasChanged = this.#rejection(podClass, notPinned).message !== before;
+      if (hasChanged) for (const pod of podClass.parked) this.#outdated.add(pod);
+      for (const pod of podClass.parkedPinned) this.#outdated.add(pod);
     }
   }
 
@@ -284,11 +284,11 @@ export class DecisionMaker {
   }
 
   /**
-   * The slot of the node that the pod is pinned to: -1 if that node does not exist, `namesNoNode` if the pod is not
+   * The slot of the node that the pod is pinned to: -1 if that node does not exist, `notPinned` if the pod is not
    * pinned.
    */
   pinOf(pod: PodId): number {
     const { pinned, nodeNames } = this.#cluster.pods;
-    return pinned[pod] === 1 ? this.#cluster.nodes.slotOf(nodeNames.get(pod) ?? '') : namesNoNode;
+    return pinned[pod] === 1 ? this.#cluster.nodes.slotOf(nodeNames.get(pod) ?? '') : notPinned;
   }
 }

@@ -1,6 +1,6 @@
 import type { Node, Pod } from '@berth/api';
 import { Cluster } from '../cluster/cluster.ts';
-import { explainPod } from '../explain/explaining.ts';
+import { explainPod } from '../explain/explain-pod.ts';
 import type { Explanation } from '../explain/explanation.ts';
 import { GangTable } from '../gang/gang-table.ts';
 import { type Headroom, tryHeadroom } from '../plan/headroom.ts';
@@ -21,9 +21,9 @@ import type { Subject } from '../rule/rule.ts';
 import type { VolumeClaim } from '../volume/claim-table.ts';
 import type { NodeDriver } from '../volume/driver-table.ts';
 import { DecisionMaker } from './decision-maker.ts';
-import { Parking } from './parking.ts';
-import { PodIntake } from './pod-intake.ts';
+import { PodTracker } from './pod-tracker.ts';
 import type { DecisionSink, Session, SessionStats } from './session.ts';
+import { UnschedulablePods } from './unschedulable-pods.ts';
 
 export interface SessionOptions {
   /**
@@ -48,11 +48,11 @@ const recordsMaxDefault = 10_000;
 class SchedulingSession implements Session {
   readonly #cluster: Cluster;
   readonly #queue: PendingQueue;
-  readonly #intake: PodIntake;
+  readonly #tracker: PodTracker;
   readonly #classes: ClassTable;
   readonly #budgets = new BudgetTable();
   readonly #preemption: Preemption;
-  readonly #parking = new Parking();
+  readonly #unschedulablePods = new UnschedulablePods();
   readonly #gangs = new GangTable();
   readonly #records: DecisionLog;
   readonly #profiles: ReadonlyMap<string, Profile>;
@@ -73,14 +73,14 @@ class SchedulingSession implements Session {
       cluster: this.#cluster,
       queue: this.#queue,
       classes: this.#classes,
-      parking: this.#parking,
+      unschedulablePods: this.#unschedulablePods,
       preemption: this.#preemption,
       gangs: this.#gangs,
       records: this.#records,
       profileOf: (spec) => this.#profileOf(spec),
     });
-    this.#intake = new PodIntake(this.#cluster, this.#queue, (name) => this.#profiles.has(name), {
-      unpark: (pod) => this.#parking.remove(pod),
+    this.#tracker = new PodTracker(this.#cluster, this.#queue, (name) => this.#profiles.has(name), {
+      unpark: (pod) => this.#unschedulablePods.remove(pod),
       onGone: (pod) => this.#settle(pod),
       onGang: (pod, note) => this.#gangs.join(pod, note),
       onForgotten: (pod) => this.#gangs.leave(pod),
@@ -91,20 +91,20 @@ class SchedulingSession implements Session {
   upsertNode(node: Node): void {
     const known = this.#cluster.nodes.slotOf(node.metadata.name ?? '');
     const slot = this.#cluster.putNode(node);
-    if (known < 0) this.#intake.adopt(node.metadata.name ?? '', slot);
+    if (known < 0) this.#tracker.adopt(node.metadata.name ?? '', slot);
   }
 
   removeNode(name: string): void {
     const slot = this.#cluster.nodes.slotOf(name);
-    if (slot >= 0) this.#cluster.removeNode(slot, (pod) => this.#intake.orphan(pod, name));
+    if (slot >= 0) this.#cluster.removeNode(slot, (pod) => this.#tracker.orphan(pod, name));
   }
 
   upsertPod(pod: Pod | SchedulingView): void {
-    this.#intake.upsert(viewOf(pod));
+    this.#tracker.upsert(viewOf(pod));
   }
 
   removePod(uid: string): void {
-    this.#intake.remove(uid);
+    this.#tracker.remove(uid);
   }
 
   setNamespace(name: string, labels: Readonly<Record<string, string>> | undefined): void {
@@ -135,7 +135,7 @@ class SchedulingSession implements Session {
 
   release(uid: string): void {
     const pod = this.#cluster.pods.find(uid);
-    if (pod >= 0) this.#intake.release(pod);
+    if (pod >= 0) this.#tracker.release(pod);
   }
 
   get hasWork(): boolean {
@@ -157,7 +157,7 @@ class SchedulingSession implements Session {
   assume(uid: string, node: string): boolean {
     const pod = this.#cluster.pods.find(uid);
     const slot = this.#cluster.nodes.slotOf(node);
-    return pod >= 0 && slot >= 0 && this.#intake.assume(pod, slot);
+    return pod >= 0 && slot >= 0 && this.#tracker.assume(pod, slot);
   }
 
   setRevision(revision: number): void {
@@ -182,14 +182,14 @@ class SchedulingSession implements Session {
     return explainPod(parts, pod, this.#decisions.classOf(pod), this.#decisions.pinOf(pod));
   }
 
-  headroom(pod: Pod | SchedulingView, copiesMax: number): Headroom {
+  headroom(pod: Pod | SchedulingView, replicasMax: number): Headroom {
     const { nodes } = this.#cluster;
     const view = viewOf(pod);
     nodes.order.settle();
-    const copies = Array.from({ length: copiesMax }, (_, at) => this.#intake.addCopy(view, `copy ${at}`));
-    const room = tryHeadroom(this.#cluster, copies, (copy) => this.#decisions.classOf(copy));
-    for (const copy of copies) this.#intake.dropCopy(copy);
-    return room;
+    const replicas = Array.from({ length: replicasMax }, (_, at) => this.#tracker.addHypothetical(view, `copy ${at}`));
+    const result = tryHeadroom(this.#cluster, replicas, (replica) => this.#decisions.classOf(replica));
+    for (const replica of replicas) this.#tracker.removeHypothetical(replica);
+    return result;
   }
 
   nodeLoss(names: readonly string[]): NodeLoss {
@@ -217,7 +217,7 @@ class SchedulingSession implements Session {
       nodes: nodes.count,
       pods: pods.count,
       pending: this.#queue.length,
-      parked: this.#parking.size,
+      parked: this.#unschedulablePods.size,
       classes: this.#classes.size,
       counters: topology.counters,
     };
@@ -225,7 +225,7 @@ class SchedulingSession implements Session {
 
   /** Requeues the nominated pods that were waiting for this pod to leave its node. */
   #settle(pod: PodId): void {
-    for (const nominee of this.#preemption.settle(pod)) this.#decisions.revive(nominee);
+    for (const nominee of this.#preemption.settle(pod)) this.#decisions.requeue(nominee);
   }
 
   /**
@@ -236,7 +236,7 @@ class SchedulingSession implements Session {
     const { schedulerName } = specs[pod] as SpecFacts;
     const isOwned = labels[pod]?.owner !== '';
     return (
-      isOwned && this.#profiles.has(schedulerName) && this.#gangs.of(pod) === undefined && !this.#intake.isPinned(pod)
+      isOwned && this.#profiles.has(schedulerName) && this.#gangs.of(pod) === undefined && !this.#tracker.isPinned(pod)
     );
   }
 

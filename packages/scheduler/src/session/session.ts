@@ -89,7 +89,7 @@ export interface Session {
   /** Evaluates every node for a pod, and suggests what would make it fit. Undefined for an unknown pod. */
   explain(uid: string): Explanation | undefined;
   /** How many more pods like this one fit now, all rules observed. */
-  headroom(pod: Pod | SchedulingView, copiesMax: number): Headroom;
+  headroom(pod: Pod | SchedulingView, replicasMax: number): Headroom;
   /** What would become of the pods on these nodes if the nodes were lost together. */
   nodeLoss(names: readonly string[]): NodeLoss;
   /** Which pods should run elsewhere; nothing is changed. */

@@ -19,7 +19,7 @@ export class Topology {
   readonly #counters = new Map<string, Counter>();
   /** Counters of one owner's pods, which need not be offered to any other pod. */
   readonly #ofOwner = new Map<string, Counter[]>();
-  readonly #ofAnyone = new Set<Counter>();
+  readonly #ofAnyOwner = new Set<Counter>();
   readonly #nodes: NodeTable;
   readonly #pods: PodTable;
   readonly #labelSets: LabelSets;
@@ -54,7 +54,7 @@ export class Topology {
     if (counter === undefined) {
       counter = new Counter(spec);
       this.#counters.set(key, counter);
-      this.#introduce(counter);
+      this.#register(counter);
     }
     counter.references += 1;
     return counter;
@@ -65,21 +65,21 @@ export class Topology {
     if (counter.references > 0) return;
     this.#counters.delete(counterKey(counter.spec));
     const { owner } = counter.spec.criterion;
-    if (owner === undefined) this.#ofAnyone.delete(counter);
+    if (owner === undefined) this.#ofAnyOwner.delete(counter);
     else
       this.#ofOwner.set(
         owner,
         (this.#ofOwner.get(owner) ?? []).filter((other) => other !== counter),
       );
     if (owner !== undefined && this.#ofOwner.get(owner)?.length === 0) this.#ofOwner.delete(owner);
-    for (const set of this.#setsFor(counter)) dismiss(set, counter);
+    for (const set of this.#setsFor(counter)) unassign(set, counter);
   }
 
   /** Links a new label set, or one whose namespace labels changed, to the counters that match it. */
-  acquaint(set: LabelSet): void {
+  linkCounters(set: LabelSet): void {
     set.counters = [];
     set.heldAgainst = [];
-    for (const counter of this.#ofAnyone) if (counter.spec.criterion.matches(set)) assign(set, counter);
+    for (const counter of this.#ofAnyOwner) if (counter.spec.criterion.matches(set)) assign(set, counter);
     for (const counter of this.#ofOwner.get(set.owner) ?? [])
       if (counter.spec.criterion.matches(set)) assign(set, counter);
     set.classes.clear();
@@ -87,7 +87,7 @@ export class Topology {
 
   /** Called after a namespace's labels changed and its label sets were linked again. */
   namespacesChanged(): void {
-    for (const counter of this.#ofAnyone) {
+    for (const counter of this.#ofAnyOwner) {
       if (counter.spec.criterion.readsNamespaceLabels !== true) continue;
       this.shape += 1;
       return;
@@ -141,9 +141,9 @@ export class Topology {
     }
   }
 
-  #introduce(counter: Counter): void {
+  #register(counter: Counter): void {
     const { criterion } = counter.spec;
-    if (criterion.owner === undefined) this.#ofAnyone.add(counter);
+    if (criterion.owner === undefined) this.#ofAnyOwner.add(counter);
     else this.#ofOwner.set(criterion.owner, [...(this.#ofOwner.get(criterion.owner) ?? []), counter]);
     for (let slot = 0; counter.spec.tracksLeast && slot < this.#nodes.slots; slot += 1) {
       const facts = this.#nodes.facts[slot];
@@ -178,7 +178,7 @@ function assign(set: LabelSet, counter: Counter): void {
   else set.heldAgainst.push(counter);
 }
 
-function dismiss(set: LabelSet, counter: Counter): void {
+function unassign(set: LabelSet, counter: Counter): void {
   if (counter.spec.kind === 'match') {
     const at = set.counters.indexOf(counter);
     if (at >= 0) set.counters.splice(at, 1);

@@ -3,15 +3,15 @@ import { node, pod } from '../objects.ts';
 import { verdict } from '../verdict.ts';
 
 const tainted = node('n1', { taints: [{ key: 'team', value: 'red', effect: 'NoSchedule' }] });
-const refused = '0/1 nodes are available: 1 node(s) had untolerated taint {team: red}.';
+const rejected = '0/1 nodes are available: 1 node(s) had untolerated taint {team: red}.';
 
 test.each([
-  { tolerations: [], says: refused },
+  { tolerations: [], says: rejected },
   { tolerations: [{ key: 'team', value: 'red' }], says: 'n1' },
-  { tolerations: [{ key: 'team', value: 'blue' }], says: refused },
+  { tolerations: [{ key: 'team', value: 'blue' }], says: rejected },
   { tolerations: [{ key: 'team', operator: 'Exists' }], says: 'n1' },
   { tolerations: [{ operator: 'Exists' }], says: 'n1' },
-  { tolerations: [{ key: 'team', operator: 'Exists', effect: 'NoExecute' }], says: refused },
+  { tolerations: [{ key: 'team', operator: 'Exists', effect: 'NoExecute' }], says: rejected },
 ])('tolerations $tolerations against team=red:NoSchedule: $says', ({ tolerations, says }) => {
   expect(verdict([tainted], [], pod('p', { spec: { tolerations } }))).toBe(says);
 });

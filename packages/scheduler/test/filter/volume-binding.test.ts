@@ -31,8 +31,8 @@ test.each([
   const session = zones();
   if (claim !== undefined) session.upsertClaim(claim);
   session.upsertPod(claiming);
-  const { placed, refused } = decide(session);
-  expect(placed.get('p') ?? mainClause(refused.get('p')?.message ?? '')).toBe(says);
+  const { placed, rejected } = decide(session);
+  expect(placed.get('p') ?? mainClause(rejected.get('p')?.message ?? '')).toBe(says);
 });
 
 test('an ephemeral volume uses the claim named after the pod and the volume', () => {
@@ -46,13 +46,13 @@ test('a pod that waits for its claim is placed when the claim is bound', () => {
   const session = zones();
   session.upsertClaim(inZone('b', 'pending'));
   session.upsertPod(claiming);
-  expect(decide(session).refused.size).toBe(1);
+  expect(decide(session).rejected.size).toBe(1);
   session.upsertClaim(inZone('b'));
   expect(session.hasWork).toBe(true);
   expect(decide(session).placed.get('p')).toBe('b1');
   session.removeClaim('default', 'data');
   session.upsertPod({ ...claiming, metadata: { ...claiming.metadata, uid: 'q' } });
-  expect(decide(session).refused.has('q')).toBe(true);
+  expect(decide(session).rejected.has('q')).toBe(true);
 });
 
 test("when a claim's node affinity changes, all pods that wait for it follow, whatever their class", () => {
@@ -63,7 +63,7 @@ test("when a claim's node affinity changes, all pods that wait for it follow, wh
     const { volumes } = claiming.spec;
     session.upsertPod({ ...pod(cpu), spec: { ...spec, ...(volumes === undefined ? {} : { volumes }) } });
   }
-  expect(decide(session).refused.size).toBe(3);
+  expect(decide(session).rejected.size).toBe(3);
   session.upsertClaim(inZone('b'));
   expect([...decide(session).placed.values()]).toEqual(['b1', 'b1', 'b1']);
 });
@@ -78,9 +78,9 @@ test("a node takes volumes up to its driver's limit, each counted once, and a no
   session.setNodeDrivers('b1', [{ name: 'disk', volumesMax: 2 }]);
   for (const name of ['p', 'q', 'r']) addUser(session, name, name);
   addUser(session, 'sharing', 'p');
-  const { placed, refused } = decide(session);
+  const { placed, rejected } = decide(session);
   expect(Object.fromEntries(placed)).toEqual({ p: 'b1', q: 'b1', sharing: 'b1' });
-  expect(mainClause(refused.get('r')?.message ?? '')).toBe(
+  expect(mainClause(rejected.get('r')?.message ?? '')).toBe(
     "0/2 nodes are available: 1 node(s) didn't have the storage driver disk, 1 node(s) exceed max volume count.",
   );
   session.removePod('p');
@@ -109,6 +109,6 @@ test.each([
   session.upsertNode(node('b1', { cpu: '8' }));
   session.upsertClaim({ namespace: 'default', name: 'data', state: 'waiting', groupRequests: { cpu } });
   session.upsertPod(claiming);
-  const { placed, refused } = decide(session);
-  expect(placed.get('p') ?? mainClause(refused.get('p')?.message ?? '')).toBe(says);
+  const { placed, rejected } = decide(session);
+  expect(placed.get('p') ?? mainClause(rejected.get('p')?.message ?? '')).toBe(says);
 });

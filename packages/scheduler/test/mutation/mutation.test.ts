@@ -44,9 +44,9 @@ function firstDifference(
   [kind, seed, run]: Place,
   count: number,
 ): Place | undefined {
-  const property = fc.property(histories[kind], (happenings) => {
+  const property = fc.property(histories[kind], (events) => {
     const reference = new ReferenceScheduler(createSession({ nodeOrder: orderOf }));
-    for (const happening of happenings) reference.happen(happening);
+    for (const happening of events) reference.applyEvent(happening);
   });
   const { failed, numRuns } = fc.check(property, { seed, path: String(run), numRuns: count, endOnFailure: true });
   return failed ? [kind, seed, run + numRuns - 1] : undefined;

@@ -8,12 +8,12 @@ import {
   type ReferenceCluster,
   requestOf,
 } from './reference-cluster.ts';
-import { matchesNodeAffinity, selects, termMeans } from './reference-selectors.ts';
+import { matchesNodeAffinity, selects, termMatches } from './reference-selectors.ts';
 
 const resources = ['cpu', 'memory', 'pods', 'example.com/widget'];
 
 /** The reasons of the first rule that keeps the pod off the node; empty when it fits. */
-export function refusals(cluster: ReferenceCluster, pod: Pod, node: Node): readonly string[] {
+export function rejectionReasons(cluster: ReferenceCluster, pod: Pod, node: Node): readonly string[] {
   const rules = [unschedulable, taints, nodeAffinity, hostPorts, fit, spread, affinity];
   for (const rule of rules) {
     const reasons = rule(cluster, pod, node);
@@ -128,7 +128,7 @@ export function isPeer(pod: Pod, peer: Pod, constraint: TopologySpreadConstraint
 const affinity: Rule = (cluster, pod, node) => {
   const near = pod.spec.affinity?.podAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [];
   const away = pod.spec.affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [];
-  const isFriend = (other: Pod) => near.every((term) => termMeans(cluster, term, pod, other));
+  const isFriend = (other: Pod) => near.every((term) => termMatches(cluster, term, pod, other));
   const hasKeys = near.every(({ topologyKey }) => labelsOf(node)[topologyKey] !== undefined);
   const isMet = near.every(({ topologyKey }) => podsInDomain(cluster, node, topologyKey).some(isFriend));
   const isAlone = !near.some(({ topologyKey }) =>
@@ -137,13 +137,15 @@ const affinity: Rule = (cluster, pod, node) => {
   if (near.length > 0 && !(hasKeys && (isMet || (isAlone && isFriend(pod)))))
     return ["node(s) didn't match pod affinity rules"];
   for (const term of away)
-    if (podsInDomain(cluster, node, term.topologyKey).some((other) => termMeans(cluster, term, pod, other)))
+    if (podsInDomain(cluster, node, term.topologyKey).some((other) => termMatches(cluster, term, pod, other)))
       return ["node(s) didn't match pod anti-affinity rules"];
   const repels = (other: Pod) =>
     (other.spec.affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? []).some((term) => {
       const home = cluster.nodes.find((each) => nameOf(each) === other.spec.nodeName);
       const value = home === undefined ? undefined : labelsOf(home)[term.topologyKey];
-      return value !== undefined && value === labelsOf(node)[term.topologyKey] && termMeans(cluster, term, other, pod);
+      return (
+        value !== undefined && value === labelsOf(node)[term.topologyKey] && termMatches(cluster, term, other, pod)
+      );
     });
   return cluster.placed.some(repels) ? ["node(s) didn't satisfy existing pods anti-affinity rules"] : [];
 };

@@ -1,15 +1,15 @@
 import type { Node, Pod } from '@berth/api';
 import type { DisruptionBudget } from '../../src/index.ts';
 import { nameOf, podsOn, type ReferenceCluster, uidOf } from './reference-cluster.ts';
-import { refusals } from './reference-filters.ts';
+import { rejectionReasons } from './reference-filters.ts';
 import { selects } from './reference-selectors.ts';
 
 /** The scheduler's state for placed pods, beyond their objects. */
-export interface Standing {
+export interface PreemptionState {
   /** Whether the pod is a victim or is terminating. */
   isGoing(uid: string): boolean;
   /** Whether the pod is only nominated for its node. */
-  isPromised(uid: string): boolean;
+  isNominated(uid: string): boolean;
   /** Disruptions that a budget still allows. */
   allowed(budget: DisruptionBudget): number;
   readonly budgets: readonly DisruptionBudget[];
@@ -17,7 +17,7 @@ export interface Standing {
   arrivalOf(uid: string): number;
 }
 
-export interface ReferenceRoom {
+export interface ReferenceCandidate {
   readonly node: string;
   /** Uids, sorted. */
   readonly victims: readonly string[];
@@ -26,51 +26,51 @@ export interface ReferenceRoom {
 }
 
 /** The node with the cheapest preemption, in the documented order. Undefined if preemption cannot help. */
-export function cheapestRoom(
+export function cheapestCandidate(
   cluster: ReferenceCluster,
   pod: Pod,
-  standing: Standing,
+  state: PreemptionState,
   orderOf: (name: string) => number,
-): ReferenceRoom | undefined {
-  const rooms = cluster.nodes.flatMap((node) => {
-    const room = roomOn(cluster, pod, node, standing);
-    return room === undefined ? [] : [room];
+): ReferenceCandidate | undefined {
+  const candidates = cluster.nodes.flatMap((node) => {
+    const candidate = candidateOn(cluster, pod, node, state);
+    return candidate === undefined ? [] : [candidate];
   });
-  rooms.sort((left, right) => {
+  candidates.sort((left, right) => {
     for (const [at, cost] of left.cost.entries()) {
       const other = right.cost[at] as number;
       if (cost !== other) return cost < other ? -1 : 1;
     }
     return orderOf(left.node) - orderOf(right.node);
   });
-  const [best] = rooms;
+  const [best] = candidates;
   if (best !== undefined && best.victims.length > 0 && pod.spec.preemptionPolicy === 'Never') return undefined;
   return best;
 }
 
-function roomOn(
+function candidateOn(
   cluster: ReferenceCluster,
   pod: Pod,
   node: Node,
-  standing: Standing,
-): (ReferenceRoom & { readonly cost: readonly number[] }) | undefined {
+  state: PreemptionState,
+): (ReferenceCandidate & { readonly cost: readonly number[] }) | undefined {
   const priority = priorityOf(pod);
   const lower = podsOn(cluster, node)
     .filter((other) => priorityOf(other) < priority)
-    .sort((left, right) => moreImportantFirst(left, right, standing));
+    .sort((left, right) => moreImportantFirst(left, right, state));
   const without = (gone: ReadonlySet<Pod>): ReferenceCluster => ({
     ...cluster,
     placed: cluster.placed.filter((other) => !gone.has(other)),
   });
   const gone = new Set(lower);
-  if (lower.length === 0 || refusals(without(gone), pod, node).length > 0) return undefined;
-  const going = lower.filter((each) => standing.isGoing(uidOf(each)) || standing.isPromised(uidOf(each)));
+  if (lower.length === 0 || rejectionReasons(without(gone), pod, node).length > 0) return undefined;
+  const going = lower.filter((each) => state.isGoing(uidOf(each)) || state.isNominated(uidOf(each)));
   const staying = lower.filter((each) => !going.includes(each));
-  const violating = breakers(staying, standing);
+  const violating = budgetViolators(staying, state);
   const harmless = staying.filter((each) => !violating.includes(each));
   for (const each of [...violating, ...harmless, ...going]) {
     gone.delete(each);
-    if (refusals(without(gone), pod, node).length > 0) gone.add(each);
+    if (rejectionReasons(without(gone), pod, node).length > 0) gone.add(each);
   }
   const victims = staying.filter((each) => gone.has(each));
   const highest = Math.max(...victims.map(priorityOf));
@@ -93,11 +93,11 @@ function roomOn(
 }
 
 /** The pods whose eviction would violate a budget if all pods were evicted in this order. */
-function breakers(pods: readonly Pod[], standing: Standing): readonly Pod[] {
-  const left = new Map(standing.budgets.map((budget) => [budget, standing.allowed(budget)]));
+function budgetViolators(pods: readonly Pod[], state: PreemptionState): readonly Pod[] {
+  const left = new Map(state.budgets.map((budget) => [budget, state.allowed(budget)]));
   return pods.filter((pod) => {
     let isBreaking = false;
-    for (const budget of standing.budgets) {
+    for (const budget of state.budgets) {
       if (budget.metadata.namespace !== pod.metadata.namespace) continue;
       if (!selects(budget.spec.selector, pod.metadata.labels ?? {})) continue;
       const rest = (left.get(budget) as number) - 1;
@@ -108,7 +108,7 @@ function breakers(pods: readonly Pod[], standing: Standing): readonly Pod[] {
   });
 }
 
-function moreImportantFirst(left: Pod, right: Pod, { arrivalOf }: Standing): number {
+function moreImportantFirst(left: Pod, right: Pod, { arrivalOf }: PreemptionState): number {
   return (
     priorityOf(right) - priorityOf(left) ||
     createdAt(left) - createdAt(right) ||

@@ -1,9 +1,9 @@
 import type { Node, Pod } from '@berth/api';
 import type { DisruptionBudget, Session } from '../../src/index.ts';
-import type { Happening } from '../random-cluster.ts';
+import type { ClusterEvent } from '../random-cluster.ts';
 import { nameOf, type ReferenceCluster, uidOf } from './reference-cluster.ts';
-import { refusals } from './reference-filters.ts';
-import { cheapestRoom, type ReferenceRoom, type Standing } from './reference-preemption.ts';
+import { rejectionReasons } from './reference-filters.ts';
+import { cheapestCandidate, type PreemptionState, type ReferenceCandidate } from './reference-preemption.ts';
 import { scoreOf } from './reference-scores.ts';
 import { selects } from './reference-selectors.ts';
 
@@ -31,7 +31,7 @@ export class ReferenceScheduler {
   /** The nominated nodes of pods that wait for victims. */
   readonly #nominated = new Map<string, string>();
   /** The nominated nodes from stored pod statuses, until the first decision. */
-  readonly #promised = new Map<string, string>();
+  readonly #storedNomination = new Map<string, string>();
   /** Victims, with the budgets that their eviction counts against. */
   readonly #doomed = new Map<string, readonly DisruptionBudget[]>();
   /** Disruptions used up since the budget was last written. */
@@ -42,53 +42,53 @@ export class ReferenceScheduler {
     this.#session = session;
   }
 
-  happen(happening: Happening): void {
-    switch (happening.kind) {
+  applyEvent(event: ClusterEvent): void {
+    switch (event.kind) {
       case 'node':
-        this.#nodes.set(nameOf(happening.node), happening.node);
-        this.#session.upsertNode(happening.node);
+        this.#nodes.set(nameOf(event.node), event.node);
+        this.#session.upsertNode(event.node);
         break;
       case 'node-gone':
-        this.#removeNode(happening.name);
+        this.#removeNode(event.name);
         break;
       case 'pod':
-        this.#putPod(happening.pod);
+        this.#putPod(event.pod);
         break;
       case 'pod-gone':
-        this.#removePod(happening.uid);
+        this.#removePod(event.uid);
         break;
       case 'victims-gone':
         for (const uid of [...this.#doomed.keys()]) this.#removePod(uid);
         break;
       case 'pod-terminating':
-        this.#change(happening.uid, (pod) => ({
+        this.#change(event.uid, (pod) => ({
           ...pod,
           metadata: { ...pod.metadata, deletionTimestamp: '2026-01-01T00:02:00Z' },
         }));
         break;
       case 'pod-relabelled':
-        this.#change(happening.uid, (pod) => ({
+        this.#change(event.uid, (pod) => ({
           ...pod,
-          metadata: { ...pod.metadata, labels: { ...pod.metadata.labels, app: happening.app } },
+          metadata: { ...pod.metadata, labels: { ...pod.metadata.labels, app: event.app } },
         }));
         break;
       case 'namespace':
-        this.#namespaces[happening.name] = { team: happening.team };
-        this.#session.setNamespace(happening.name, { team: happening.team });
+        this.#namespaces[event.name] = { team: event.team };
+        this.#session.setNamespace(event.name, { team: event.team });
         break;
       case 'budget':
-        this.#putBudget(happening.budget);
+        this.#putBudget(event.budget);
         break;
       case 'binding-failed':
-        if (!this.#assumed.delete(happening.uid)) break;
-        this.#doomed.delete(happening.uid);
-        this.#session.release(happening.uid);
+        if (!this.#assumed.delete(event.uid)) break;
+        this.#doomed.delete(event.uid);
+        this.#session.release(event.uid);
         break;
       case 'questions':
         this.#ask();
         break;
       case 'schedule':
-        this.#schedule(happening.limit);
+        this.#schedule(event.limit);
     }
   }
 
@@ -120,14 +120,14 @@ export class ReferenceScheduler {
     if (this.#pods.has(uid)) this.#removePod(uid);
     this.#pods.set(uid, pod);
     this.#arrivals.set(uid, this.#clock++);
-    if (pod.status?.nominatedNodeName !== undefined) this.#promised.set(uid, pod.status.nominatedNodeName);
+    if (pod.status?.nominatedNodeName !== undefined) this.#storedNomination.set(uid, pod.status.nominatedNodeName);
     this.#session.upsertPod(pod);
   }
 
   #removePod(uid: string): void {
     this.#pods.delete(uid);
     this.#leaveNode(uid);
-    this.#promised.delete(uid);
+    this.#storedNomination.delete(uid);
     this.#session.removePod(uid);
   }
 
@@ -158,53 +158,57 @@ export class ReferenceScheduler {
     const decided = this.#session.schedule(limit, {
       placed: (uid, node, score) => this.#checkPlaced(uid, node, score),
       preempting: (uid, node, victims) => this.#checkPreempting(uid, node, victims),
-      unschedulable: (uid, { diagnosis }) => this.#checkRefused(uid, diagnosis.reasons),
+      unschedulable: (uid, { diagnosis }) => this.#checkRejected(uid, diagnosis.reasons),
     });
-    if (decided < limit) this.#checkNobodyWaitsInVain();
+    if (decided < limit) this.#checkNoSchedulablePodWaits();
     this.#checkCounts();
   }
 
   #checkPlaced(uid: string, node: string, score: number): void {
     const pod = this.#pods.get(uid) as Pod;
     const cluster = this.#view(uid);
-    const promise = this.#nominated.get(uid) ?? this.#promised.get(uid);
+    const nominatedNode = this.#nominated.get(uid) ?? this.#storedNomination.get(uid);
     this.#nominated.delete(uid);
-    this.#promised.delete(uid);
+    this.#storedNomination.delete(uid);
     this.#assumed.set(uid, node);
     const ranked = this.#rank(cluster, pod);
-    const promised = isPinned(pod) ? undefined : ranked.find(({ name }) => name === promise);
-    const best = promised ?? ranked[0];
+    const storedNomination = isPinned(pod) ? undefined : ranked.find(({ name }) => name === nominatedNode);
+    const best = storedNomination ?? ranked[0];
     if (best !== undefined) {
       if (best.name === node && (best.score === score || isPinned(pod))) return;
       throw new Error(`${uid} went to ${node} with ${score}, wanted ${best.name} of ${JSON.stringify(ranked)}`);
     }
-    const room = this.#room(cluster, pod);
-    if (room?.node !== node || room.victims.length > 0 || room.leaving.some((each) => !this.#nominated.has(each)))
-      throw new Error(`${uid} went to ${node}, wanted preemption ${JSON.stringify(room)}`);
-    for (const outbid of room.leaving) this.#nominated.delete(outbid);
+    const preemption = this.#preemption(cluster, pod);
+    if (
+      preemption?.node !== node ||
+      preemption.victims.length > 0 ||
+      preemption.leaving.some((each) => !this.#nominated.has(each))
+    )
+      throw new Error(`${uid} went to ${node}, wanted preemption ${JSON.stringify(preemption)}`);
+    for (const displaced of preemption.leaving) this.#nominated.delete(displaced);
   }
 
   #checkPreempting(uid: string, node: string, victims: readonly string[]): void {
     const pod = this.#pods.get(uid) as Pod;
     const cluster = this.#view(uid);
-    this.#promised.delete(uid);
+    this.#storedNomination.delete(uid);
     this.#nominated.delete(uid);
     const fitting = this.#rank(cluster, pod);
-    const room = this.#room(cluster, pod);
+    const preemption = this.#preemption(cluster, pod);
     if (
       fitting.length > 0 ||
-      room?.node !== node ||
-      JSON.stringify(room.victims) !== JSON.stringify([...victims].sort())
+      preemption?.node !== node ||
+      JSON.stringify(preemption.victims) !== JSON.stringify([...victims].sort())
     )
       throw new Error(
-        `${uid}: ${victims} to go from ${node}; wanted ${JSON.stringify(room)}, fits ${JSON.stringify(fitting)}`,
+        `${uid}: ${victims} to go from ${node}; wanted ${JSON.stringify(preemption)}, fits ${JSON.stringify(fitting)}`,
       );
-    for (const outbid of room.leaving) this.#nominated.delete(outbid);
-    for (const victim of victims) this.#doom(victim);
+    for (const displaced of preemption.leaving) this.#nominated.delete(displaced);
+    for (const victim of victims) this.#markVictim(victim);
     this.#nominated.set(uid, node);
   }
 
-  #doom(uid: string): void {
+  #markVictim(uid: string): void {
     const pod = this.#pods.get(uid) as Pod;
     const under = [...this.#budgets.values()].filter(
       ({ metadata, spec }) =>
@@ -214,45 +218,47 @@ export class ReferenceScheduler {
     for (const budget of under) this.#spent.set(budget, (this.#spent.get(budget) ?? 0) + 1);
   }
 
-  #checkRefused(uid: string, reasons: ReadonlyMap<string, number>): void {
+  #checkRejected(uid: string, reasons: ReadonlyMap<string, number>): void {
     const pod = this.#pods.get(uid) as Pod;
     const cluster = this.#view(uid);
-    this.#promised.delete(uid);
+    this.#storedNomination.delete(uid);
     this.#nominated.delete(uid);
     const expected = new Map<string, number>();
     for (const node of cluster.nodes) {
-      const against = refusals(cluster, pod, node);
+      const against = rejectionReasons(cluster, pod, node);
       if (against.length === 0) throw new Error(`${uid} was rejected, but fits on ${nameOf(node)}`);
       for (const reason of against) expected.set(reason, (expected.get(reason) ?? 0) + 1);
     }
     const sorted = (counts: ReadonlyMap<string, number>) => JSON.stringify([...counts].sort());
     if (!isPinned(pod) && sorted(expected) !== sorted(reasons))
       throw new Error(`${uid}: reasons ${sorted(reasons)}, wanted ${sorted(expected)}`);
-    const room = this.#room(cluster, pod);
-    if (room !== undefined) throw new Error(`${uid} was rejected, but could preempt: ${JSON.stringify(room)}`);
+    const preemption = this.#preemption(cluster, pod);
+    if (preemption !== undefined)
+      throw new Error(`${uid} was rejected, but could preempt: ${JSON.stringify(preemption)}`);
   }
 
-  #checkNobodyWaitsInVain(): void {
+  #checkNoSchedulablePodWaits(): void {
     for (const [uid, pod] of this.#pods) {
       if (pod.spec.nodeName !== undefined || this.#assumed.has(uid)) continue;
       const cluster = this.#view(this.#nominated.has(uid) ? '' : uid);
       for (const node of cluster.nodes)
-        if (refusals(cluster, pod, node).length === 0) throw new Error(`${uid} waits, but fits on ${nameOf(node)}`);
-      this.#checkPromiseIsKept(uid, pod);
-      const room = this.#nominated.has(uid) ? undefined : this.#room(cluster, pod);
-      if (room !== undefined) throw new Error(`${uid} waits, but could preempt: ${JSON.stringify(room)}`);
+        if (rejectionReasons(cluster, pod, node).length === 0)
+          throw new Error(`${uid} waits, but fits on ${nameOf(node)}`);
+      this.#checkNomination(uid, pod);
+      const preemption = this.#nominated.has(uid) ? undefined : this.#preemption(cluster, pod);
+      if (preemption !== undefined) throw new Error(`${uid} waits, but could preempt: ${JSON.stringify(preemption)}`);
     }
   }
 
   /** Once no pod is leaving the nominated node, a pod that fits there must not wait. */
-  #checkPromiseIsKept(uid: string, pod: Pod): void {
-    const promise = this.#nominated.get(uid);
+  #checkNomination(uid: string, pod: Pod): void {
+    const nominatedNode = this.#nominated.get(uid);
     const cluster = this.#view(uid);
-    const node = cluster.nodes.find((each) => nameOf(each) === promise);
-    if (node === undefined || refusals(cluster, pod, node).length > 0) return;
+    const node = cluster.nodes.find((each) => nameOf(each) === nominatedNode);
+    if (node === undefined || rejectionReasons(cluster, pod, node).length > 0) return;
     const isLeaving = (other: Pod) => this.#doomed.has(uidOf(other)) || other.metadata.deletionTimestamp !== undefined;
-    const here = cluster.placed.filter((other) => other.spec.nodeName === promise);
-    if (!here.some(isLeaving)) throw new Error(`${uid} waits, but ${promise} is its nominated node and is free`);
+    const here = cluster.placed.filter((other) => other.spec.nodeName === nominatedNode);
+    if (!here.some(isLeaving)) throw new Error(`${uid} waits, but ${nominatedNode} is its nominated node and is free`);
   }
 
   #checkCounts(): void {
@@ -263,20 +269,20 @@ export class ReferenceScheduler {
 
   #rank(cluster: ReferenceCluster, pod: Pod): readonly { readonly name: string; readonly score: number }[] {
     return cluster.nodes
-      .filter((each) => refusals(cluster, pod, each).length === 0)
+      .filter((each) => rejectionReasons(cluster, pod, each).length === 0)
       .map((each) => ({ name: nameOf(each), score: scoreOf(cluster, pod, each) }))
       .sort((left, right) => right.score - left.score || orderOf(left.name) - orderOf(right.name));
   }
 
-  #room(cluster: ReferenceCluster, pod: Pod): ReferenceRoom | undefined {
-    const standing: Standing = {
+  #preemption(cluster: ReferenceCluster, pod: Pod): ReferenceCandidate | undefined {
+    const state: PreemptionState = {
       isGoing: (uid) => this.#doomed.has(uid) || this.#pods.get(uid)?.metadata.deletionTimestamp !== undefined,
-      isPromised: (uid) => this.#nominated.has(uid),
+      isNominated: (uid) => this.#nominated.has(uid),
       allowed: (budget) => (budget.status?.disruptionsAllowed ?? 0) - (this.#spent.get(budget) ?? 0),
       budgets: [...this.#budgets.values()],
       arrivalOf: (uid) => this.#arrivals.get(uid) ?? 0,
     };
-    return cheapestRoom(cluster, pod, standing, orderOf);
+    return cheapestCandidate(cluster, pod, state, orderOf);
   }
 
   /** The cluster with every pod where it is or will be, without the one in question. */

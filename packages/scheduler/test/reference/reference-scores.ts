@@ -8,7 +8,7 @@ import {
   requestOf,
 } from './reference-cluster.ts';
 import { isCounted, isPeer, isTolerated } from './reference-filters.ts';
-import { termMeans, termSelectsNode } from './reference-selectors.ts';
+import { termMatches, termSelectsNode } from './reference-selectors.ts';
 
 const zoneKey = 'topology.kubernetes.io/zone';
 const hostKey = 'kubernetes.io/hostname';
@@ -25,10 +25,10 @@ export function scoreOf(cluster: ReferenceCluster, pod: Pod, node: Node): number
 }
 
 function taintScore(pod: Pod, node: Node): number {
-  const wishes = (node.spec.taints ?? []).filter(
+  const untolerated = (node.spec.taints ?? []).filter(
     (taint) => taint.effect === 'PreferNoSchedule' && !isTolerated(pod, taint),
   );
-  return -100 * wishes.length;
+  return -100 * untolerated.length;
 }
 
 function preferenceScore(pod: Pod, node: Node): number {
@@ -79,7 +79,7 @@ function ownerScore(cluster: ReferenceCluster, pod: Pod, node: Node): number {
 function affinityScore(cluster: ReferenceCluster, pod: Pod, node: Node): number {
   const { podAffinity, podAntiAffinity } = pod.spec.affinity ?? {};
   const count = (term: PodAffinityTerm): number =>
-    podsInDomain(cluster, node, term.topologyKey).filter((other) => termMeans(cluster, term, pod, other)).length;
+    podsInDomain(cluster, node, term.topologyKey).filter((other) => termMatches(cluster, term, pod, other)).length;
   let score = 0;
   for (const { weight, podAffinityTerm } of podAffinity?.preferredDuringSchedulingIgnoredDuringExecution ?? [])
     score += nearness(weight, count(podAffinityTerm));
@@ -115,7 +115,7 @@ function scoreOfOthers(cluster: ReferenceCluster, pod: Pod, node: Node): number 
       })),
     ];
     for (const { term, weight, wants } of carried) {
-      if (!termMeans(cluster, term, other, pod)) continue;
+      if (!termMatches(cluster, term, other, pod)) continue;
       const isHere = podsInDomain(cluster, node, term.topologyKey).includes(other);
       const key = JSON.stringify([resolved(term, other), weight, wants]);
       const known = terms.get(key) ?? { weight, wants, count: 0 };

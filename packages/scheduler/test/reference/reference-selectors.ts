@@ -48,7 +48,7 @@ export function matchesNodeAffinity(pod: Pod, node: Node): boolean {
 }
 
 /** Whether a pod affinity term of `carrier` matches the pod `other`. */
-export function termMeans(cluster: ReferenceCluster, term: PodAffinityTerm, carrier: Pod, other: Pod): boolean {
+export function termMatches(cluster: ReferenceCluster, term: PodAffinityTerm, carrier: Pod, other: Pod): boolean {
   const namespace = other.metadata.namespace ?? '';
   const isInNamespace =
     (term.namespaces ?? []).includes(namespace) ||

@@ -32,7 +32,7 @@ test('PreferNoSchedule taints are avoided unless tolerated', () => {
 });
 
 const zones = [node('a1', { zone: 'a' }), node('b1', { zone: 'b' }), node('b2', { zone: 'b' })];
-const wish = (kind: string, weight: number): object => ({
+const preference = (kind: string, weight: number): object => ({
   affinity: {
     [kind]: {
       preferredDuringSchedulingIgnoredDuringExecution: [
@@ -45,13 +45,13 @@ const db = pod('db', { labels: { app: 'db' }, node: 'b1' });
 
 test('preferred affinity draws, preferred anti-affinity repels, neither forbids', () => {
   const busy = pod('busy', { cpu: '2', node: 'a1' });
-  expect(verdict(zones, [db, busy], pod('p', { spec: wish('podAffinity', 100) }))).toBe('b1');
-  expect(verdict(zones, [db], pod('p', { spec: wish('podAntiAffinity', 100) }))).toBe('a1');
-  expect(verdict(zones.slice(1), [db], pod('p', { spec: wish('podAntiAffinity', 100) }))).toBe('b1');
+  expect(verdict(zones, [db, busy], pod('p', { spec: preference('podAffinity', 100) }))).toBe('b1');
+  expect(verdict(zones, [db], pod('p', { spec: preference('podAntiAffinity', 100) }))).toBe('a1');
+  expect(verdict(zones.slice(1), [db], pod('p', { spec: preference('podAntiAffinity', 100) }))).toBe('b1');
 });
 
 test('the preferences of existing pods count as well', () => {
-  const shy = pod('shy', { node: 'b1', spec: wish('podAntiAffinity', 100) });
+  const shy = pod('shy', { node: 'b1', spec: preference('podAntiAffinity', 100) });
   expect(verdict(zones, [shy], pod('p', { labels: { app: 'db' } }))).toBe('a1');
   expect(verdict(zones, [shy], pod('p', { labels: { app: 'web' } }))).toBe('b1');
 });

@@ -20,11 +20,11 @@ export const deviceFit: UsageFilter = {
         return true;
       },
       explain: (slot, sink) => {
-        for (const { demand, table, tooLittle, inPieces } of wanted) {
+        for (const { demand, table, tooLittle, fragmented } of wanted) {
           if (table.fits(slot, demand)) continue;
           const couldFit = (table.counts[slot] ?? 0) >= demand.devices;
           const isTooLittle = (table.freeUnits[slot] ?? 0) < demand.devices * demand.units;
-          sink.add(isTooLittle ? tooLittle : inPieces, couldFit ? 'pods' : 'nothing');
+          sink.add(isTooLittle ? tooLittle : fragmented, couldFit ? 'pods' : 'nothing');
         }
       },
     };
@@ -35,11 +35,11 @@ export const deviceFit: UsageFilter = {
  * The reasons for too little capacity, and for enough but fragmented capacity. They are built once, because they are
  * counted for every node.
  */
-function shortages({ resource, units }: DeviceDemand): { readonly tooLittle: string; readonly inPieces: string } {
+function shortages({ resource, units }: DeviceDemand): { readonly tooLittle: string; readonly fragmented: string } {
   const tooLittle = `Insufficient ${resource}`;
   const why =
     units === unitsPerDevice
       ? 'only fractions of devices are free'
       : `no single device has ${units}/${unitsPerDevice} free`;
-  return { tooLittle, inPieces: `${tooLittle} (${why})` };
+  return { tooLittle, fragmented: `${tooLittle} (${why})` };
 }

@@ -18,7 +18,8 @@ export const gangDomain: TopologyFilter = {
           const domain = topologyKey.domainOf[slot] as number;
           return domain >= 0 && (gangFocus.domain < 0 || domain === gangFocus.domain);
         },
-        explain: (_slot, sink) => sink.add(`node(s) didn't have the gang's topology label ${topologyKey.name}`, 'nothing'),
+        explain: (_slot, sink) =>
+          sink.add(`node(s) didn't have the gang's topology label ${topologyKey.name}`, 'nothing'),
       },
     ];
   },

@@ -13,18 +13,22 @@ export const interPodAffinity: TopologyFilter = {
   key: (subject, { namespaces }) => {
     const near = required(subject, 'affinity', namespaces);
     const away = required(subject, 'antiAffinity', namespaces);
-    const foreign = repellents(subject);
+    const foreign = existingAntiAffinity(subject);
     if (near.length + away.length + foreign.length === 0) return '';
     const termKey = ({ topologyKey, criterion }: ResolvedTerm): string => `${topologyKey} ${criterion.key}`;
-    const isOwnFriend = near.every(({ criterion }) => criterion.matches(subject.labels));
+    const matchesItself = near.every(({ criterion }) => criterion.matches(subject.labels));
     return JSON.stringify([
       near.map(termKey),
       away.map(termKey),
       foreign.map(({ spec }) => `${spec.topologyKey.name} ${spec.criterion.key}`).sort(),
-      isOwnFriend,
+      matchesItself,
     ]);
   },
-  prepare: (context) => [...nearTests(context), ...awayTests(context), ...foreignTests(context)],
+  prepare: (context) => [
+    ...affinityTests(context),
+    ...antiAffinityTests(context),
+    ...existingAntiAffinityTests(context),
+  ],
 };
 
 function required(
@@ -37,25 +41,25 @@ function required(
 }
 
 /** The required anti-affinity terms of placed pods that match this pod. */
-function repellents({ labels }: Subject): readonly Counter[] {
+function existingAntiAffinity({ labels }: Subject): readonly Counter[] {
   return labels.heldAgainst.filter(({ spec: { term } }) => term?.wants === 'away' && term.weight === 0);
 }
 
-function nearTests({ subject, cluster, acquire }: RuleContext): readonly TopologyTest[] {
+function affinityTests({ subject, cluster, acquire }: RuleContext): readonly TopologyTest[] {
   const terms = required(subject, 'affinity', cluster.namespaces);
   if (terms.length === 0) return [];
-  const friends = allOf(terms.map(({ criterion }) => criterion));
-  const isOwnFriend = friends.matches(subject.labels);
+  const allTerms = allOf(terms.map(({ criterion }) => criterion));
+  const matchesItself = allTerms.matches(subject.labels);
   const counters = [...new Set(terms.map(({ topologyKey }) => topologyKey))].map((name) =>
     acquire({
       kind: 'match',
-      criterion: friends,
+      criterion: allTerms,
       topologyKey: cluster.topology.key(name),
       countsTerminating: true,
       tracksLeast: false,
     }),
   );
-  const isAlone = (): boolean => isOwnFriend && counters.every(({ total }) => total === 0);
+  const isAlone = (): boolean => matchesItself && counters.every(({ total }) => total === 0);
   return counters.map((counter) => ({
     topologyKey: counter.spec.topologyKey,
     epoch: () => (isAlone() ? 1 : 0),
@@ -67,7 +71,7 @@ function nearTests({ subject, cluster, acquire }: RuleContext): readonly Topolog
   }));
 }
 
-function awayTests({ subject, cluster, acquire }: RuleContext): readonly TopologyTest[] {
+function antiAffinityTests({ subject, cluster, acquire }: RuleContext): readonly TopologyTest[] {
   return required(subject, 'antiAffinity', cluster.namespaces).map(({ topologyKey, criterion }) => {
     const key = cluster.topology.key(topologyKey);
     const counter = acquire({
@@ -81,18 +85,18 @@ function awayTests({ subject, cluster, acquire }: RuleContext): readonly Topolog
   });
 }
 
-function foreignTests({ subject, acquire }: RuleContext): readonly TopologyTest[] {
-  return repellents(subject).map(({ spec }) =>
+function existingAntiAffinityTests({ subject, acquire }: RuleContext): readonly TopologyTest[] {
+  return existingAntiAffinity(subject).map(({ spec }) =>
     avoid(acquire(spec), "node(s) didn't satisfy existing pods anti-affinity rules"),
   );
 }
 
 /** Rejects the domains in which the counter is not zero. */
-function avoid(counter: Counter, refusal: string): TopologyTest {
+function avoid(counter: Counter, reason: string): TopologyTest {
   return {
     topologyKey: counter.spec.topologyKey,
     epoch: () => 0,
     admits: (slot) => counter.countAt(slot) === 0,
-    explain: (_slot, sink) => sink.add(refusal, 'pods'),
+    explain: (_slot, sink) => sink.add(reason, 'pods'),
   };
 }

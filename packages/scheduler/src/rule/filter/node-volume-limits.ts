@@ -37,11 +37,11 @@ function driverTest(
   const limits = drivers.limitsOf(driver);
   if (limits === undefined) return undefined;
   const limitOf = (slot: number): number | undefined => limits.get(nodes.facts[slot]?.name ?? '');
-  const areMade = names.every((name) => claims.find(namespace, name)?.state === 'bound');
+  const areProvisioned = names.every((name) => claims.find(namespace, name)?.state === 'bound');
   return {
     admits(slot) {
       const limit = limitOf(slot);
-      if (limit === undefined) return areMade;
+      if (limit === undefined) return areProvisioned;
       if (limit === Number.POSITIVE_INFINITY) return true;
       const there = [...drivers.usedOn(slot)].filter((use) => claims.find(use.namespace, use.name)?.driver === driver);
       const added = names.filter((name) => !there.some((use) => use.namespace === namespace && use.name === name));

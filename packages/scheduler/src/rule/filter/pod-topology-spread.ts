@@ -1,7 +1,7 @@
 import { hardSpread, type ResolvedSpread } from '../../pod/spread-constraint.ts';
 import type { RuleContext, TopologyFilter, TopologyTest } from '../rule.ts';
 
-const refusal = "node(s) didn't match pod topology spread constraints";
+const reason = "node(s) didn't match pod topology spread constraints";
 
 /**
  * `topologySpreadConstraints` with `DoNotSchedule`: a domain may have at most maxSkew more pods than the one with the
@@ -40,8 +40,8 @@ function spreadTest(constraint: ResolvedSpread, { cluster, acquire }: RuleContex
       return domain >= 0 && (counter.counts[domain] ?? 0) + own - least() <= maxSkew;
     },
     explain: (slot, sink) => {
-      if ((topologyKey.domainOf[slot] as number) >= 0) sink.add(refusal, 'pods');
-      else sink.add(`${refusal} (missing required label)`, 'nothing');
+      if ((topologyKey.domainOf[slot] as number) >= 0) sink.add(reason, 'pods');
+      else sink.add(`${reason} (missing required label)`, 'nothing');
     },
   };
 }

@@ -6,7 +6,7 @@ import type { DomainScore, RuleContext, Subject, TopologyScore } from '../rule.t
 /** The weight that a placed pod's required affinity has for the pods that it matches. */
 const requiredWeight = 1;
 
-interface Wish {
+interface PreferredTerm {
   readonly topologyKey: string;
   readonly criterion: Criterion;
   readonly wants: 'near' | 'away';
@@ -22,8 +22,8 @@ export const interPodPreference: TopologyScore = {
   name: 'InterPodPreference',
   scope: 'topology',
   key: (subject, { namespaces }) => {
-    const own = wishes(subject, namespaces);
-    const foreign = wishesOfOthers(subject);
+    const own = preferredTerms(subject, namespaces);
+    const foreign = existingTerms(subject);
     if (own.length + foreign.length === 0) return '';
     return JSON.stringify([
       own.map(({ topologyKey, criterion, wants, weight }) => [topologyKey, criterion.key, wants, weight]),
@@ -32,11 +32,11 @@ export const interPodPreference: TopologyScore = {
         .sort(),
     ]);
   },
-  prepare: (context) => [...ownScores(context), ...foreignScores(context)],
+  prepare: (context) => [...ownScores(context), ...existingTermScores(context)],
 };
 
-function wishes({ spec, labels }: Subject, namespaces: NamespaceTable): readonly Wish[] {
-  const of = (kind: 'affinity' | 'antiAffinity', wants: 'near' | 'away'): readonly Wish[] =>
+function preferredTerms({ spec, labels }: Subject, namespaces: NamespaceTable): readonly PreferredTerm[] {
+  const of = (kind: 'affinity' | 'antiAffinity', wants: 'near' | 'away'): readonly PreferredTerm[] =>
     (spec[kind].preferredDuringSchedulingIgnoredDuringExecution ?? []).map(({ weight, podAffinityTerm }) => ({
       ...resolveTerm(podAffinityTerm, labels, namespaces),
       wants,
@@ -46,12 +46,12 @@ function wishes({ spec, labels }: Subject, namespaces: NamespaceTable): readonly
 }
 
 /** All terms of placed pods that match this pod, except required anti-affinity. */
-function wishesOfOthers({ labels }: Subject): readonly Counter[] {
+function existingTerms({ labels }: Subject): readonly Counter[] {
   return labels.heldAgainst.filter(({ spec: { term } }) => term?.wants === 'near' || (term?.weight ?? 0) > 0);
 }
 
 function ownScores({ subject, cluster, acquire }: RuleContext): readonly DomainScore[] {
-  return wishes(subject, cluster.namespaces).map(({ topologyKey, criterion, wants, weight }) => {
+  return preferredTerms(subject, cluster.namespaces).map(({ topologyKey, criterion, wants, weight }) => {
     const key = cluster.topology.key(topologyKey);
     const counter = acquire({
       kind: 'match',
@@ -64,8 +64,8 @@ function ownScores({ subject, cluster, acquire }: RuleContext): readonly DomainS
   });
 }
 
-function foreignScores({ subject, acquire }: RuleContext): readonly DomainScore[] {
-  return wishesOfOthers(subject).map(({ spec }) => {
+function existingTermScores({ subject, acquire }: RuleContext): readonly DomainScore[] {
+  return existingTerms(subject).map(({ spec }) => {
     const { wants = 'near', weight = 0 } = spec.term ?? {};
     return domainScore(acquire(spec), wants, weight === 0 ? requiredWeight : weight);
   });

@@ -31,14 +31,14 @@ export const stranding: UsageScore = {
     return {
       score: (slot) => {
         let points = 0;
-        for (const { table, units } of kinds) points += undone(cluster.nodes, table, slot, cpu, units);
+        for (const { table, units } of kinds) points += strandingReduction(cluster.nodes, table, slot, cpu, units);
         return points;
       },
     };
   },
 };
 
-function undone(nodes: NodeTable, table: DeviceTable, slot: number, cpu: number, units: number): number {
+function strandingReduction(nodes: NodeTable, table: DeviceTable, slot: number, cpu: number, units: number): number {
   const free = table.freeUnits[slot] ?? 0;
   if (free === 0) return 0;
   const freeCpu = nodes.free[slot * nodes.stride + cpuColumn] as number;

@@ -1,0 +1,98 @@
+import { autoscalerController } from './autoscaler/autoscaler-controller.ts';
+import { certificateRequestExpiryController, podCertificateExpiryController } from './certificate-request-expiry.ts';
+import { configRolloutController } from './config-rollout.ts';
+import type { Controller } from './controller.ts';
+import { cronJobController } from './cron-job/cron-job-controller.ts';
+import { crdController } from './custom-resource/crd-controller.ts';
+import { storageMigrationController } from './custom-resource/storage-migration-controller.ts';
+import { daemonSetController } from './daemon-set/daemon-set-controller.ts';
+import { localApiServiceController, systemPriorityController } from './default-objects.ts';
+import { deploymentController } from './deployment/deployment-controller.ts';
+import { disruptionBudgetController } from './disruption/disruption-budget-controller.ts';
+import { dnsServiceController } from './endpoints/dns-service-controller.ts';
+import { endpointMirroringController } from './endpoints/endpoint-mirroring-controller.ts';
+import { endpointSliceController } from './endpoints/endpoint-slice-controller.ts';
+import { endpointsObjectController } from './endpoints/endpoints-controller.ts';
+import { kubernetesServiceController } from './endpoints/kubernetes-service-controller.ts';
+import { serviceAddressController } from './endpoints/service-address-controller.ts';
+import { eventExpiryController } from './event-expiry.ts';
+import { defaultFlowsController, flowSchemaStatusController } from './flow-control.ts';
+import { garbageCollector } from './garbage-collector/garbage-collector.ts';
+import { healthReportExpiryController } from './health-report-expiry.ts';
+import { imagePinningController } from './image-pinning.ts';
+import { jobController } from './job/job-controller.ts';
+import { loadBalancerController } from './load-balancer/load-balancer-controller.ts';
+import { extensionAuthenticationController } from './namespace/extension-authentication.ts';
+import { namespaceController } from './namespace/namespace-controller.ts';
+import { rootCaController, serviceAccountController } from './namespace/namespace-defaults.ts';
+import { accountSecretsController } from './namespace/service-account-secrets.ts';
+import { systemNamespacesController } from './namespace/system-namespaces.ts';
+import { nodeLifecycleController } from './node-lifecycle/node-lifecycle-controller.ts';
+import { podDependencyController } from './order/pod-dependency.ts';
+import { podGarbageCollector } from './pod-garbage-collector.ts';
+import { policyStatusController } from './policy-status.ts';
+import { replicationControllerOwner } from './replica-set/replica-owner.ts';
+import { replicaSetController } from './replica-set/replica-set-controller.ts';
+import { resourceQuotaController } from './resource-quota.ts';
+import { defaultRolesController } from './roles/default-roles-controller.ts';
+import { roleAggregationController } from './roles/role-aggregation-controller.ts';
+import type { ControllerSettings } from './settings.ts';
+import { statefulSetController } from './stateful-set/stateful-set-controller.ts';
+import { attachmentController } from './volume/attachment-controller.ts';
+import { claimController } from './volume/claim-controller.ts';
+import { defaultClassController } from './volume/default-class.ts';
+import { ephemeralClaimController } from './volume/ephemeral-claims.ts';
+import { volumeController } from './volume/volume-controller.ts';
+
+/** All controllers of a cluster. The order does not matter: they interact only through the store. */
+export function allControllers(settings: ControllerSettings): readonly Controller[] {
+  return [
+    systemNamespacesController,
+    crdController,
+    storageMigrationController,
+    localApiServiceController,
+    systemPriorityController,
+    defaultRolesController,
+    roleAggregationController,
+    defaultFlowsController,
+    flowSchemaStatusController,
+    serviceAccountController,
+    rootCaController(settings),
+    accountSecretsController(settings),
+    extensionAuthenticationController(settings),
+    kubernetesServiceController(settings),
+    dnsServiceController(settings),
+    serviceAddressController(settings),
+    deploymentController(settings),
+    daemonSetController,
+    statefulSetController,
+    jobController,
+    cronJobController,
+    disruptionBudgetController,
+    autoscalerController,
+    configRolloutController,
+    imagePinningController,
+    podDependencyController,
+    replicaSetController(settings),
+    replicaSetController(settings, replicationControllerOwner),
+    nodeLifecycleController(settings),
+    resourceQuotaController,
+    policyStatusController,
+    podGarbageCollector(settings),
+    defaultClassController,
+    ephemeralClaimController,
+    claimController,
+    volumeController,
+    attachmentController,
+    endpointSliceController,
+    endpointsObjectController,
+    endpointMirroringController,
+    loadBalancerController,
+    namespaceController,
+    garbageCollector,
+    eventExpiryController(settings),
+    healthReportExpiryController,
+    certificateRequestExpiryController,
+    podCertificateExpiryController,
+  ];
+}

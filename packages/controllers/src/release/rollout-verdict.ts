@@ -1,0 +1,75 @@
+import { type Pod, parseTime, type Stored } from '@berth/api';
+import type { Now, View } from '../controller.ts';
+import { slownessOf } from './probe-latency.ts';
+import { type ReplicaLimits, type ReplicaProblem, replicaHealth, type Signal } from './replica-health.ts';
+
+/** The result of comparing the new replicas of a rollout with the old ones. */
+export type Verdict =
+  /** `suspect`: the new replicas seem slow. No serving old replica is deleted until that is resolved. */
+  | { readonly kind: 'open' | 'suspect'; readonly recheckInMs: number | undefined }
+  | ({ readonly kind: 'failed' } & Failure);
+
+export interface Failure {
+  readonly signal: Signal;
+  readonly why: string;
+}
+
+/** A rollout in progress. */
+export interface RolloutSample {
+  readonly fresh: readonly Stored<Pod>[];
+  readonly old: readonly Stored<Pod>[];
+  readonly limits: ReplicaLimits;
+  /** The rollout made no progress before its deadline. */
+  readonly isOverdue: boolean;
+}
+
+export const notEvaluated: Verdict = { kind: 'open', recheckInMs: undefined };
+
+/** Probe latencies do not pass through the store and trigger no watch, so they are polled. */
+const suspectPollMs = 2_000;
+
+interface ReplicaSummary {
+  /** The replicas whose health is meaningful. */
+  readonly evaluated: readonly Stored<Pod>[];
+  readonly problems: readonly ReplicaProblem[];
+  readonly recheckInMs: number | undefined;
+}
+
+/**
+ * A rollout has failed if at least half of its new replicas are failing and the old ones are healthier. A problem that
+ * affects both is not caused by the new revision. After the deadline, one failing replica is enough, because it blocks
+ * the rollout. A rollout also fails if most new replicas stay slow.
+ */
+export function evaluateRollout(rollout: RolloutSample, view: View, now: Now): Verdict {
+  const fresh = summarize(rollout.fresh, rollout.limits, view, now);
+  // Old replicas may be months old. Only their restarts since the new ones were created count.
+  const restartsSinceMs = rollout.fresh.reduce(
+    (first, { metadata }) => Math.min(first, parseTime(metadata.creationTimestamp) ?? first),
+    now.wallMs,
+  );
+  const old = summarize(rollout.old, { ...rollout.limits, restartsSinceMs }, view, now);
+  const [problem] = fresh.problems;
+  const [freshCount, oldCount] = [fresh.evaluated.length, old.evaluated.length];
+  const isMany = fresh.problems.length * 2 >= freshCount;
+  const isWorse = fresh.problems.length * Math.max(1, oldCount) > old.problems.length * freshCount;
+  if (problem !== undefined && isWorse && (isMany || rollout.isOverdue)) {
+    const beside = oldCount === 0 ? '' : `, ${old.problems.length} of ${oldCount} old ones`;
+    const counts = `${fresh.problems.length} of ${freshCount} new replicas are failing${beside}`;
+    return { kind: 'failed', signal: problem.signal, why: `${counts}; ${problem.detail}` };
+  }
+  const slowness = slownessOf({ fresh: fresh.evaluated, old: old.evaluated }, rollout.limits.monitorMs, view, now);
+  if (slowness === undefined) return { kind: 'open', recheckInMs: fresh.recheckInMs };
+  return slowness.isSure
+    ? { kind: 'failed', signal: 'ProbeLatency', why: slowness.why }
+    : { kind: 'suspect', recheckInMs: suspectPollMs };
+}
+
+function summarize(pods: readonly Stored<Pod>[], limits: ReplicaLimits, view: View, now: Now): ReplicaSummary {
+  const states = pods.map((pod) => replicaHealth(pod, limits, view, now));
+  const waits = states.flatMap((state) => (state.kind === 'degraded' ? [state.remainingMs] : []));
+  return {
+    evaluated: pods.filter((_pod, at) => states[at]?.kind !== 'ignored'),
+    problems: states.flatMap((state) => (state.kind === 'failing' ? [state.problem] : [])),
+    recheckInMs: waits.length === 0 ? undefined : Math.min(...waits),
+  };
+}

@@ -1,0 +1,124 @@
+import { formatTime, type Pod, type Stored, waitsForWorkloads } from '@berth/api';
+import { findCondition } from '../conditions.ts';
+import type { AnyObject, Now, View, Write } from '../controller.ts';
+import { dependenciesReady } from '../order/pod-dependency.ts';
+import { disconnection } from '../pod-disconnection.ts';
+import { type ReplicaLimits, replicaHealth } from './replica-health.ts';
+
+/** The condition of a workload whose rollout is not complete. */
+export const waiting = 'Waiting';
+
+export interface Wait {
+  readonly reason: string;
+  /** What is waited for. */
+  readonly what: string;
+}
+
+export interface WorkloadCondition {
+  readonly type: string;
+  readonly status: string;
+  readonly reason?: string;
+  readonly message?: string;
+  readonly lastTransitionTime?: string;
+}
+
+/** Message suffixes that describe what happens next. */
+export const outlooks = {
+  rollback: '; the rollback to the last good revision is in progress',
+  overdue: '; the deadline has passed, but the rollout keeps trying',
+  endless: '; there is no deadline',
+} as const;
+
+export function deadlineOutlook(inMs: number, { canRollBack }: { readonly canRollBack: boolean }, now: Now): string {
+  if (inMs <= 0) return outlooks.overdue;
+  const then = canRollBack ? 'is rolled back if the new replicas are the cause' : 'counts as failed';
+  return `; if there is no progress by ${formatTime(now.wallMs + inMs)}, the rollout ${then}`;
+}
+
+/** Contains no measurements: they change with every probe, and each change would cause a write. */
+export const waitForProbes: Wait = {
+  reason: 'ProbeLatency',
+  what: 'for more probes: new replicas respond much more slowly than old ones, and are rolled back if this continues',
+};
+
+export function waitForMinReady(count: number): Wait {
+  return { reason: 'CopiesProving', what: `for ${replicaCount(count, 'new')} to stay ready for long enough` };
+}
+
+export function waitForAdmission(rejection: string | undefined): Wait {
+  return { reason: 'PodsRefused', what: `for pod creation to be allowed: ${rejection}` };
+}
+
+/** Undefined if none of these pods is on a lost node. */
+export function waitForLostNode(pods: readonly Stored<Pod>[]): Wait | undefined {
+  const lost = pods.find((pod) => disconnection(pod) !== undefined);
+  if (lost === undefined) return undefined;
+  return {
+    reason: 'NodeLost',
+    what: `for node ${lost.spec.nodeName}, which is unreachable and runs ${lost.metadata.name}`,
+  };
+}
+
+/** Names the replica with the most severe problem. */
+export function waitForReadiness(unready: readonly Stored<Pod>[], limits: ReplicaLimits, view: View, now: Now): Wait {
+  const states = unready.map((pod) => replicaHealth(pod, limits, view, now));
+  const problem = states.find(({ kind }) => kind === 'failing') ?? states.find(({ kind }) => kind === 'degraded');
+  const what = `for ${replicaCount(unready.length, 'new')} to become ready`;
+  if (problem?.kind === 'failing' || problem?.kind === 'degraded') {
+    const { detail, signal } = problem.problem;
+    return { reason: signal === 'NeverReady' ? 'CopiesStarting' : signal, what: `${what} (${detail})` };
+  }
+  const dependent = unready.find((pod) => waitsForWorkloads(pod));
+  const missing = findCondition(dependent?.status?.conditions, dependenciesReady)?.message;
+  if (missing !== undefined)
+    return { reason: 'Dependencies', what: `${what} (${dependent?.metadata.name}: ${missing})` };
+  const unschedulable = unready.filter(isUnschedulable).length;
+  return unschedulable === 0
+    ? { reason: 'CopiesStarting', what }
+    : {
+        reason: 'NoNode',
+        what: `for a node for ${replicaCount(unschedulable, 'new')}: \`berth explain\` shows why no node fits`,
+      };
+}
+
+export function isUnschedulable({ status }: Pod): boolean {
+  return findCondition(status?.conditions, 'PodScheduled')?.reason === 'Unschedulable';
+}
+
+/** The start time of a wait is kept as long as its reason stays the same. */
+export function waitCondition(
+  { reason, what }: Wait,
+  outlook: string,
+  conditions: readonly WorkloadCondition[],
+  now: Now,
+): Required<WorkloadCondition> & { readonly type: typeof waiting; readonly status: 'True' } {
+  const before = findCondition(conditions, waiting);
+  const since = (before?.reason === reason ? before.lastTransitionTime : undefined) ?? formatTime(now.wallMs);
+  return {
+    type: waiting,
+    status: 'True',
+    reason,
+    message: `${what}, since ${since}${outlook}`,
+    lastTransitionTime: since,
+  };
+}
+
+/**
+ * `kubectl describe` does not show condition messages, so a new wait also causes an event, unless its reason is in
+ * `reasonsWithoutEvent`.
+ */
+export function waitEvents(
+  about: AnyObject & { readonly status?: { readonly conditions?: readonly WorkloadCondition[] } },
+  conditions: readonly WorkloadCondition[],
+  reasonsWithoutEvent: ReadonlySet<string>,
+): readonly Write[] {
+  const wait = findCondition(conditions, waiting);
+  const before = findCondition(about.status?.conditions, waiting);
+  if (wait?.reason === undefined || reasonsWithoutEvent.has(wait.reason) || wait.reason === before?.reason) return [];
+  const message = `The rollout is waiting ${wait.message}`;
+  return [{ kind: 'event', about, type: 'Normal', reason: 'RolloutWaiting', message }];
+}
+
+export function replicaCount(count: number, age: 'new' | 'old'): string {
+  return `${count} ${age} ${count === 1 ? 'replica' : 'replicas'}`;
+}

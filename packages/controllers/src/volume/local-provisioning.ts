@@ -1,0 +1,68 @@
+import {
+  folderDriver,
+  folderFinalizer,
+  hostnameLabel,
+  type Node,
+  type PersistentVolume,
+  type PersistentVolumeClaim,
+  type StorageClass,
+  type Stored,
+  volumeFinalizer,
+} from '@berth/api';
+import { classOf } from './volume-matching.ts';
+
+/** On dynamically provisioned volumes: the name of the provisioner. */
+export const provisionedBy = 'pv.kubernetes.io/provisioned-by';
+
+/** Why a local volume cannot be provisioned for a claim of this class. Undefined if it can. */
+export function localProvisioningError(
+  { volumeBindingMode }: StorageClass,
+  { spec }: PersistentVolumeClaim,
+): string | undefined {
+  if (volumeBindingMode !== 'WaitForFirstConsumer')
+    return `${folderDriver} creates a directory on the node of the first pod: volumeBindingMode of the class must be WaitForFirstConsumer, found ${volumeBindingMode}`;
+  if (spec?.volumeMode === 'Block')
+    return `${folderDriver} creates directories: volumeMode must be Filesystem, found Block`;
+  const source = spec?.dataSourceRef ?? spec?.dataSource;
+  return source === undefined
+    ? undefined
+    : `${folderDriver} creates empty directories: dataSource must be absent, found ${source.kind} ${source.name}; clones and snapshots need the StorageClass of a CSI driver`;
+}
+
+/**
+ * A local volume for the claim: a directory that the agent creates on the first mount. No other node can reach it, so
+ * every later pod of the claim is scheduled to this node.
+ */
+export function newLocalVolume(
+  claim: Stored<PersistentVolumeClaim>,
+  { mountOptions, reclaimPolicy = 'Delete' }: StorageClass,
+  { metadata: node }: Stored<Node>,
+): PersistentVolume {
+  const name = `pvc-${claim.metadata.uid}`;
+  const { accessModes = [], resources, volumeMode = 'Filesystem' } = claim.spec ?? {};
+  const host = node.labels?.[hostnameLabel];
+  // Every node has this label. If it was removed, select the node by name instead.
+  const term =
+    host === undefined
+      ? { matchFields: [{ key: 'metadata.name', operator: 'In', values: [node.name] }] }
+      : { matchExpressions: [{ key: hostnameLabel, operator: 'In', values: [host] }] };
+  return {
+    apiVersion: 'v1',
+    kind: 'PersistentVolume',
+    metadata: {
+      name,
+      annotations: { [provisionedBy]: folderDriver },
+      finalizers: [volumeFinalizer, folderFinalizer],
+    },
+    spec: {
+      capacity: { storage: resources?.requests?.['storage'] ?? '0' },
+      csi: { driver: folderDriver, volumeHandle: name, volumeAttributes: { node: node.name } },
+      accessModes,
+      persistentVolumeReclaimPolicy: reclaimPolicy,
+      storageClassName: classOf(claim),
+      ...(mountOptions === undefined ? {} : { mountOptions }),
+      volumeMode,
+      nodeAffinity: { required: { nodeSelectorTerms: [term] } },
+    },
+  };
+}

@@ -1,0 +1,28 @@
+import type { SchedulingView } from '../pod/scheduling-view.ts';
+
+/** Name of the gang, unique in the pod's namespace. */
+export const gangAnnotation = 'berth.dev/gang';
+/** Pods that the gang needs at once. */
+export const gangSizeAnnotation = 'berth.dev/gang-size';
+/** Topology key: all pods of the gang go into one domain of it. Optional. */
+export const gangTopologyAnnotation = 'berth.dev/gang-topology';
+
+/** The gang that a pod's annotations describe. */
+export interface GangSpec {
+  /** `namespace/name`. */
+  readonly key: string;
+  readonly size: number;
+  readonly topologyKey: string | undefined;
+}
+
+/** Undefined if the pod belongs to no gang. An invalid size counts as 1, so the pod does not wait for others. */
+export function gangSpecOf({ annotations, namespace }: SchedulingView): GangSpec | undefined {
+  const name = annotations[gangAnnotation];
+  if (name === undefined || name === '') return undefined;
+  const size = Number(annotations[gangSizeAnnotation]);
+  return {
+    key: `${namespace}/${name}`,
+    size: Number.isInteger(size) && size > 0 ? size : 1,
+    topologyKey: annotations[gangTopologyAnnotation],
+  };
+}
