@@ -275,9 +275,9 @@ describe('a custom resource as the target', () => {
 
 describe('an autoscaler that cannot work says why', () => {
   test.each([
-    ['pods ask for no processor time', cpu80, 'missing request for cpu in container web of Pod web-1'],
+    ['pods have no CPU request', cpu80, 'missing request for cpu in container web of Pod web-1'],
     [
-      'nobody tells the metric',
+      'no pod reports the metric',
       { type: 'Pods', pods: { metric: { name: 'queue' }, target: { type: 'AverageValue', averageValue: '10' } } },
       'unable to get metric queue: no pod of the workload in namespace default reports this metric; only pods with the annotation prometheus.io/scrape',
     ],
@@ -313,7 +313,7 @@ describe('an autoscaler that cannot work says why', () => {
     const scaleTargetRef = { apiVersion: 'apps/v1', kind: 'DaemonSet', name: 'web' };
     cluster.edit('horizontalpodautoscalers.autoscaling', key, ({ spec }) => ({ spec: { ...spec, scaleTargetRef } }));
     runTwice(cluster, autoscalerController, key);
-    expect(condition(autoscaler(), 'AbleToScale')?.message).toContain('a DaemonSet has no scale');
+    expect(condition(autoscaler(), 'AbleToScale')?.message).toContain('kind DaemonSet cannot be scaled: it has no scale subresource');
   });
 
   test('another one has the same pods', () => {
@@ -343,7 +343,7 @@ test('memory can be an absolute target, optionally for a single container', () =
 });
 
 describe('custom and external metrics', () => {
-  const tell = (metric: string, ...values: readonly number[]): void => {
+  const report = (metric: string, ...values: readonly number[]): void => {
     for (const [at, value] of values.entries()) cluster.metricValues.set(`web-${at + 1} ${metric}`, value);
   };
   const metric = { name: 'requests' };
@@ -351,7 +351,7 @@ describe('custom and external metrics', () => {
   test('are averaged over the pods', () => {
     const target = { type: 'AverageValue', averageValue: '750m' };
     scaled(2, { metrics: [{ type: 'Pods', pods: { metric, target } }] });
-    tell('requests', 1, 2);
+    report('requests', 1, 2);
     expect(evaluate()).toBe(4);
     expect(cluster.events.at(-1)?.message).toBe(
       'New size: 4; reason: pods metric requests above target: 1500m, wanted 750m',
@@ -363,7 +363,7 @@ describe('custom and external metrics', () => {
 
   test('that a pod does not report are treated conservatively', () => {
     scaled(2, { metrics: [{ type: 'Pods', pods: { metric, target: { type: 'AverageValue', averageValue: '10' } } }] });
-    tell('requests', 15);
+    report('requests', 15);
     expect(evaluate()).toBe(2);
   });
 

@@ -22,8 +22,8 @@ function request(name: string, ageMs: number, conditions: readonly object[] = []
 }
 
 test.each([
-  ['nobody looked at for an hour', 1, undefined, false],
-  ['nobody looked at for a day', 25, undefined, true],
+  ['has been pending for an hour', 1, undefined, false],
+  ['has been pending for a day', 25, undefined, true],
   ['was approved half an hour ago', 30, 0.5, false],
   ['was approved two hours ago', 3, 2, true],
 ])('a request that %s: deleted is %s', (_what, ageHours, answeredHours, isGone) => {

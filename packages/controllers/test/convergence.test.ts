@@ -241,9 +241,9 @@ test('after any changes, the cluster equals one created with the final state, an
         changed.rest();
         expect(changed.resyncWrites()).toEqual([]);
       }
-      const anew = new SimulatedCluster(Object.assign({}, first, ...changes) as DesiredState);
-      anew.rest();
-      expect(produced(changed)).toEqual(produced(anew));
+      const fresh = new SimulatedCluster(Object.assign({}, first, ...changes) as DesiredState);
+      fresh.rest();
+      expect(produced(changed)).toEqual(produced(fresh));
     }),
     { examples: singleChanges, numRuns: singleChanges.length + 60 },
   );

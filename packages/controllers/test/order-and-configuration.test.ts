@@ -97,9 +97,9 @@ test('a dependency cycle is reported', () => {
   const spec = { schedulingGates: [{ name: 'berth.dev/depends-on' }] };
   cluster.create('pods', pod('a-1', { ...annotated('b'), spec }));
   loops.settle();
-  const circle = 'dependency cycle: deployment/b > deployment/c > deployment/a > deployment/b; remove one of these dependencies';
+  const cycle = 'dependency cycle: deployment/b > deployment/c > deployment/a > deployment/b; remove one of these dependencies';
   expect(cluster.events).toMatchObject([
-    { type: 'Warning', message: `waiting for dependencies: deployment/b has 0 of 1 replicas available (${circle})` },
+    { type: 'Warning', message: `waiting for dependencies: deployment/b has 0 of 1 replicas available (${cycle})` },
   ]);
 });
 

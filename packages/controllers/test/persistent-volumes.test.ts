@@ -261,7 +261,7 @@ describe('a bound claim reports what it waits for, since when, until when, and w
     cluster.have(node('n1'), localVolume('f'), claim('data'), using('data', 'n1'));
     cluster.delete('persistentvolumeclaims', 'default/data');
     cluster.settle();
-    expect(waits()).toBe(`for pod p to end, since ${now()}; then the claim is deleted, and its data with it`);
+    expect(waits()).toBe(`for pod p to terminate, since ${now()}; then the claim is deleted, together with its data`);
   });
 });
 

@@ -28,7 +28,7 @@ describe.each([
     expect(running.serving('web').filter((image) => image === 'v1').length).toBeGreaterThanOrEqual(least);
 
   test.each([
-    ['crashing', 'Crash', 'container c has ended 2 times'],
+    ['crashing', 'Crash', 'container c has restarted 2 times'],
     ['unready', 'NeverReady', '1 of 1 new replicas are failing'],
     ['slow', 'ProbeLatency', 'container c took 400 ms or more for each of its last 5 probes, old replicas up to 8 ms'],
   ])('rolls back a revision that is %s for %s, and accepts the next one', (image, reason, detail) => {
@@ -100,7 +100,7 @@ describe.each([
 
 describe('container restarts', () => {
   const since = ({ cluster }: RunningWorkloads) => ({ running: { startedAt: formatTime(cluster.now.wallMs) } });
-  const tell = (running: RunningWorkloads, image: string, status: object): void => {
+  const report = (running: RunningWorkloads, image: string, status: object): void => {
     for (const { metadata } of running.pods('web').filter((pod) => imageOf(pod) === image))
       running.cluster.editStatus('pods', `default/${metadata.name}`, status);
   };
@@ -114,13 +114,13 @@ describe('container restarts', () => {
   ])('restarts of old replicas %s', (_when, endAgain, signal) => {
     const running = monitored('Deployment');
     const restart = () =>
-      tell(running, 'v1', { containerStatuses: [{ name: 'c', restartCount: 2, state: since(running) }] });
+      report(running, 'v1', { containerStatuses: [{ name: 'c', restartCount: 2, state: since(running) }] });
     restart();
     running.pass(5);
     running.release('web', 'unready');
     running.pass(3);
     if (endAgain) restart();
-    tell(running, 'unready', { containerStatuses: [{ name: 'c', restartCount: 2, state: since(running) }] });
+    report(running, 'unready', { containerStatuses: [{ name: 'c', restartCount: 2, state: since(running) }] });
     running.pass(3);
     expect(rolledBack(running)?.reason).toBe(signal);
   });
@@ -129,7 +129,7 @@ describe('container restarts', () => {
     const running = monitored('Deployment');
     running.release('web', 'v2');
     running.pass(7);
-    tell(running, 'v2', { conditions: unready(running) });
+    report(running, 'v2', { conditions: unready(running) });
     running.pass(8);
     expect(rolledBack(running)).toBeUndefined();
     running.pass(5);
@@ -141,10 +141,10 @@ describe('container restarts', () => {
     running.release('web', 'unready');
     running.pass(40);
     const [lost] = unready(running);
-    tell(running, 'unready', { conditions: [{ ...lost, status: 'True' }] });
+    report(running, 'unready', { conditions: [{ ...lost, status: 'True' }] });
     running.pass(3);
     const containerStatuses = [{ name: 'c', restartCount: 1, state: since(running) }];
-    tell(running, 'unready', { conditions: unready(running), containerStatuses });
+    report(running, 'unready', { conditions: unready(running), containerStatuses });
     running.pass(40);
     expect(rolledBack(running)).toBeUndefined();
     running.wait(600);

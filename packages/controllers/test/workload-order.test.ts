@@ -23,7 +23,7 @@ describe.each(rolledKinds)('of the kind %s, web depends on api, and api on db', 
     }
   }
 
-  function makeCircle(): readonly string[] {
+  function makeCycle(): readonly string[] {
     running.create('a', { dependsOn: 'b' });
     running.create('b', { dependsOn: 'a' });
     return ['a', 'b'];
@@ -79,9 +79,9 @@ describe.each(rolledKinds)('of the kind %s, web depends on api, and api on db', 
   });
 
   test('workloads in a cycle terminate together', () => {
-    const circle = makeCircle();
-    remove(circle);
-    expect(left(circle)).toEqual([]);
+    const cycle = makeCycle();
+    remove(cycle);
+    expect(left(cycle)).toEqual([]);
   });
 
   /** Gates new pods as admission does. Returns a function that advances time. */
@@ -125,10 +125,10 @@ describe.each(rolledKinds)('of the kind %s, web depends on api, and api on db', 
     });
 
   test('workloads in a cycle are upgraded together', () => {
-    const circle = makeCircle();
+    const cycle = makeCycle();
     const pass = withGates();
-    for (const name of circle) running.release(name, 'v2');
+    for (const name of cycle) running.release(name, 'v2');
     pass();
-    for (const name of circle) expect(running.serving(name)).toEqual(['v2', 'v2', 'v2']);
+    for (const name of cycle) expect(running.serving(name)).toEqual(['v2', 'v2', 'v2']);
   });
 });

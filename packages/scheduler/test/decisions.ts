@@ -23,8 +23,8 @@ export function decide(session: Session, limit = 1_000_000): Decisions {
       decisions.nominated.set(uid, { node, victims });
       decisions.order.push(uid);
     },
-    unschedulable(uid, refusal) {
-      decisions.rejected.set(uid, refusal);
+    unschedulable(uid, rejection) {
+      decisions.rejected.set(uid, rejection);
       decisions.order.push(uid);
     },
   };

@@ -11,7 +11,7 @@ const numRuns = Number(process.env['BERTH_PROPERTY_RUNS'] ?? 1000);
 test.each([
   { clusters: 'all kinds of pods', histories: history },
   { clusters: 'many pods of few kinds', histories: replicatedHistory },
-  { clusters: 'too little room for pods of several priorities', histories: crowdedHistory },
+  { clusters: 'too little capacity for pods of several priorities', histories: crowdedHistory },
 ])('$clusters: every decision is the one that the slow reference makes, whatever happens', ({ histories }) => {
   fc.assert(
     fc.property(histories, (events) => {

@@ -101,9 +101,9 @@ test('a plan respects the move limit and disruption budgets, and moves no pod wi
   const plan = guarded.planMoves(limits);
   expect([plan.moves.length, plan.heldByBudgets > 0]).toEqual([1, true]);
   const orphans = cluster(['a1', 'b1']);
-  const wish = { maxSkew: 1, topologyKey: zoneKey, whenUnsatisfiable: 'ScheduleAnyway', labelSelector: {} };
+  const constraint = { maxSkew: 1, topologyKey: zoneKey, whenUnsatisfiable: 'ScheduleAnyway', labelSelector: {} };
   for (const uid of ['p1', 'p2', 'p3'])
-    orphans.upsertPod(pod(uid, { node: 'a1', spec: { topologySpreadConstraints: [wish] } }));
+    orphans.upsertPod(pod(uid, { node: 'a1', spec: { topologySpreadConstraints: [constraint] } }));
   expect(orphans.planMoves(limits).moves).toEqual([]);
 });
 

@@ -25,8 +25,8 @@ test('the message counts nodes for each reason, sorted by text', () => {
   for (const name of ['n1', 'n2', 'n3']) session.upsertNode(node(name));
   session.upsertNode(node('n4', { taints: [{ key: 'node.kubernetes.io/unreachable', effect: 'NoSchedule' }] }));
   session.upsertPod(pod('p', { cpu: '64' }));
-  const refusal = decide(session).rejected.get('p');
-  expect(mainClause(refusal?.message ?? '')).toBe(
+  const rejection = decide(session).rejected.get('p');
+  expect(mainClause(rejection?.message ?? '')).toBe(
     '0/4 nodes are available: 1 node(s) had untolerated taint {node.kubernetes.io/unreachable: }, 3 Insufficient cpu.',
   );
 });
@@ -58,7 +58,7 @@ test('a placement is counted before the store confirms it, and reverted if it fa
   session.upsertPod(pod('b', { cpu: '1' }));
   expect([...decide(session).placed.keys()]).toEqual(['a']);
   session.upsertPod(pod('a', { cpu: '1', labels: { touched: 'yes' } }));
-  expect(decide(session).order, 'news of the pending pod do not undo it').toEqual([]);
+  expect(decide(session).order, 'an update of the pending pod does not revert it').toEqual([]);
   session.release('a');
   session.removePod('a');
   expect([...decide(session).placed.keys()]).toEqual(['b']);
@@ -124,9 +124,9 @@ test('a review reports new reasons once, and only where they changed', () => {
   for (const uid of ['a', 'b', 'c']) session.upsertPod(pod(uid, { cpu: '5' }));
   decide(session);
   const review = (limit: number): readonly string[] => {
-    const told: string[] = [];
-    session.review(limit, { unschedulable: (uid, { message }) => told.push(`${uid}: ${mainClause(message)}`) });
-    return told;
+    const reported: string[] = [];
+    session.review(limit, { unschedulable: (uid, { message }) => reported.push(`${uid}: ${mainClause(message)}`) });
+    return reported;
   };
   expect(review(9)).toEqual([]);
   session.upsertNode(node('n2'));

@@ -73,7 +73,7 @@ type ReservationAnswer =
  */
 class BindingReservations {
   readonly #cache: CapacityCache;
-  readonly #room = new NodeRoom();
+  readonly #fit = new NodeRoom();
   /** At most one queue for each node, which the next binding joins. It is kept after all its bindings are written. */
   readonly #queues = new Map<string, ReservationQueue>();
 
@@ -131,11 +131,11 @@ class BindingReservations {
       return noNode(nodeName);
     }
     const { uid } = pod.metadata;
-    const room = this.#room.look(node, this.#othersOn(nodeName, uid, queue), pod);
-    if (room.kind === 'short') return { kind: 'full', why: `the pod does not fit on node ${nodeName}: ${room.why}` };
+    const fit = this.#fit.look(node, this.#othersOn(nodeName, uid, queue), pod);
+    if (fit.kind === 'short') return { kind: 'full', why: `the pod does not fit on node ${nodeName}: ${fit.why}` };
     this.#queues.set(nodeName, queue);
     const reservation = queue.enter(
-      withDevices(pod, room.devices),
+      withDevices(pod, fit.devices),
       uid,
       {
         key: storageKey(nodes, { name: nodeName }),
@@ -145,7 +145,7 @@ class BindingReservations {
       },
       (at) => this.#cache.waitFor(at),
     );
-    return { kind: 'reserved', reservation, devices: room.devices };
+    return { kind: 'reserved', reservation, devices: fit.devices };
   }
 
   #othersOn(nodeName: string, uid: string, { pending }: ReservationQueue): readonly Pod[] {

@@ -21,7 +21,7 @@ test('a conflict aborts the plan, and the key is reconciled again', async () => 
     around: (registry) => ({
       ...registry,
       replace: async (...given) => {
-        if (conflicts-- > 0) throw new ApiError('Conflict', 'somebody was faster');
+        if (conflicts-- > 0) throw new ApiError('Conflict', 'the object was modified');
         return await registry.replace(...given);
       },
     }),
@@ -123,7 +123,7 @@ test('the first fenced write stops every loop', async () => {
       ...registry,
       create() {
         writes += 1;
-        const cause = new StoreError('fenced', 'decided in reign 1, but now is reign 2');
+        const cause = new StoreError('fenced', 'decided in term 1, but the current term is 2');
         return Promise.reject(new ApiError('Conflict', `${cause.message}; nothing was applied`, undefined, { cause }));
       },
     }),

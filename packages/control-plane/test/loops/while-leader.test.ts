@@ -8,7 +8,7 @@ class FakeLeadership {
   readonly log: string[] = [];
   readonly world = new ManualWorld();
   readonly #listeners = new Set<(leadership: Leadership) => void>();
-  #present: Leadership = { kind: 'leaderless', reason: 'nobody yet' };
+  #present: Leadership = { kind: 'leaderless', reason: 'no election yet' };
   /** Shutdowns that wait for `finish`. */
   readonly #ending: (() => void)[] = [];
 

@@ -70,9 +70,9 @@ test("the scheduler learns a claim's driver and each node's volume limit", async
   );
   await registry.create('persistentvolumeclaims', 'default', { metadata: { name: 'data' }, spec }, admin);
   await cache.waitFor(store.status().revision);
-  const news = () => feed.take(100).filter(({ kind }) => kind !== 'namespace');
-  const told = [{ nodeName: 'n1', drivers: [{ name: 'disk', volumesMax: 3 }] }, { claim: { driver: 'disk' } }];
-  expect(news()).toMatchObject(told);
+  const changes = () => feed.take(100).filter(({ kind }) => kind !== 'namespace');
+  const expected = [{ nodeName: 'n1', drivers: [{ name: 'disk', volumesMax: 3 }] }, { claim: { driver: 'disk' } }];
+  expect(changes()).toMatchObject(expected);
   feed.restart();
-  expect(news()).toMatchObject(told);
+  expect(changes()).toMatchObject(expected);
 });

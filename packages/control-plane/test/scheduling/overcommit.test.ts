@@ -68,14 +68,14 @@ describe('a binding', () => {
 
   test('to a missing or cordoned node is rejected', async () => {
     await addPod('a', {});
-    const refusal = 'Operation cannot be fulfilled on pods/binding "a"';
-    expect((await refusalOf(bind('a', 'n9'))).message).toBe(`${refusal}: node n9 does not exist`);
-    expect((await refusalOf(bind('a', 'n/9'))).message).toBe(`${refusal}: node n does not exist/9`);
+    const rejection = 'Operation cannot be fulfilled on pods/binding "a"';
+    expect((await refusalOf(bind('a', 'n9'))).message).toBe(`${rejection}: node n9 does not exist`);
+    expect((await refusalOf(bind('a', 'n/9'))).message).toBe(`${rejection}: node n/9 does not exist`);
     await addNode(engine.registry);
     const cordoned = (node: object) => ({ ...node, spec: { ...(node as Pod).spec, unschedulable: true } });
     await engine.registry.modify({ resource: 'nodes', name: 'n1' }, 'object', cordoned, admin);
     expect((await refusalOf(bind('a'))).message).toBe(
-      `${refusal}: the pod does not fit on node n1: the node is unschedulable`,
+      `${rejection}: the pod does not fit on node n1: the node is unschedulable`,
     );
   });
 
@@ -83,7 +83,7 @@ describe('a binding', () => {
     await addNode(engine.registry, 'n1', { cpu: '2' });
     await addPod('static', { cpu: '2' }, { nodeName: 'n1' });
     await addPod('a', { cpu: '1' });
-    expect((await refusalOf(bind('a'))).message).toContain('asks for 1, 0 of 2 is free');
+    expect((await refusalOf(bind('a'))).message).toContain('requested 1, 0 of 2 is free');
   });
 
   test('assigns devices if none were chosen, and never one that is in use', async () => {
@@ -92,7 +92,7 @@ describe('a binding', () => {
     for (const name of ['a', 'b', 'c']) await addPod(name, gpu, { limits: gpu });
     await bind('a', 'n1', { 'berth.dev/devices': '{"berth.dev/gpu":[1]}' });
     expect((await refusalOf(bind('b', 'n1', { 'berth.dev/devices': '{"berth.dev/gpu":[1]}' }))).message).toContain(
-      'asks for 1000/1000 of device 1, 0/1000 is free',
+      'requested 1000/1000 of device 1, 0/1000 is free',
     );
     await bind('b');
     const bound = await engine.registry.get({ resource: 'pods', namespace: 'default', name: 'b' }, newest);

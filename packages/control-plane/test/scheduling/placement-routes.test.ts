@@ -123,8 +123,8 @@ test('reports the headroom for a pod, and which pods would be stranded by the lo
   await using server = await serverWith({ a1: '2', b1: '4' });
   await createPod(server, 'p1', '1', { nodeName: 'a1' });
   await createPod(server, 'p2', '4', { nodeName: 'b1' });
-  const room = await server.call('GET', '/berth/v1/headroom/default/p1');
-  expect(room.json).toMatchObject({ fits: 1, isLimited: false, byNode: { a1: 1 } });
+  const headroom = await server.call('GET', '/berth/v1/headroom/default/p1');
+  expect(headroom.json).toMatchObject({ fits: 1, isLimited: false, byNode: { a1: 1 } });
   const loss = await server.call('GET', '/berth/v1/node-loss/a1,b1');
   expect(loss.json).toMatchObject({ moved: 0, stranded: ['default/p1', 'default/p2'] });
 });

@@ -16,7 +16,7 @@ test('existing and new pods are bound with the fence of the leadership term, and
   await using _scheduling = cluster.start();
   cluster.put('pods', clusterPod('later'));
   await cluster.until(() => nodeOf(cluster, 'before') === 'n1' && nodeOf(cluster, 'later') === 'n1');
-  expect([...cluster.fences]).toEqual(['reign-1']);
+  expect([...cluster.fences]).toEqual(['term-1']);
   expect(cluster.events.map(({ type, reason, message }) => [type, reason, message])).toContainEqual([
     'Normal',
     'Scheduled',

@@ -41,7 +41,7 @@ export class SmallCluster {
           return { [Symbol.dispose]: () => this.#listeners.delete(listener) };
         },
       },
-      fence: { token: 'reign-1' },
+      fence: { token: 'term-1' },
       world: this.world,
       log: { info: () => undefined, warn: () => undefined, error: (...all: unknown[]) => this.errors.push(all) },
       metrics: this.metrics,

@@ -7,7 +7,7 @@ import { clusterPod } from './small-cluster.ts';
 
 test.each([
   ['a store that does not answer is asked again', serviceUnavailable('no leader'), 3],
-  ['a pod that went while it was told is left alone', notFound({ group: '', resource: 'pods' }, 'web'), 1],
+  ['a write to a deleted pod is not retried', notFound({ group: '', resource: 'pods' }, 'web'), 1],
 ])('%s', async (_name, failure, calls) => {
   const world = manualWorld();
   let asked = 0;
@@ -23,7 +23,7 @@ test.each([
     onWritten: () => undefined,
     onFailed: () => undefined,
   });
-  writer.report(clusterPod('web'), { message: 'no room' });
+  writer.report(clusterPod('web'), { message: 'no capacity' });
   for (let at = 0; at < 2; at += 1) {
     await new Promise((resolve) => setImmediate(resolve));
     world.advance(1_000);
@@ -46,10 +46,10 @@ test('the same status is written once, but again if the pod was scheduled in bet
     writer.report(pod, { message });
     await new Promise((resolve) => setImmediate(resolve));
   };
-  for (const message of ['no room', 'no room', 'no node', 'no room']) await report(message);
-  expect(updates).toEqual(['no room', 'no node', 'no room']);
+  for (const message of ['no capacity', 'no capacity', 'no node', 'no capacity']) await report(message);
+  expect(updates).toEqual(['no capacity', 'no node', 'no capacity']);
   writer.forget(pod.metadata.uid ?? '');
-  await report('no room');
+  await report('no capacity');
   expect(updates).toHaveLength(4);
   await writer.close();
 });
@@ -63,13 +63,13 @@ function statusAfter(...updates: readonly PendingStatus[]): Pod['status'] {
 }
 
 test('the transition time stays that of the first rejection when the reason changes', () => {
-  expect(statusAfter({ message: 'no node' }, { message: 'no room' })?.conditions).toMatchObject([
-    { message: 'no room', lastTransitionTime: '1970-01-01T00:00:00Z' },
+  expect(statusAfter({ message: 'no node' }, { message: 'no capacity' })?.conditions).toMatchObject([
+    { message: 'no capacity', lastTransitionTime: '1970-01-01T00:00:00Z' },
   ]);
 });
 
 test('a nominated node is cleared even if the reason stays the same', () => {
-  const nominated = { message: 'no room', nominatedNodeName: 'n1' };
+  const nominated = { message: 'no capacity', nominatedNodeName: 'n1' };
   expect(statusAfter(nominated)?.nominatedNodeName).toBe('n1');
-  expect(statusAfter(nominated, { message: 'no room' })).not.toHaveProperty('nominatedNodeName');
+  expect(statusAfter(nominated, { message: 'no capacity' })).not.toHaveProperty('nominatedNodeName');
 });

@@ -23,7 +23,7 @@ export interface DecisionSink {
    */
   preempting(uid: string, node: string, victims: readonly string[]): void;
   /** The pod is currently unschedulable. It is retried automatically after a change that could help. */
-  unschedulable(uid: string, refusal: Refusal): void;
+  unschedulable(uid: string, rejection: Refusal): void;
 }
 
 export interface Refusal {

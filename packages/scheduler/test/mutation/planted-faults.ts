@@ -69,7 +69,7 @@ export const plantedFaults: readonly PlantedFault[] = [
     name: 'anti-affinity of pods already there is ignored',
     foundAt: ['replicated', 1, 116],
     file: 'rule/filter/inter-pod-affinity.ts',
-    right: ', ...existingAntiAffinityTests(context)',
+    right: '...existingAntiAffinityTests(context),',
     wrong: '',
   },
   {

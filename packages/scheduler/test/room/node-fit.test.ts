@@ -140,9 +140,9 @@ test('what a session places fits, and what fits is placed, pod after pod', () =>
           session.removePod(`p${at}`);
           continue;
         }
-        const told = given === undefined ? wanted : withDevices(wanted, JSON.parse(given));
-        expect(room.look(target, bound, told)).toEqual({ kind: 'fits' });
-        bound.push(told);
+        const assigned = given === undefined ? wanted : withDevices(wanted, JSON.parse(given));
+        expect(room.look(target, bound, assigned)).toEqual({ kind: 'fits' });
+        bound.push(assigned);
       }
     }),
     { numRuns: 200 },
