@@ -313,7 +313,9 @@ describe('an autoscaler that cannot work says why', () => {
     const scaleTargetRef = { apiVersion: 'apps/v1', kind: 'DaemonSet', name: 'web' };
     cluster.edit('horizontalpodautoscalers.autoscaling', key, ({ spec }) => ({ spec: { ...spec, scaleTargetRef } }));
     runTwice(cluster, autoscalerController, key);
-    expect(condition(autoscaler(), 'AbleToScale')?.message).toContain('kind DaemonSet cannot be scaled: it has no scale subresource');
+    expect(condition(autoscaler(), 'AbleToScale')?.message).toContain(
+      'kind DaemonSet cannot be scaled: it has no scale subresource',
+    );
   });
 
   test('another one has the same pods', () => {

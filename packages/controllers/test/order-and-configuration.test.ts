@@ -32,7 +32,9 @@ describe('a pod that depends on others', () => {
     cluster.create('jobs.batch', { metadata: { name: 'migrate', namespace: 'default' }, spec: {} });
     cluster.editStatus('jobs.batch', 'default/migrate', { conditions: [{ type: 'Complete', status: 'True' }] });
     loops.settle();
-    expect(waits()).toEqual(['waiting for dependencies: deployment/db has a change that its controller has not processed yet']);
+    expect(waits()).toEqual([
+      'waiting for dependencies: deployment/db has a change that its controller has not processed yet',
+    ]);
     cluster.editStatus('deployments.apps', 'default/db', { observedGeneration: 1, availableReplicas: 0 });
     loops.settle();
     expect(waits()).toEqual(['waiting for dependencies: deployment/db has 0 of 2 replicas available']);
@@ -97,7 +99,8 @@ test('a dependency cycle is reported', () => {
   const spec = { schedulingGates: [{ name: 'berth.dev/depends-on' }] };
   cluster.create('pods', pod('a-1', { ...annotated('b'), spec }));
   loops.settle();
-  const cycle = 'dependency cycle: deployment/b > deployment/c > deployment/a > deployment/b; remove one of these dependencies';
+  const cycle =
+    'dependency cycle: deployment/b > deployment/c > deployment/a > deployment/b; remove one of these dependencies';
   expect(cluster.events).toMatchObject([
     { type: 'Warning', message: `waiting for dependencies: deployment/b has 0 of 1 replicas available (${cycle})` },
   ]);

@@ -14,7 +14,12 @@ test.each<[string, Sizes, Sizes, readonly string[]]>([
   ['nothing changes', { a: 100, b: 3 }, { a: 100, b: 3 }, []],
   ['a slice holds a hundred', {}, { n: 201 }, ['new 100', 'new 100', 'new 1']],
   ['full slices are followed by no empty one', {}, { n: 100 }, ['new 100']],
-  ['the fullest slice with capacity for all takes them', { a: 10, b: 95, c: 96 }, { a: 10, b: 95, c: 96, n: 5 }, ['b 100']],
+  [
+    'the fullest slice with capacity for all takes them',
+    { a: 10, b: 95, c: 96 },
+    { a: 10, b: 95, c: 96, n: 5 },
+    ['b 100'],
+  ],
   ['one new slice is better than two changed ones', { a: 97, b: 97 }, { a: 97, b: 97, n: 5 }, ['new 5']],
   ['a slice that changes anyway comes first', { a: 90, b: 10 }, { a: 90, b: 9, n: 5 }, ['b 14']],
   ['and of those the fullest', { a: 10, b: 99 }, { a: 9, b: 98, n: 5 }, ['a 12', 'b 100']],

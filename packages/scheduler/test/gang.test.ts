@@ -30,7 +30,9 @@ test('the pods of a gang wait until all are there, then all are placed', () => {
   session.upsertPod(member('p2', 'job', 3, { cpu: '1' }));
   const first = decide(session);
   expect(first.placed.size).toBe(0);
-  expect(first.rejected.get('p1')?.message).toBe('waiting for the other pods of gang "default/job": it needs 3 at once.');
+  expect(first.rejected.get('p1')?.message).toBe(
+    'waiting for the other pods of gang "default/job": it needs 3 at once.',
+  );
   session.upsertPod(member('p3', 'job', 3, { cpu: '1' }));
   expect([...decide(session).placed.keys()]).toEqual(['p1', 'p2', 'p3']);
 });

@@ -19,7 +19,10 @@ test.each([
   ['profiles: []', 'profiles must be a list of at least one profile, got []'],
   ['schedulers: []', 'the file has an unknown field schedulers, expected only profiles'],
   ['profiles: [spread]', 'profiles[0] must have the fields schedulerName, strategy, got "spread"'],
-  ['profiles: [{ schedulerName: a, plugins: {} }]', 'profiles[0] has an unknown field plugins, expected only schedulerName, strategy'],
+  [
+    'profiles: [{ schedulerName: a, plugins: {} }]',
+    'profiles[0] has an unknown field plugins, expected only schedulerName, strategy',
+  ],
   [
     'profiles: [{ schedulerName: Fast One, strategy: pack }]',
     'profiles[0].schedulerName must be a name of lower case letters, digits, "-" and ".", got "Fast One"',
