@@ -4,45 +4,45 @@ import type { NamedDevice } from './device/device-inventory.ts';
 import type { ImageCleaningOptions } from './image/image-cleaner.ts';
 import type { ResourceList } from './node/node-resources.ts';
 
-/** Everything an agent is told from outside; `parseAgentOptions` makes it of command line flags. */
+/** The agent's configuration. `parseAgentOptions` builds it from command-line flags. */
 export interface AgentOptions {
-  /** Of the node; a DNS-1123 subdomain of at most 50 characters. */
+  /** The node name: a DNS-1123 subdomain of at most 50 characters. */
   readonly name: string;
-  /** Identity, volumes on disk. Absolute. */
+  /** Absolute path for the node identity and disk-backed volumes. */
   readonly dataDir: string;
-  /** Volumes in memory, what is assigned. Absolute; made a tmpfs when it is none. */
+  /** Absolute path for memory-backed volumes and the checkpoint. A tmpfs is mounted there if it is not one already. */
   readonly runtimeDir: string;
-  /** `https://host:port`; needed to join, afterwards the servers are known. */
+  /** Server URLs (`https://host:port`). Needed only to join; afterwards the agent remembers the servers. */
   readonly servers: readonly string[];
   readonly token: string | undefined;
-  /** The node's address; by default the one that leads out of the machine. */
+  /** The node's address. Defaults to the source address of the default route. */
   readonly nodeIp: string | undefined;
-  /** Gives the address to the node's bridge, for several nodes on one machine. */
+  /** Assigns the address to the node's bridge, so that several nodes can run on one host. */
   readonly createNodeIp: boolean;
   readonly labels: Readonly<Record<string, string>>;
   readonly taints: readonly Taint[];
   readonly engineSocket: string;
-  /** Where storage drivers look for their sockets and mount volumes. Absolute; they are written for `/var/lib/kubelet`. */
+  /** Absolute path where CSI drivers put their sockets and mount volumes. Drivers expect `/var/lib/kubelet`. */
   readonly kubeletDir: string;
   /**
-   * A process that sees the files the engine sees, for an agent in a container (which then needs the machine's process and network namespaces);
-   * undefined when the agent sees them itself.
+   * For an agent in a container: a process in the engine's mount namespace. Such an agent also needs the host's PID and
+   * network namespaces. Undefined if the agent sees the host's files directly.
    */
   readonly machinePid: number | undefined;
   readonly reserved: ResourceList;
-  /** Devices that pods can ask for. */
+  /** Devices that pods can request. */
   readonly devices: readonly NamedDevice[];
   readonly podsMax: number;
-  /** Processes and threads of one pod; 0 = no limit, absent = a part of the machine's limit. */
+  /** The PID limit per pod. 0 means no limit; the default is a fraction of the host's limit. */
   readonly podPidsMax?: number;
   /** A private image that is on the node is used only by pods that have credentials for it. */
   readonly verifiesImageCredentials?: boolean;
   readonly imageCleaning: ImageCleaningOptions;
   /** `host:port` on a loopback address; undefined = none. */
   readonly metricsListen: string | undefined;
-  /** The HTTPS port for monitoring tools, at the node's address; absent = none. */
+  /** The HTTPS port for monitoring tools, on the node's address. Disabled if absent. */
   readonly kubeletPort?: number | undefined;
-  /** Absolute: container logs are kept in `pods` and `containers` below it. Absent = no such files. */
+  /** Absolute path under which container logs are written, in `pods` and `containers`. Disabled if absent. */
   readonly containerLogDir?: string | undefined;
   readonly logLevel: LogLevel;
   readonly world?: World;

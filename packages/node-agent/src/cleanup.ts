@@ -23,16 +23,18 @@ import { PodFolders } from './volume/pod-folders.ts';
 export interface CleanupOptions {
   readonly nodeName: string;
   readonly dataDir: string;
-  /** Of a process that sees the machine's files, for a clean-up from within a container: the one the agent was given may have ended with it. */
+  /**
+   * For a cleanup inside a container: a process that sees the host's files. The PID that the agent used may no longer
+   * exist.
+   */
   readonly machinePid?: number;
 }
 
 /**
- * Removes everything that the agent of this node has made on this machine: containers, bridge, rules, mounts, log files, folders of pods. Its agent
- * must not run any more. The node's identity stays, so that it can come back; whoever wants that gone too removes the data directory. Does
- * nothing when there is nothing; may be called again.
- * When the containers cannot be listed or removed, it rejects and changes nothing else, because they may still be running.
- * Otherwise it tries every step, and rejects if one failed.
+ * Removes everything that this node's agent created on the host: containers, bridge, rules, mounts, log files and pod
+ * directories. The agent must be stopped. The node identity is kept so that the node can rejoin; delete the data
+ * directory to remove it. Idempotent. If the containers cannot be listed or removed, it rejects and changes nothing
+ * else, because they may still be running. Otherwise it tries every step, and rejects if one failed.
  */
 export async function cleanup({ nodeName, dataDir, machinePid }: CleanupOptions): Promise<void> {
   const record = await readNodeRecord(dataDir);
@@ -71,7 +73,7 @@ export async function cleanup({ nodeName, dataDir, machinePid }: CleanupOptions)
   });
   for (const path of [runtimeDir, folders.onDisk, folders.imageVolumes]) {
     await attempt(async () => {
-      // Files of others may be mounted there: nothing is removed while they are.
+      // Unmount first, so that files mounted from elsewhere are never deleted.
       await mounts.unmountBelow(path);
       await removeTree(folders.own(path));
     });
@@ -109,7 +111,7 @@ async function removeNetwork(
   await commands.run('ip', ['link', 'delete', 'dev', bridge]).catch(() => undefined);
   const nft = new NftTool(commands, folder);
   await nft.deleteTable(nodeTableName(scope));
-  // What all nodes of the cluster on this machine share goes with the last of them.
+  // The last node of the cluster on this host removes the shared state.
   const shared = SharedFolder.of(scope.clusterId, commands.filePrefix);
   if (await isNetworkKept(shared)) return;
   await closeLoopback(commands);

@@ -19,7 +19,7 @@ import { ensureSandboxImage } from './sandbox/sandbox-image.ts';
 import type { MachinePodFiles } from './volume/pod-files.ts';
 import { handOver } from './volume/volume-seeds.ts';
 
-/** More starts at once than this per core only make each of them slower. */
+/** More concurrent starts per core only slow each other down. */
 const startsPerCore = 2;
 
 export interface OpenedParts {
@@ -45,7 +45,7 @@ function devicesOfOthers({ containers, podOf }: OpenedParts, uid: string): reado
     );
 }
 
-/** What pods' workers act through on a real machine. */
+/** The implementations of the pod workers' ports on a real host. */
 export function machinePodPorts(parts: NodeWorkOptions, opened: OpenedParts): PodPorts {
   const { machine, identity, scope, facts, sandboxImage, metrics, world, log } = parts;
   const { engine, folders, mounts, engineInfo, devices } = machine;

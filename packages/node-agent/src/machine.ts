@@ -13,7 +13,7 @@ import { imageDirectoryOf, machinePidsMax } from './node/machine-facts.ts';
 import { MountTool } from './volume/mount-tool.ts';
 import { PodFolders } from './volume/pod-folders.ts';
 
-/** The machine as the agent works with it. */
+/** The host resources that the agent uses. */
 export interface Machine {
   readonly engine: Engine;
   readonly engineInfo: EngineInfo;
@@ -30,7 +30,7 @@ export interface Machine {
 
 const lookAgainMs = 1000;
 
-/** Makes the folders and waits until the container engine answers. */
+/** Creates the agent's directories and waits until the container engine responds. */
 export async function openMachine(
   options: AgentOptions,
   world: World,
@@ -43,7 +43,7 @@ export async function openMachine(
   const folders = new PodFolders({ root: commands.filePrefix, dataDir, runtimeDir, containerLogDir });
   const mounts = new MountTool(commands);
   await mkdir(dataDir, { recursive: true });
-  // Containers reach their volumes through mounts, whoever may look in here.
+  // Mode 0700 does not affect containers, which reach their volumes through mounts.
   for (const path of [folders.onDisk, folders.persistent])
     await mkdir(folders.own(path), { recursive: true, mode: 0o700 });
   await ensureRuntimeFolder(folders, mounts, runtimeDir);
@@ -58,7 +58,7 @@ export async function openMachine(
     named: options.devices,
     engine: engineInfo,
     filePrefix: commands.filePrefix,
-    onMissing: ({ resource }, path) => log.warn({ resource, path }, 'a device of --device is not there: not offered'),
+    onMissing: ({ resource }, path) => log.warn({ resource, path }, 'a path given with --device does not exist; the device is not advertised'),
   });
   const imageDirectory = await imageDirectoryOf(engineInfo, commands.filePrefix);
   return {

@@ -5,5 +5,5 @@ const { raisePriority } = await import('@berth/world');
 raisePriority();
 const { runAgent } = await import('./run-agent.ts');
 await runAgent(process.argv.slice(2));
-// Connections that nobody waits for must not keep the process.
+// Idle connections must not keep the process alive.
 process.exit();

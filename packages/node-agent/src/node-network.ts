@@ -20,9 +20,9 @@ import type { ObservedContainer } from './pod/observed-container.ts';
 import type { EventSink } from './pod/pod-ports.ts';
 
 const retryMs = 1000;
-/** Others flush packet filters and remove routes; this often we look whether ours still stand. */
+/** How often to verify our rules and routes, which other programs may remove. */
 const lookMs = 5000;
-/** Every so many looks we look at everything: bridge, forwarding, addresses of the machine. */
+/** Every so many checks also verify the bridge, the forwarding rules and the host's addresses. */
 const wholeEvery = 12;
 
 export interface NodeNetworkOptions extends Required<Pick<ClusterNetworkOptions, 'reservedAddresses'>> {
@@ -37,7 +37,7 @@ export interface NodeNetworkOptions extends Required<Pick<ClusterNetworkOptions,
   readonly onApplied: (version: number) => void;
 }
 
-/** All of the node's network: wires of pods, services, host ports, names. */
+/** The node's networking: pod interfaces, services, host ports and DNS. */
 export class NodeNetwork implements AsyncDisposable {
   readonly pods: MachinePodNetwork;
   readonly cluster: ClusterNetwork;
@@ -48,7 +48,7 @@ export class NodeNetwork implements AsyncDisposable {
   #isLooking = false;
   #zone: ClusterZone;
   #zoneVersion = -1;
-  /** Where agents answer DNS, by the same table as the zone. */
+  /** The addresses at which agents serve DNS, from the same network table as the zone. */
   #nameServers: ReadonlySet<string> = new Set();
   #healthChecks: HealthCheckPorts | undefined;
   #opening: Promise<void> | undefined;
@@ -89,17 +89,17 @@ export class NodeNetwork implements AsyncDisposable {
     await this.#dns?.[Symbol.asyncDispose]();
   }
 
-  /** The node has a range and answers questions about names. */
+  /** True once the node has a pod CIDR and serves DNS. */
   get isOpen(): boolean {
     return this.#dns !== undefined;
   }
 
-  /** Names and the name server's address as pods are told. */
+  /** The DNS server address and cluster domain for pods. */
   resolver(): { readonly address: string; readonly clusterDomain: string } {
     return { address: this.pods.gateway, clusterDomain: this.#options.identity.settings.clusterDomain };
   }
 
-  /** The node's object may tell its range; what is open stays open. */
+  /** Sets up the network once the Node has a pod CIDR. Later changes are ignored. */
   nodeChanged(node: Node): void {
     const range = rangeOf(node);
     if (range !== undefined) this.#opening ??= this.#open(range);
@@ -148,7 +148,7 @@ export class NodeNetwork implements AsyncDisposable {
     this.#dns = await DnsServer.open({ address: this.pods.gateway, port: dnsPort, responder, world, log });
   }
 
-  /** Made anew for the first question after a change. */
+  /** Rebuilt on the first query after a change. */
   #currentZone(): ClusterZone {
     const table = this.cluster.current;
     if (table !== undefined && table.version !== this.#zoneVersion) {
@@ -167,7 +167,7 @@ export class NodeNetwork implements AsyncDisposable {
     this.#updateHealthChecks();
     this.#verify(this.#looks % wholeEvery === 0)
       .catch((error: unknown) => {
-        this.#options.log.error({ error: messageOf(error) }, "the node's network could not be looked after");
+        this.#options.log.error({ error: messageOf(error) }, "cannot verify the node's network");
       })
       .finally(() => {
         this.#isLooking = false;

@@ -23,7 +23,7 @@ export interface NodePagesOptions {
   readonly world: World;
 }
 
-/** What monitoring tools read from a kubelet. Everything is computed when it is asked for. */
+/** The kubelet endpoints that monitoring tools read. Every response is computed on request. */
 export function nodePages(parts: NodePagesOptions): KubeletPages {
   const { metrics, options, work, world } = parts;
   const { config, containers, machine, usage } = work;

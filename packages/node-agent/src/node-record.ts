@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { unlessMissing, writeWhole } from './host/whole-file.ts';
 
-/** What an agent leaves in its data directory for whoever cleans up after it. */
+/** The information that an agent stores in its data directory for a later cleanup. */
 export interface NodeRecord {
   readonly nodeName: string;
   readonly clusterId: string;
@@ -20,14 +20,14 @@ export async function writeNodeRecord(dataDir: string, record: NodeRecord): Prom
   await writeWhole(pathOf(dataDir), `${JSON.stringify(record, undefined, 2)}\n`);
 }
 
-/** Undefined when no agent ever came so far as to make anything; rejects when that is not known. */
+/** Undefined if no agent has created anything yet. Rejects if the file cannot be read. */
 export async function readNodeRecord(dataDir: string): Promise<NodeRecord | undefined> {
   const text = await readFile(pathOf(dataDir), 'utf8').catch(unlessMissing);
   if (text === undefined) return undefined;
   try {
     return JSON.parse(text) as NodeRecord;
   } catch (error) {
-    throw new Error(`${pathOf(dataDir)} is damaged, it holds no JSON: start the agent once, which writes it anew`, {
+    throw new Error(`${pathOf(dataDir)} is damaged (not valid JSON): start the agent once to rewrite it`, {
       cause: error,
     });
   }

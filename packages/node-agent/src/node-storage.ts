@@ -16,7 +16,7 @@ import { VolumeMounter } from './volume/volume-mounter.ts';
 
 export interface NodeStorageOptions extends Pick<DriverMounterOptions, 'onDue' | 'tokens'> {
   readonly machine: Pick<Machine, 'commands' | 'engine' | 'folders' | 'mounts'>;
-  /** Of every container of this node. */
+  /** The labels that every container of this node has. */
   readonly labels: Readonly<Record<string, string>>;
   readonly kubeletDir: string;
   readonly config: ConfigView;
@@ -28,7 +28,7 @@ export interface NodeStorageOptions extends Pick<DriverMounterOptions, 'onDue' |
   readonly log: Log;
 }
 
-/** What this node has of volumes that outlive pods. */
+/** The node's storage components. */
 export interface NodeStorage extends Disposable {
   readonly access: VolumeWorker;
   readonly disk: VolumeDisk;

@@ -4,8 +4,8 @@ import { agentUsage, FlagError, parseAgentOptions } from './agent-flags.ts';
 import type { AgentOptions } from './agent-options.ts';
 
 /**
- * The `berth agent` command: runs until SIGTERM or SIGINT; containers of the node outlive it. Sets the exit code: 0 after an orderly end, 1 when
- * it could not start, 2 for a mistake on the command line.
+ * The `berth agent` command. Runs until SIGTERM or SIGINT; the node's containers keep running afterwards. The exit code
+ * is 0 after a clean shutdown, 1 if it could not start, and 2 for a usage error.
  */
 export async function runAgent(args: readonly string[]): Promise<void> {
   if (args.includes('--help') || args.includes('-h')) {
@@ -30,7 +30,7 @@ async function runUntilStopped(options: AgentOptions): Promise<void> {
   await agent[Symbol.asyncDispose]();
 }
 
-/** What an operator can act on stands alone; a fault of the program comes with its trace. */
+/** Formats an error for the operator. Only programming errors get a stack trace. */
 function sentence(error: unknown): string {
   if (error instanceof FlagError) return `${error.message}\nberth agent --help lists all flags`;
   const isFault = [TypeError, RangeError, ReferenceError, SyntaxError].some((kind) => error instanceof kind);

@@ -76,7 +76,7 @@ describe.each(['first', 'last'])('a stored Service that is listed %s', (order) =
   });
 });
 
-test('external IPs take no traffic of pods, servers, other nodes or programs, and work elsewhere', () => {
+test('external IPs never capture traffic of pods, servers, other nodes or host processes, and work at other addresses', () => {
   const kept = [ownerPod, serverIp, otherNodeIp, nodeIp];
   const isTaken = (_protocol: string, ip: string, number: number) => ip === nodeIp && number === 8080;
   const services = [rival({ port: 8080 }, [...kept, outsideIp]), owner({ port: 81 }, { externalIps: [nodeIp] })];
@@ -87,19 +87,19 @@ test('external IPs take no traffic of pods, servers, other nodes or programs, an
   });
 });
 
-test('a Service without endpoints does not make the node reject connections to a server or a program', () => {
+test('a Service without endpoints does not make the node reject connections to a server or a host process', () => {
   const empty = service([port([], { port: 8080 })], { externalIps: [serverIp, nodeIp] });
   expectAnswers(table([empty]), { [`${serverIp}:8080`]: serverIp, [`${nodeIp}:8080`]: nodeIp });
 });
 
-test('a node port leaves a program the addresses at which it listens', () => {
+test('a node port skips the addresses on which a host process listens', () => {
   const services = [rival({ nodePort: 8080 })];
   const onLoopback = table(services, { isTaken: (_protocol, ip) => ip === '127.0.0.1' });
   expectAnswers(onLoopback, { '127.0.0.1:8080': '127.0.0.1', [`${nodeIp}:8080`]: rivalPod });
   expectAnswers(table(services, { isTaken: () => true }), { [`${nodeIp}:8080`]: nodeIp });
 });
 
-test('an external IP at the node leaves a pod its host port', () => {
+test('an external IP on the node does not take the host port of a pod', () => {
   const hostPort = { protocol: 'tcp', hostPort: 80, containerPort: 8080, hostIp: '', podIp: ownerPod } as const;
   const node = rulesetReplacement('node', nodeRuleset({ bridge: 'br-1', openedPorts: [hostPort], nodeIps: [] }));
   expectAnswers([...table([rival({}, [nodeIp])]), ...node], { [`${nodeIp}:80`]: ownerPod });

@@ -4,7 +4,7 @@ import { AddressPool, gatewayOf } from '../src/network/address-pool.ts';
 import { blockOf, contains, formatCidr, formatIpv4, parseCidr, parseIpv4 } from '../src/network/ipv4.ts';
 import { neededRoutes } from '../src/network/node-routes.ts';
 
-test('addresses and blocks read and print the same', () => {
+test('addresses and CIDRs round-trip through parsing and formatting', () => {
   fc.assert(
     fc.property(fc.nat(2 ** 32 - 1), fc.integer({ min: 0, max: 32 }), (address, prefix) => {
       expect(parseIpv4(formatIpv4(address))).toBe(address);
@@ -15,15 +15,15 @@ test('addresses and blocks read and print the same', () => {
   );
 });
 
-test.each(['10.0.0', '010.0.0.1', '10.0.0.256', '::1', ''])('%j is no address', (text) => {
+test.each(['10.0.0', '010.0.0.1', '10.0.0.256', '::1', ''])('%j is not an address', (text) => {
   expect(() => parseIpv4(text)).toThrow(RangeError);
 });
 
-test.each(['10.0.0.0', '10.0.0.0/33', '10.0.0.1/24', '10.0.0.0/24/1', '10.0.0.0/x'])('%j is no block', (text) => {
+test.each(['10.0.0.0', '10.0.0.0/33', '10.0.0.1/24', '10.0.0.0/24/1', '10.0.0.0/x'])('%j is not a CIDR', (text) => {
   expect(() => parseCidr(text)).toThrow(RangeError);
 });
 
-test('every address of a range is given once, without network, gateway and broadcast; then none is left', () => {
+test('allocates every address of a range once, except network, gateway and broadcast', () => {
   const given: string[] = [];
   const pool = new AddressPool(parseCidr('10.244.1.0/29'), () => []);
   for (let next = pool.reserve(); next !== undefined; next = pool.reserve()) given.push(next);
@@ -31,7 +31,7 @@ test('every address of a range is given once, without network, gateway and broad
   expect(gatewayOf(parseCidr('10.244.1.0/29'))).toBe('10.244.1.1');
 });
 
-test('what sandboxes carry is never given, what was given back rests as long as possible', () => {
+test('never allocates an address of a sandbox, and reuses a released address as late as possible', () => {
   const inUse = new Set(['10.244.1.3']);
   const pool = new AddressPool(parseCidr('10.244.1.0/29'), () => inUse);
   expect(pool.reserve()).toBe('10.244.1.2');
@@ -47,7 +47,7 @@ test('what sandboxes carry is never given, what was given back rests as long as 
   expect(pool.reserve()).toBe('10.244.1.3');
 });
 
-test('routes are needed to nodes on the same link only', () => {
+test('routes are needed only for nodes on the same link', () => {
   const addresses = { isOwn: (ip: string) => ip === '192.0.2.1', isOnLink: (ip: string) => ip.startsWith('192.0.2.') };
   const nodes = ['192.0.2.1', '192.0.2.2', '198.51.100.1'].map((nodeIp, index) => ({
     nodeName: `n${index}`,

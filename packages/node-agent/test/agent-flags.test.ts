@@ -103,7 +103,7 @@ test.each([
   { args: [...least, '--pod-max-pids', '9999999'], message: 'must be a whole number from 0 (no limit) to 4194304' },
   { args: [...least, '--kubelet-port', '65536'], message: '--kubelet-port must be a port from 1 to 65535' },
   { args: [...least, '--colour'], message: "Unknown option '--colour'" },
-])('$args is refused: $message', ({ args, message }) => {
+])('$args is rejected: $message', ({ args, message }) => {
   expect(() => parseAgentOptions(args)).toThrow(message);
 });
 
@@ -112,7 +112,7 @@ test('the hardening flags reach the options', () => {
   expect(options).toMatchObject({ podPidsMax: 0, verifiesImageCredentials: true });
 });
 
-test('two agents of one name have runtime directories of their own', () => {
+test('two agents with the same name get different runtime directories', () => {
   expect(defaultRuntimeDir('n', '/a')).not.toBe(defaultRuntimeDir('n', '/b'));
 });
 
@@ -123,7 +123,7 @@ test.each([
   { flags: ['--image-gc-high-threshold', '50', '--image-gc-low-threshold', '0'], wanted: { lowPercent: 0 } },
   { flags: ['--minimum-image-ttl-duration', '0'], wanted: { minimumAgeMs: 0 } },
   { flags: ['--minimum-image-ttl-duration', '24h'], wanted: { minimumAgeMs: 86_400_000 } },
-])('when images are removed: $flags', ({ flags, wanted }) => {
+])('image garbage collection options: $flags', ({ flags, wanted }) => {
   expect(parseAgentOptions([...least, ...flags]).imageCleaning).toMatchObject(wanted);
 });
 
@@ -136,11 +136,11 @@ test.each([
       '--image-gc-low-threshold must be a whole number from 0 to 49 (less than --image-gc-high-threshold), got "50"',
   },
   { flags: ['--minimum-image-ttl-duration', '5'], message: 'must be a time such as 90s, 2m or 24h, got "5"' },
-])('$flags is refused', ({ flags, message }) => {
+])('$flags is rejected', ({ flags, message }) => {
   expect(() => parseAgentOptions([...least, ...flags])).toThrow(message);
 });
 
-test('the file of a token may be gone while the node needs none', async () => {
+test('the token file may be missing if the node has already joined', async () => {
   const dataDir = mkdtempSync(join(tmpdir(), 'berth-flags-'));
   onTestFinished(() => rmSync(dataDir, { recursive: true, force: true }));
   const parse = () => parseAgentOptions(['--name', 'n1', '--data-dir', dataDir, '--token-file', join(dataDir, 'gone')]);

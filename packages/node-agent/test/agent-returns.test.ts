@@ -4,7 +4,7 @@ import { container } from './support/pod-sights.ts';
 
 const second = 1000;
 
-test('an agent that was killed adopts what runs: nothing is touched, readiness and counts stay', async () => {
+test('a restarted agent adopts running containers untouched, and keeps readiness and restart counts', async () => {
   await using node = new FakeNode();
   await node.boot();
   const readinessProbe = { httpGet: { port: 80 } };
@@ -30,7 +30,7 @@ test('an agent that was killed adopts what runs: nothing is touched, readiness a
   expect(node.status('web-1')).toEqual(status);
 });
 
-test('the back-off survives the agent', async () => {
+test('the backoff survives an agent restart', async () => {
   await using node = new FakeNode();
   const pod = await node.run(aPod());
   node.engine.end(node.idOf(pod, 'web'), 1);
@@ -47,7 +47,7 @@ test('the back-off survives the agent', async () => {
   expect(container(node)).toMatchObject({ restartCount: 2, state: { running: {} } });
 });
 
-test('what died while no agent ran is started again', async () => {
+test('a container that exited while no agent ran is restarted', async () => {
   await using node = new FakeNode();
   const pod = await node.run(aPod());
   const web = node.idOf(pod, 'web');
@@ -60,7 +60,7 @@ test('what died while no agent ran is started again', async () => {
   expect(container(node)).toMatchObject({ restartCount: 1, state: { running: {} } });
 });
 
-test('a container made but not started by an agent that died is used by the next one', async () => {
+test('a container that a crashed agent created but did not start is used by the next agent', async () => {
   await using node = new FakeNode();
   await node.boot({ starts: { run: () => new Promise(() => undefined) } as never });
   const pod = aPod();
@@ -74,7 +74,7 @@ test('a container made but not started by an agent that died is used by the next
   expect(node.engine.calls).toEqual(['create sandbox/0', 'create web/0', 'start sandbox/0', 'start web/0']);
 });
 
-test('containers of pods that the server does not name are removed, but only once it has named all', async () => {
+test('containers of unassigned pods are removed, but only after the server has sent the full pod list', async () => {
   await using node = new FakeNode();
   await node.run(aPod());
   await node.kill();
@@ -86,7 +86,7 @@ test('containers of pods that the server does not name are removed, but only onc
   expect(node.table.ofPod('u1')).toEqual([]);
 });
 
-test('an engine that comes back with containers of a pod that is gone, as when it is set to its former storage, is cleared of them', async () => {
+test('containers of a deleted pod are removed when they reappear, e.g. after the engine returns to its former storage', async () => {
   await using node = new FakeNode();
   const pod = await node.run(aPod());
   const forgotten = node.engine.specOf(node.idOf(pod, 'web')) ?? expect.fail('no container');
@@ -99,7 +99,7 @@ test('an engine that comes back with containers of a pod that is gone, as when i
   expect(await node.engine.list({})).toEqual([]);
 });
 
-test('another image means another container, and a restart', async () => {
+test('an image change replaces the container and counts as a restart', async () => {
   await using node = new FakeNode({ images: { sandbox: {}, web: {}, 'web:2': {} } });
   await node.run(aPod());
   node.keeper.assign(aPod({ containers: [{ name: 'web', image: 'web:2' }] }));

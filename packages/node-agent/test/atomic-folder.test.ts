@@ -15,7 +15,7 @@ function payload(files: Record<string, string>, mode = 0o644): Payload {
   return new Map(Object.entries(files).map(([path, text]) => [path, { bytes: Buffer.from(text), mode }]));
 }
 
-test('files appear through links into a hidden version, as programs that watch ..data expect', async () => {
+test('files are symlinks into a hidden version directory, as programs that watch ..data expect', async () => {
   await writeAtomically(folder, payload({ a: '1', 'deep/er/b': '2' }), undefined);
   expect(readdirSync(folder).filter((name) => !name.startsWith('..'))).toEqual(['a', 'deep']);
   expect(readlinkSync(join(folder, 'a'))).toBe('..data/a');
@@ -33,7 +33,7 @@ test('a change replaces all files in one step and leaves nothing of the old vers
   expect(readFileSync(join(folder, 'a'), 'utf8')).toBe('2');
 });
 
-test('without a change nothing is touched; another mode is a change', async () => {
+test('nothing is touched without a change, and a new mode counts as a change', async () => {
   await writeAtomically(folder, payload({ a: '1' }), undefined);
   const before = lstatSync(join(folder, '..data')).ctimeMs;
   await writeAtomically(folder, payload({ a: '1' }), undefined);
@@ -42,12 +42,12 @@ test('without a change nothing is touched; another mode is a change', async () =
   expect(statSync(join(folder, 'a')).mode & 0o777).toBe(0o600);
 });
 
-test('the pod’s group may read what the owner may', async () => {
+test('fsGroup can read what the owner can', async () => {
   await writeAtomically(folder, payload({ a: '1' }, 0o400), process.getgid?.() ?? 0);
   expect(statSync(join(folder, 'a')).mode & 0o777).toBe(0o440);
 });
 
-test('an earlier write that was cut short is made good', async () => {
+test('recovers from an interrupted write', async () => {
   await writeAtomically(folder, payload({ a: '1' }), undefined);
   rmSync(join(folder, '..data'));
   await writeAtomically(folder, payload({ a: '1' }), undefined);
@@ -60,7 +60,7 @@ const data = new Map([
   ['b', Buffer.from('2')],
 ]);
 
-test('all keys become files, or those that are named, under their paths and modes', () => {
+test('all keys, or only the listed items, become files with their paths and modes', () => {
   expect([...keyedPayload('v', { ...source, data }).keys()]).toEqual(['a', 'b']);
   const items = [{ key: 'b', path: 'x/y', mode: 0o400 }];
   expect([...keyedPayload('v', { ...source, data, items })]).toEqual([
@@ -68,7 +68,7 @@ test('all keys become files, or those that are named, under their paths and mode
   ]);
 });
 
-test('what is missing is named, unless it is optional', () => {
+test('a missing object or key is reported unless it is optional', () => {
   expect(() => keyedPayload('v', { ...source, data: undefined })).toThrow(
     'MountVolume.SetUp failed for volume "v" : configmap "c" not found',
   );
@@ -80,6 +80,6 @@ test('what is missing is named, unless it is optional', () => {
   expect(keyedPayload('v', { ...source, data, items, optional: true }).size).toBe(0);
 });
 
-test.each(['', '/etc/passwd', '../up', 'a/../../b', '..data'])('path %j is refused', (path) => {
+test.each(['', '/etc/passwd', '../up', 'a/../../b', '..data'])('path %j is rejected', (path) => {
   expect(() => safePath('v', path)).toThrow('must be relative');
 });

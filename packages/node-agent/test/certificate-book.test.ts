@@ -41,7 +41,7 @@ beforeEach(() => {
 
 const issued = async (): Promise<IssuedCertificate | undefined> => (await book.forVolume(pod, volume)).get(wanted);
 
-/** What a signer says to the request that was made last. */
+/** Simulates the signer's decision on the latest request. */
 function answer(type: string, status: Partial<PodCertificateRequest['status']> = {}): void {
   const conditions = [{ type, status: 'True', reason: 'Because', message: 'so it is' }];
   const metadata = { name: `req-${asked}`, namespace: 'shop' };
@@ -54,8 +54,8 @@ const issue = (body: string): void =>
     beginRefreshAt: formatTime(world.clock.wallMs() + hourMs),
   });
 
-describe('a certificate of a pod', () => {
-  test('is asked for once, and there when the signer has answered', async () => {
+describe('a pod certificate', () => {
+  test('is requested once, and available when the signer has issued it', async () => {
     await expect(issued()).rejects.toThrow('example.com/mesh has not issued it yet');
     await expect(issued()).rejects.toThrow('example.com/mesh has not issued it yet');
     issue('eA==');
@@ -64,7 +64,7 @@ describe('a certificate of a pod', () => {
     expect(createPrivateKey(privateKey).asymmetricKeyDetails).toEqual({ namedCurve: 'prime256v1' });
   });
 
-  test('is renewed with another key; the old one is good until then', async () => {
+  test('is renewed with a new key, and the old one is used until then', async () => {
     await issued().catch(() => undefined);
     issue('eA==');
     const first = await issued();
@@ -82,7 +82,7 @@ describe('a certificate of a pod', () => {
     expect(second?.privateKey).not.toBe(first?.privateKey);
   });
 
-  test('is asked for anew when the request was deleted before it was answered', async () => {
+  test('is requested again if the pending request was deleted', async () => {
     await issued().catch(() => undefined);
     await world.advance(59_000);
     await issued().catch(() => undefined);
@@ -92,7 +92,7 @@ describe('a certificate of a pod', () => {
     expect(asked).toBe(2);
   });
 
-  test('that is refused is not asked for again', async () => {
+  test('is not requested again after a denial', async () => {
     await issued().catch(() => undefined);
     answer('Denied');
     for (const _again of [1, 2])
@@ -116,10 +116,10 @@ test.each([
   ['ECDSAP384', 'sha384'],
   ['ECDSAP521', 'sha512'],
   ['ED25519', null],
-])('a key of the type %s signs the request that shows it', async (type, hash) => {
+])('a key of type %s signs its proof of possession', async (type, hash) => {
   const key = await newPodKey(type);
   const request = podKeyProof(key);
-  // What is signed begins behind the head of the request, and has a length of its own.
+  // The signed part begins after the request's header, and has its own length.
   const signed = partAt(request, partAt(request, 0).from);
   const algorithm = partAt(request, signed.to);
   const signature = partAt(request, algorithm.to);
@@ -127,7 +127,7 @@ test.each([
   expect(verify(hash, request.subarray(signed.start, signed.to), createPublicKey(key), bytes)).toBe(true);
 });
 
-/** Where a part of DER has its content. */
+/** The offsets of a DER element's content. */
 function partAt(der: Buffer, start: number): { readonly start: number; readonly from: number; readonly to: number } {
   const first = der.readUInt8(start + 1);
   const lengthBytes = first < 0x80 ? 0 : first - 0x80;

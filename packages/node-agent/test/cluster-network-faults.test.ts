@@ -10,7 +10,7 @@ import type { NftTool } from '../src/network/nft-tool.ts';
 import { FakeWorld } from './support/fake-world.ts';
 import { endpoint, port, service } from './support/network-table.ts';
 
-test('flows to an endpoint that is gone are dropped also when its table took a second try', async () => {
+test('flows to a removed endpoint are dropped even if applying the table needed a retry', async () => {
   const filePrefix = mkdtempSync(join(tmpdir(), 'berth-flows-'));
   onTestFinished(() => rmSync(filePrefix, { recursive: true }));
   const dropped: string[] = [];

@@ -23,7 +23,7 @@ function tableOf({ name, nodeIp, podCidr }: typeof first, ports: agentV1.Service
   return rulesetReplacement(name, ruleset);
 }
 
-test("at the address of a node no other cluster's node port answers", () => {
+test("a node's address does not serve the node ports of another cluster", () => {
   const nodePorts = [30_080, 30_081, 30_082, 30_083, 30_084];
   const serving = ({ podIp }: typeof first, more: Partial<agentV1.ServicePort>) => port([endpoint(podIp)], more);
   const hostPort = { protocol: 'tcp', hostPort: 30_083, containerPort: 8080, hostIp: '', podIp: second.podIp } as const;
@@ -52,7 +52,7 @@ test("at the address of a node no other cluster's node port answers", () => {
   expect(answersAt(addresses, tables, Object.keys(wanted))).toEqual(wanted);
 });
 
-test("addresses are made for nodes on the bridges of local clusters and of nodes, not on Docker's or the machine's", () => {
+test('only addresses on the bridges of local clusters and nodes count as created by Berth', () => {
   const names = ['berth0', 'berth12', 'br-0a1b2c3d', 'br-0a1b2c3d4e5f', 'berth-mgmt0', 'br0', 'eth0'];
   expect(names.filter(isBerthBridge)).toEqual(['berth0', 'berth12', 'br-0a1b2c3d']);
 });

@@ -25,11 +25,11 @@ const member = {
   backoffSeconds: 20,
 } as const;
 
-test.each([sandbox, member])('labels say everything there is to know of a $role', (identity) => {
+test.each([sandbox, member])('the identity of a $role round-trips through its labels', (identity) => {
   expect(parseIdentity(identityLabels(scope, identity))).toEqual(identity);
 });
 
-test('names differ between pods, containers and attempts, so that the engine refuses a second one', () => {
+test('names differ between pods, containers and attempts, so that the engine rejects a duplicate', () => {
   const names = [sandbox, { ...sandbox, attempt: 3 }, member, { ...member, uid: 'v' }].map(containerName);
   expect(new Set(names).size).toBe(names.length);
 });
@@ -38,7 +38,7 @@ test.each([
   { what: 'without a uid', drop: label.uid },
   { what: 'without an attempt', drop: label.attempt },
   { what: 'without a role', drop: label.role },
-])('a container $what is none of ours', ({ drop }) => {
+])('a container $what is not ours', ({ drop }) => {
   const { [drop]: _, ...labels } = identityLabels(scope, member);
   expect(parseIdentity(labels)).toBeUndefined();
 });

@@ -157,7 +157,7 @@ test('the last lines of a container that is removed at once are copied, and its 
 });
 
 test.each(['the next agent', 'cleanup'])(
-  'files of a container that is gone are removed by %s, and those of others stay',
+  'the files of a removed container are deleted by %s, and other files are kept',
   async (who) => {
     print('one');
     {

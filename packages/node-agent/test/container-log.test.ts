@@ -53,7 +53,7 @@ async function readOn(files: LogFiles, lines: LogLines): Promise<string> {
   return text;
 }
 
-/** The engine answers for a container whose log is in our file. */
+/** A fake engine that points the container's log at our file. */
 const docker = new Docker({ socketPath: '/nowhere' });
 docker.getContainer = (id) => {
   const container = new Docker.Container(docker.modem, id);
@@ -73,12 +73,12 @@ async function read(options: Omit<Partial<LogRequest>, 'follow'> = {}): Promise<
 describe.each([
   { driver: 'local', chosen: recordLog },
   { driver: 'json-file', chosen: jsonLog },
-])('of the driver $driver', ({ chosen }) => {
+])('log driver $driver', ({ chosen }) => {
   beforeEach(() => {
     format = chosen;
   });
 
-  test('a line that Docker keeps in pieces is one line with one time, whatever the other stream says meanwhile', async () => {
+  test('a fragmented line is one line with one timestamp, even if the other stream interleaves', async () => {
     write('begin,');
     write('trouble\n', 'stderr');
     write('middle,');
@@ -104,7 +104,7 @@ describe.each([
     expect(await read({ tailLines: tail })).toBe(wanted);
   });
 
-  test('the end of a log that is longer than what is read at once', async () => {
+  test('tails a log that is longer than one read', async () => {
     for (let line = 0; line < 30; line += 1) write(`${line} ${'x'.repeat(16_000)}\n`);
     expect((await read({ tailLines: 20 })).split('\n').map((line) => line.split(' ')[0])).toEqual([
       ...Array.from({ length: 20 }, (_, index) => String(index + 10)),
@@ -112,14 +112,14 @@ describe.each([
     ]);
   });
 
-  test('last words without a line feed are the last line', async () => {
+  test('unterminated output at the end is the last line', async () => {
     write('one\n');
     write('Password: ');
     expect(await read({ tailLines: 1 })).toBe('Password: ');
     expect(await read()).toBe('one\nPassword: ');
   });
 
-  test('lines since a time are those that began then', async () => {
+  test('the since filter uses the time at which a line began', async () => {
     write('before, ');
     write('and after\n');
     write('later\n');
@@ -127,7 +127,7 @@ describe.each([
   });
 });
 
-test('bytes that are no text come as they were written, also where a long line was cut', async () => {
+test('non-UTF-8 bytes are preserved, even where a long line was split', async () => {
   const line = Buffer.from([0xff, 0, 0x80, 0xc3]);
   write(line);
   write(Buffer.from([0xa4, 0x0a]));
@@ -138,7 +138,7 @@ test('bytes that are no text come as they were written, also where a long line w
 });
 
 test.each([{ kept: 2 }, { kept: 10 }, { kept: 40 }])(
-  'a full disk left $kept bytes of an entry: those around it are read',
+  'a full disk left $kept bytes of an entry: the surrounding entries are read',
   async ({ kept }) => {
     write('one\n');
     const entry = recordEntry('lost, with words enough for the length that is wanted\n', 'stdout', 0);
@@ -152,7 +152,7 @@ test.each([{ kept: 2 }, { kept: 10 }, { kept: 40 }])(
   },
 );
 
-test('a follower who is slow gets every line once, though the files have long lost their names', async () => {
+test('a slow follower gets every line once, even after the files were rotated away', async () => {
   await using files = await LogFiles.open(path, { follow: true, world });
   const lines = new LogLines({ format, timestamps: false, sinceMs: undefined });
   const wanted: string[] = [];
@@ -166,7 +166,7 @@ test('a follower who is slow gets every line once, though the files have long lo
   expect(await readOn(files, lines)).toBe(wanted.join(''));
 });
 
-test('a follower who is too far behind is told so, and holds no more of the disk', async () => {
+test('a follower that is too far behind gets an error and releases its files', async () => {
   await using files = await LogFiles.open(path, { follow: true, world });
   const rotations = async () => {
     for (let round = 0; round < 60; round += 1) {

@@ -13,13 +13,13 @@ import { portNumber, probesOf } from '../src/probe/probe-settings.ts';
 import { aPod, FakeNode } from './support/fake-node.ts';
 import { FakeWorld } from './support/fake-world.ts';
 
-// Processes and sockets take their time on a busy machine.
+// Processes and sockets are slow on a busy host.
 
 const second = 1000;
 const target: CheckTarget = { pod: aPod(), container: 'web', containerId: 'id', address: '127.0.0.1' };
 const any: Probe = { tcpSocket: { port: 1 } };
 
-/** A prober whose checks answer what the test says. */
+/** A prober whose check results the test controls. */
 function proberOf(container: Partial<Container>, known: { startup?: boolean; readiness?: boolean } = {}) {
   const world = new FakeWorld();
   const reports: ProbeReport[] = [];
@@ -50,7 +50,7 @@ function proberOf(container: Partial<Container>, known: { startup?: boolean; rea
 }
 
 test.each(['readinessProbe', 'livenessProbe'])(
-  'the last five good answers to a %s are kept with their times',
+  'the timings of the last five successes of a %s are kept',
   async (kind) => {
     const { world, prober, set } = proberOf({ livenessProbe: any, [kind]: any });
     using _prober = prober;
@@ -63,7 +63,7 @@ test.each(['readinessProbe', 'livenessProbe'])(
   },
 );
 
-test('a probe waits for its initial delay, then asks every period', async () => {
+test('a probe waits for its initial delay, then runs every period', async () => {
   const { world, checks, prober } = proberOf({ readinessProbe: { ...any, initialDelaySeconds: 5, periodSeconds: 3 } });
   await world.advance(15 * second);
   expect(checks).toEqual([5, 8, 11, 14]);
@@ -72,7 +72,7 @@ test('a probe waits for its initial delay, then asks every period', async () => 
   expect(checks).toHaveLength(4);
 });
 
-test('readiness needs its thresholds in a row', async () => {
+test('readiness changes only after its threshold of consecutive results', async () => {
   const { world, reports, set } = proberOf({
     readinessProbe: { ...any, periodSeconds: 1, successThreshold: 2, failureThreshold: 3 },
   });
@@ -89,7 +89,7 @@ test('readiness needs its thresholds in a row', async () => {
   expect(reports.filter(({ readiness }) => readiness === false)).toHaveLength(1);
 });
 
-test('a container that is up soon after its start is ready soon after that, whatever the period', async () => {
+test('a container that starts quickly becomes ready quickly, regardless of the period', async () => {
   const { world, reports, checks, set } = proberOf({ readinessProbe: { ...any, periodSeconds: 10 } });
   set(false);
   await world.advance(0.5 * second);
@@ -102,14 +102,14 @@ test('a container that is up soon after its start is ready soon after that, what
   expect(checks.length).toBeGreaterThanOrEqual(6);
 });
 
-test('until the first success a readiness probe is asked less and less often, never less than its period says', async () => {
+test('until its first success, a readiness probe backs off up to its period', async () => {
   const { world, checks, set } = proberOf({ readinessProbe: { ...any, periodSeconds: 3 } });
   set(false);
   await world.advance(10 * second);
   expect(checks).toEqual([0, 0.25, 0.75, 1.75, 3.75, 6.75, 9.75]);
 });
 
-test('numbers of a probe that are 0 ask for the defaults', () => {
+test('probe settings of 0 select the defaults', () => {
   const zeros = {
     periodSeconds: 0,
     timeoutSeconds: 0,
@@ -137,14 +137,14 @@ test('liveness and readiness wait until the startup probe has succeeded', async 
   expect(reports).toContainEqual({ readiness: true });
 });
 
-test('what was known of a run is not asked again', async () => {
+test('known results of a run are not probed again', async () => {
   const { world, reports } = proberOf({ startupProbe: any, readinessProbe: any }, { startup: true, readiness: true });
   await world.advance(1);
   expect(reports).toEqual([{ readiness: true }]);
 });
 
 test.each(['startup', 'liveness'] as const)(
-  'a %s probe that fails too often asks for a restart, once',
+  'a %s probe that exceeds its failure threshold requests one restart',
   async (kind) => {
     const { world, reports, set } = proberOf({ [`${kind}Probe`]: { ...any, periodSeconds: 1, failureThreshold: 3 } });
     set(false);
@@ -155,7 +155,7 @@ test.each(['startup', 'liveness'] as const)(
   },
 );
 
-test('while the pod ends nothing is restarted, but readiness may go', async () => {
+test('a terminating pod is not restarted, but can become unready', async () => {
   const { world, reports, prober, set } = proberOf({
     livenessProbe: { ...any, periodSeconds: 1 },
     readinessProbe: { ...any, periodSeconds: 1, failureThreshold: 1 },
@@ -169,7 +169,7 @@ test('while the pod ends nothing is restarted, but readiness may go', async () =
   );
 });
 
-test('a check that fails after the end of the pod has begun restarts nothing', async () => {
+test('a check that fails after termination has begun causes no restart', async () => {
   const { world, reports, prober, set } = proberOf({ livenessProbe: { ...any, failureThreshold: 1 } });
   const slow = Promise.withResolvers<HealthVerdict>();
   set(slow.promise);
@@ -180,7 +180,7 @@ test('a check that fails after the end of the pod has begun restarts nothing', a
   expect(reports).toEqual([]);
 });
 
-test('a slow check is never made twice at once', async () => {
+test('a slow check never overlaps itself', async () => {
   const { world, checks, set } = proberOf({ livenessProbe: { ...any, periodSeconds: 1 } });
   const slow = Promise.withResolvers<HealthVerdict>();
   set(slow.promise);
@@ -191,7 +191,7 @@ test('a slow check is never made twice at once', async () => {
   expect(checks).toHaveLength(2);
 });
 
-test('nothing is asked while a start hook runs, however long that takes', async () => {
+test('no probe runs during a postStart hook, however long it takes', async () => {
   const hook = Promise.withResolvers<void>();
   await using node = new FakeNode();
   await node.boot({ hooks: { run: () => hook.promise } });
@@ -224,7 +224,7 @@ test('nothing is asked while a start hook runs, however long that takes', async 
   expect(checks).toBe(1);
 });
 
-test('a port may be named, and is that of the container itself', () => {
+test('a named port is resolved within the same container', () => {
   const named = (name: string, containerPort: number) => ({ name, ports: [{ name: 'http', containerPort }] });
   const pod = aPod({ containers: [named('proxy', 8000), named('web', 8080)] });
   expect([
@@ -237,10 +237,10 @@ test('a port may be named, and is that of the container itself', () => {
 
 const checker = new MachineHealthChecker(new FakeEngine({ world: new FakeWorld() }), realWorld);
 
-/** For checks that are answered, on however busy a machine. */
+/** A timeout for checks that get a response, long enough for a busy host. */
 const patienceMs = 60_000;
 
-test('HTTP: 200 to 399 is good, anything else is not, but to a hook; redirects are followed on the same host', async () => {
+test('HTTP: 200 to 399 succeeds, other statuses fail probes but not hooks, and redirects on the same host are followed', async () => {
   const seen: (string | undefined)[] = [];
   const server = createHttpServer((request, response) => {
     seen.push(`${request.url} ${request.headers['x-probe']}`);
@@ -274,7 +274,7 @@ test('HTTP: 200 to 399 is good, anything else is not, but to a hook; redirects a
   await expect(hook('HTTP')).rejects.toThrow('ECONNREFUSED');
 });
 
-test('HTTP and TCP give up after their time', async () => {
+test('HTTP and TCP checks time out', async () => {
   const server = createServer(() => undefined);
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as AddressInfo;
@@ -287,7 +287,7 @@ test('HTTP and TCP give up after their time', async () => {
   expect(await checker.check({ tcpSocket: { port } }, target, patienceMs)).toMatchObject({ ok: false });
 });
 
-/** Of a message whose only field is a string, the first. */
+/** Decodes a message whose only field is the string field 1. */
 function serviceOf(message: Buffer): string {
   if (message.length === 0) return '';
   const isShort = (message[1] ?? 0) < 0x80;
@@ -296,7 +296,7 @@ function serviceOf(message: Buffer): string {
   return text.length === length ? text.toString() : 'broken';
 }
 
-test('gRPC asks the health service, however long its name', async () => {
+test('gRPC checks the health service, however long the service name', async () => {
   const sick = new Set(['sick', 'x'.repeat(127), 'x'.repeat(128), 'x'.repeat(1000)]);
   const server = new Server();
   const identity = (bytes: Buffer) => bytes;

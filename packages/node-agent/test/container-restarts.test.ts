@@ -5,7 +5,7 @@ import { conditionsOf, container } from './support/pod-sights.ts';
 
 const second = 1000;
 
-test('a killed container runs again at once, the second time after 10 s, then after 20 s', async () => {
+test('a killed container restarts at once, then after 10 s, then after 20 s', async () => {
   await using node = new FakeNode();
   const pod = await node.run(aPod());
   node.engine.end(node.idOf(pod, 'web'), 137);
@@ -34,7 +34,7 @@ test('a killed container runs again at once, the second time after 10 s, then af
 });
 
 test.each([-3600, 3600])(
-  'a clock that is set wrong by %i s while a container waits changes nothing',
+  'a clock change of %i s does not affect the backoff',
   async (errorSeconds) => {
     await using node = new FakeNode();
     const pod = await node.run(aPod());
@@ -51,7 +51,7 @@ test.each([-3600, 3600])(
   },
 );
 
-test('ten minutes of running forgive all earlier crashes', async () => {
+test('running for ten minutes resets the backoff', async () => {
   await using node = new FakeNode();
   const pod = await node.run(aPod());
   node.engine.end(node.idOf(pod, 'web'), 1);
@@ -62,7 +62,7 @@ test('ten minutes of running forgive all earlier crashes', async () => {
   expect(container(node).state?.running).toBeDefined();
 });
 
-test('a container that may be done is so when it ends well by itself, also for the next agent', async () => {
+test('a done-on-success container stays done after it exits with 0 by itself, also after an agent restart', async () => {
   await using node = new FakeNode();
   const plain = aPod();
   const once = { ...plain, metadata: { ...plain.metadata, annotations: { 'restart.berth.dev/web': 'OnFailure' } } };
@@ -85,13 +85,13 @@ test('a container that may be done is so when it ends well by itself, also for t
   await node.world.advance(60 * second);
   expect(container(node)).toMatchObject(done);
 
-  // As when the engine restarts: servers end well, too.
+  // As in an engine restart, when servers also exit with 0.
   node.engine.end(node.idOf(pod, 'sandbox'), 0);
   await node.world.advance(60 * second);
   expect(container(node)).toMatchObject({ restartCount: 2, state: { running: {} } });
 });
 
-test('only the newest ended run is kept for its log', async () => {
+test('only the newest exited run is kept for its log', async () => {
   await using node = new FakeNode();
   const pod = await node.run(aPod());
   for (let round = 0; round < 3; round += 1) {
@@ -102,7 +102,7 @@ test('only the newest ended run is kept for its log', async () => {
   expect(kept.map(({ identity }) => identity.attempt).sort()).toEqual([2, 3]);
 });
 
-test('a container removed behind our back is made anew and counted as a restart', async () => {
+test('an externally removed container is recreated and counts as a restart', async () => {
   await using node = new FakeNode();
   const pod = await node.run(aPod());
   node.engine.vanish(node.idOf(pod, 'web'));
@@ -111,7 +111,7 @@ test('a container removed behind our back is made anew and counted as a restart'
   expect(container(node).lastState?.terminated?.exitCode).toBe(137);
 });
 
-test('a container removed behind our back does not wait, however often it crashed, and does not count as a crash', async () => {
+test('an externally removed container is recreated without backoff and does not count as a crash', async () => {
   await using node = new FakeNode();
   const pod = await node.run(aPod());
   node.engine.end(node.idOf(pod, 'web'), 1);
@@ -123,13 +123,13 @@ test('a container removed behind our back does not wait, however often it crashe
   await node.world.advance(10);
   expect(container(node).state?.waiting?.message).toMatch(/^back-off 10s restarting/);
 
-  // Nor does it wait any longer when what is left of it is removed.
+  // Removing the exited container does not extend the wait either.
   node.engine.vanish(node.idOf(pod, 'web'));
   await node.world.advance(10);
   expect(container(node)).toMatchObject({ restartCount: 3, state: { running: {} } });
 });
 
-test('a sandbox removed behind our back takes its containers along, and all start again with a new address', async () => {
+test('when a sandbox is removed externally, all its containers restart with a new address', async () => {
   await using node = new FakeNode();
   const pod = await node.run(aPod());
   node.engine.vanish(node.idOf(pod, 'sandbox'));
@@ -171,7 +171,7 @@ test('an unhealthy container is restarted, with the grace period that its probe 
 });
 
 test.each([0, 500])(
-  'a container restarted by hand within %i ms runs on as a restart, and nothing else is started',
+  'a container restarted externally within %i ms keeps running and counts as a restart, and no other is started',
   async (pauseMs) => {
     await using node = new FakeNode();
     const postStart = { exec: { command: ['hook'] } };
@@ -191,7 +191,7 @@ test.each([0, 500])(
   },
 );
 
-test('an older run that somebody starts beside the newest is ended with the grace it was promised', async () => {
+test('an older run that is started externally beside the newest is stopped with its grace period', async () => {
   await using node = new FakeNode();
   const pod = await node.run(aPod());
   const first = node.idOf(pod, 'web');
@@ -205,7 +205,7 @@ test('an older run that somebody starts beside the newest is ended with the grac
   expect(container(node)).toMatchObject({ restartCount: 1, state: { running: {} } });
 });
 
-test('a sandbox restarted by hand has lost its containers: all start again in a new one', async () => {
+test('when a sandbox is restarted externally, all its containers restart in a new one', async () => {
   await using node = new FakeNode();
   const pod = await node.run(aPod());
   await node.world.advance(1 * second);
@@ -216,7 +216,7 @@ test('a sandbox restarted by hand has lost its containers: all start again in a 
   expect(node.status('web-1').podIP).toBe('10.244.0.3');
 });
 
-test('a container that ends with its sandbox, again and again, waits 10 s each time: that is no crash of its own', async () => {
+test('a container that keeps losing its sandbox waits 10 s each time, which does not count as a crash', async () => {
   await using node = new FakeNode();
   const pod = await node.run(aPod());
   node.engine.end(node.idOf(pod, 'sandbox'), 137);
@@ -233,7 +233,7 @@ test('a container that ends with its sandbox, again and again, waits 10 s each t
   expect(container(node).state?.waiting?.message).toContain('back-off 10s');
 });
 
-test('a new sandbox gives a container that keeps crashing an early try, and forgives nothing', async () => {
+test('a new sandbox gives a crash-looping container an early retry without resetting its backoff', async () => {
   await using node = new FakeNode();
   const pod = await node.run(aPod());
   for (const waitSeconds of [0, 10, 20]) {
@@ -248,7 +248,7 @@ test('a new sandbox gives a container that keeps crashing an early try, and forg
   expect(container(node).state?.waiting?.message).toContain('back-off 40s');
 });
 
-test('an agent that comes back finds out that a sandbox or a container was restarted meanwhile', async () => {
+test('a restarted agent detects that a sandbox or container was restarted in the meantime', async () => {
   await using node = new FakeNode();
   const pod = await node.run(aPod());
   await node.world.advance(5 * second);
@@ -266,7 +266,7 @@ test('an agent that comes back finds out that a sandbox or a container was resta
   expect(node.engine.calls).toContain('create sandbox/1');
 });
 
-test('a sandbox image that was pruned is made again', async () => {
+test('a pruned sandbox image is rebuilt', async () => {
   await using node = new FakeNode();
   await node.boot();
   node.engine.pruneImage('sandbox');
@@ -275,7 +275,7 @@ test('a sandbox image that was pruned is made again', async () => {
   expect(container(node).state?.running).toBeDefined();
 });
 
-test('a start that the engine refuses leads to a new container, made of what is there then', async () => {
+test('a start that the engine rejects leads to a new container with the current configuration', async () => {
   await using node = new FakeNode();
   await node.boot();
   node.engine.failNext('start', new EngineError('start-failed', 'no sandbox yet'));
@@ -292,7 +292,7 @@ test('a start that the engine refuses leads to a new container, made of what is 
   expect(container(node)).toMatchObject({ restartCount: 1, state: { running: {} } });
 });
 
-test('a container that somebody stopped is started again after a second', async () => {
+test('an externally stopped container is restarted after a second', async () => {
   await using node = new FakeNode();
   const pod = await node.run(aPod());
   node.engine.restart(node.idOf(pod, 'web'), 60 * second);
@@ -302,7 +302,7 @@ test('a container that somebody stopped is started again after a second', async 
   expect(container(node)).toMatchObject({ restartCount: 1, state: { running: {} } });
 });
 
-test('init containers run again in a new sandbox, also when somebody has removed their records', async () => {
+test('init containers run again in a new sandbox, even if they were removed externally', async () => {
   await using node = new FakeNode({ images: { sandbox: {}, web: {}, quick: { endsAfterMs: 50 } } });
   const pod = await node.run(aPod({ initContainers: [{ name: 'setup', image: 'quick' }] }));
   await node.world.advance(second);
@@ -315,7 +315,7 @@ test('init containers run again in a new sandbox, also when somebody has removed
   );
 });
 
-test('an init container whose record was removed stays completed, also for the next agent', async () => {
+test('a removed init container stays completed, also after an agent restart', async () => {
   await using node = new FakeNode({ images: { sandbox: {}, web: {}, quick: { endsAfterMs: 50 } } });
   const pod = await node.run(aPod({ initContainers: [{ name: 'setup', image: 'quick' }] }));
   await node.world.advance(second);
@@ -338,7 +338,7 @@ test.each([
   { what: 'that it has failed', told: { state: endOf(1) }, lastState: endOf(1) },
   { what: 'that it waits', told: { state: { waiting: {} }, lastState: endOf(0) }, lastState: {} },
 ])(
-  'an init container without a record is completed when the next runs, though the last report was $what',
+  'a removed init container counts as completed once the next one runs, although its last report was $what',
   async ({ lastState, told }) => {
     await using node = new FakeNode({ images: { sandbox: {}, web: {}, quick: { endsAfterMs: 50 } } });
     const pod = await node.run(aPod({ initContainers: [{ name: 'setup', image: 'quick' }] }));
@@ -362,7 +362,7 @@ test.each([
   { restartPolicy: 'Always', next: 'second' },
   { restartPolicy: 'Never', next: 'second' },
 ] as const)(
-  'an init container stays completed when somebody runs it again beside $next and it fails ($restartPolicy)',
+  'an init container stays completed if it is rerun externally beside $next and fails ($restartPolicy)',
   async ({ restartPolicy, next }) => {
     await using node = new FakeNode({ images: { sandbox: {}, web: {}, quick: { endsAfterMs: 50 } } });
     const later = next === 'web' ? [] : [{ name: next, image: 'web' }];

@@ -32,11 +32,11 @@ test.each<{ what: string; resources: ResourceRequirements; wanted: object }>([
     resources: { limits: { cpu: '0', memory: '0' } },
     wanted: { cpuQuotaMicros: 0, memoryBytes: 0 },
   },
-])('$what become what the kernel understands', ({ resources, wanted }) => {
+])('$what are mapped to cgroup settings', ({ resources, wanted }) => {
   expect(settings(resources)).toMatchObject(wanted);
 });
 
-test('memory that a pod asks for beyond its containers protects each of them by an equal part', () => {
+test('a pod-level memory request beyond those of the containers is divided equally for the OOM score', () => {
   const containers = [{ name: 'web', resources: { requests: { memory: '4Gi' } } }, { name: 'log' }];
   const pod = aPod({ containers, resources: { requests: { memory: '12Gi' } } });
   expect(containers.map((container) => resourceSettings(pod, container, 16 * gib).oomScoreAdjust)).toEqual([500, 750]);
@@ -46,7 +46,7 @@ function security(container: Partial<Container>, spec: Partial<PodSpec> = {}, im
   return securitySettings(aPod(spec), { name: 'web', ...container }, imageUser);
 }
 
-test('the container’s own context wins over the pod’s', () => {
+test("the container's security context overrides the pod's", () => {
   const podContext = { runAsUser: 1, runAsGroup: 2, fsGroup: 3, supplementalGroups: [3, 4] };
   expect(security({ securityContext: { runAsUser: 10 } }, { securityContext: podContext })).toMatchObject({
     user: '10:2',
@@ -54,7 +54,7 @@ test('the container’s own context wins over the pod’s', () => {
   });
 });
 
-test('a container may be root in a pod whose others may not', () => {
+test("a container can override the pod's runAsNonRoot", () => {
   const ofPod = { securityContext: { runAsNonRoot: true, runAsUser: 1, runAsGroup: 2 } };
   expect(security({ securityContext: { runAsNonRoot: false, runAsUser: 0, runAsGroup: 0 } }, ofPod).user).toBe('0:0');
   expect(() => security({ securityContext: { runAsUser: 0 } }, ofPod)).toThrow('breaks non-root policy');
@@ -64,7 +64,7 @@ test.each([
   { what: 'an image that runs as root', container: {}, imageUser: '', message: 'image will run as root' },
   { what: 'an image with a named user', container: {}, imageUser: 'app', message: 'image has non-numeric user (app)' },
   { what: 'root by its own wish', container: { runAsUser: 0 }, imageUser: '5', message: 'breaks non-root policy' },
-])('runAsNonRoot refuses $what', ({ container, imageUser, message }) => {
+])('runAsNonRoot rejects $what', ({ container, imageUser, message }) => {
   expect(() => security({ securityContext: { runAsNonRoot: true, ...container } }, {}, imageUser)).toThrow(message);
 });
 
@@ -72,11 +72,11 @@ test.each([
   ['', '0:7'],
   ['app', 'app:7'],
   ['5:6', '5:7'],
-])('a group alone goes with the user of the image: %j', (imageUser, user) => {
+])('a group without a user is combined with the image user: %j', (imageUser, user) => {
   expect(security({}, { securityContext: { runAsGroup: 7 } }, imageUser).user).toBe(user);
 });
 
-test('runAsNonRoot accepts a user with a number, from the image or the pod', () => {
+test('runAsNonRoot accepts a numeric user from the image or the pod', () => {
   expect(security({ securityContext: { runAsNonRoot: true } }, {}, '5:5').user).toBe('');
   expect(security({ securityContext: { runAsNonRoot: true, runAsUser: 7 } }).user).toBe('7');
 });
@@ -148,7 +148,7 @@ test.each([
   expect(found.map(({ username }) => username)).toEqual(wanted);
 });
 
-test('what is kept back is not offered to pods', () => {
+test('reserved resources are not allocatable', () => {
   const capacity = nodeCapacity({ cpus: 2, memoryBytes: 8 * gib, diskBytes: 100 * gib }, 110);
   expect(nodeAllocatable(capacity, { cpu: '500m', memory: '1Gi' })).toEqual({
     cpu: '1500m',
@@ -159,7 +159,7 @@ test('what is kept back is not offered to pods', () => {
   expect(() => nodeAllocatable(capacity, { cpu: '3' })).toThrow('--reserve cpu=3 is more than the machine has (2)');
 });
 
-test('of an SELinux label the engine gets the parts that are set', () => {
+test('the engine gets the parts of an SELinux label that are set', () => {
   expect(security({ securityContext: { seLinuxOptions: {} } }).seLinux).toEqual([]);
   const seLinuxOptions = { level: 's0:c1,c2', type: 'web_t' };
   expect(security({}, { securityContext: { seLinuxOptions } }).seLinux).toEqual(['type:web_t', 'level:s0:c1,c2']);

@@ -7,7 +7,7 @@ import { ContainerTable } from '../src/pod/container-table.ts';
 import { aPod, FakeNode } from './support/fake-node.ts';
 import { FakeWorld } from './support/fake-world.ts';
 
-/** An engine whose next listing is answered when the test says so, with what was true when it was asked. */
+/** An engine that delays its next listing until the test releases it, and returns the state at the time of the call. */
 class SlowListing extends FakeEngine {
   held: PromiseWithResolvers<void> | undefined;
   /** As with another storage driver. */
@@ -50,7 +50,7 @@ async function openTable() {
   return { world, engine, table, id, health, changed };
 }
 
-test('events bring in what changes, a listing what no event told', async () => {
+test('events apply changes, and a relist finds changes without an event', async () => {
   const { table, id, engine, world } = await openTable();
   await using _table = table;
   expect(table.ofPod('u').map(({ state }) => state.kind)).toEqual(['running']);
@@ -59,11 +59,11 @@ test('events bring in what changes, a listing what no event told', async () => {
   expect(table.get(id)?.state).toMatchObject({ kind: 'exited', exitCode: 1 });
 });
 
-test('an answer that was overtaken by a newer one is dropped', async () => {
+test('a stale response is dropped', async () => {
   const { table, id, engine, world } = await openTable();
   await using _table = table;
   engine.held = Promise.withResolvers();
-  // The minutely listing asks while the container runs, and is answered after it has ended.
+  // The periodic relist starts while the container runs, and returns after it has exited.
   await world.advance(60_000);
   engine.end(id, 1);
   await world.advance(0);
@@ -72,7 +72,7 @@ test('an answer that was overtaken by a newer one is dropped', async () => {
   expect(table.get(id)?.state.kind).toBe('exited');
 });
 
-test('what we removed ourselves does not come back with a late listing', async () => {
+test('a container that the agent removed does not reappear through a late listing', async () => {
   const { table, id, engine, world } = await openTable();
   await using _table = table;
   engine.held = Promise.withResolvers();
@@ -84,7 +84,7 @@ test('what we removed ourselves does not come back with a late listing', async (
   expect(table.ofPod('u')).toEqual([]);
 });
 
-test('what somebody else removed does not come back with a late listing', async () => {
+test('an externally removed container does not reappear through a late listing', async () => {
   const { table, id, engine, world } = await openTable();
   await using _table = table;
   engine.held = Promise.withResolvers();
@@ -96,7 +96,7 @@ test('what somebody else removed does not come back with a late listing', async 
   expect(table.existing()).toEqual([]);
 });
 
-test('a job that has ended well has succeeded, also when somebody removes its container before we have looked', async () => {
+test('a container that exited with 0 has succeeded, even if it is removed before it is inspected', async () => {
   await using node = new FakeNode();
   const id = node.idOf(await node.run(aPod({ restartPolicy: 'Never' })), 'web');
   node.engine.end(id, 0);
@@ -105,7 +105,7 @@ test('a job that has ended well has succeeded, also when somebody removes its co
   expect(node.status('web-1').phase).toBe('Succeeded');
 });
 
-test('a container that the engine had forgotten and shows again is told of', async () => {
+test('a container that reappears in the engine is reported', async () => {
   const { table, id, engine, world, changed } = await openTable();
   await using _table = table;
   engine.end(id, 0);
@@ -119,7 +119,7 @@ test('a container that the engine had forgotten and shows again is told of', asy
   expect(changed).toEqual(['u']);
 });
 
-test('a container that somebody removed is remembered until a newer attempt takes its place', async () => {
+test('an externally removed container is remembered until a newer attempt replaces it', async () => {
   await using node = new FakeNode();
   const pod = await node.run(aPod({ restartPolicy: 'Never' }));
   node.engine.vanish(node.idOf(pod, 'web'));
@@ -128,7 +128,7 @@ test('a container that somebody removed is remembered until a newer attempt take
   expect(node.engine.calls.filter((call) => call.startsWith('create web'))).toHaveLength(1);
 });
 
-test('an engine that stops answering is told of, though its events still flow, and so is its return', async () => {
+test('an unresponsive engine is reported even while its events still arrive, and so is its recovery', async () => {
   const { table, engine, world, health } = await openTable();
   await using _table = table;
   engine.failNext('list', new EngineError('unreachable', 'no word for a minute'));

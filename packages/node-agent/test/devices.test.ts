@@ -32,13 +32,13 @@ function podOf(uid: string, containers: readonly Container[], annotations: Pod['
   return aPod({ containers }, { uid, annotations });
 }
 
-test('a node offers the devices that were named and are there', async () => {
+test('a node advertises the configured devices that exist', async () => {
   const inventory = await inventoryOf('/dev/null', '/dev/nowhere', '/dev/zero');
   expect(deviceCapacity(inventory)).toEqual({ [modem]: '2' });
   expect(missing).toEqual([{ resource: modem, paths: ['/dev/nowhere'] }]);
 });
 
-test('no device is given to two pods, whether the other one has its sandbox yet or not', async () => {
+test('no device is allocated to two pods, whether or not the first has its sandbox yet', async () => {
   const inventory = await inventoryOf('/dev/null', '/dev/zero', '/dev/full');
   const book = new DeviceBook({ inventory, given: () => [{ devices: `{"${modem}":[0]}`, pod: undefined }] });
   const reserved = book.reserve(podOf('a', [asking('web', 1)]));
@@ -63,14 +63,14 @@ test.each([
   ['a part', 'a whole device', part, asking('web', 1), 1],
   ['a whole device', 'a part', asking('web', 1), part, 1],
   ['a part', 'a part', part, part, 0],
-])('a pod that asks for %s and names the device of a pod with %s', async (_own, _other, own, other, wanted) => {
+])('a pod that requests %s and names the device of a pod with %s', async (_own, _other, own, other, wanted) => {
   const given = () => [{ devices: `{"${modem}":[0]}`, pod: podOf('other', [other]) }];
   const pod = podOf('a', [own], { 'berth.dev/devices': `{"${modem}":[0]}` });
   const book = new DeviceBook({ inventory: await inventoryOf('/dev/null', '/dev/zero'), given });
   expect(book.reserve(pod).devices).toBe(`{"${modem}":[${wanted}]}`);
 });
 
-test('containers share out the devices of their pod', async () => {
+test('containers divide the devices of their pod', async () => {
   const inventory = await inventoryOf('/dev/null', '/dev/zero', '/dev/full');
   const containers = [asking('one', 1), { name: 'none', image: 'web' }, asking('two', 2)];
   const pod = podOf('a', containers);

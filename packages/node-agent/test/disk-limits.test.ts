@@ -46,11 +46,11 @@ test.each<[string, Partial<PodSpec>, DiskUse, string | undefined]>([
     use({ cache: 2 * MiB }, { web: MiB, log: MiB }),
     'containers and volumes have written more to the disk than the limit of all containers together, 3Mi',
   ],
-])('a pod may write so much: %s', (_, spec, used, excess) => {
+])('ephemeral storage limits: %s', (_, spec, used, excess) => {
   expect(diskExcess(aPod(spec), used)).toBe(excess);
 });
 
-test('a pod that takes too much of the disk is ended at once, and told apart from one that failed by itself', async () => {
+test('a pod that exceeds its disk limit is evicted at once, and marked as disrupted', async () => {
   await using node = new FakeNode();
   const pod = aPod({ containers: [limited('web', '1Mi')], terminationGracePeriodSeconds: 600 });
   await node.run(pod);
@@ -73,7 +73,7 @@ test('a pod that takes too much of the disk is ended at once, and told apart fro
   );
   expect(node.engine.calls).toContain('signal SIGKILL web/0');
   expect(node.events).toContainEqual(expect.objectContaining({ type: 'Warning', reason: 'Evicted', message }));
-  // The server may speak of the pod before it has heard of its end.
+  // The server may send the pod again before it knows of the eviction.
   node.keeper.assign(pod);
   await node.world.advance(60_000);
   expect(node.status('web-1')).toMatchObject({ phase: 'Failed', reason: 'Evicted' });

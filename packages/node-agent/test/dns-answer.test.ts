@@ -14,7 +14,7 @@ import { encodeResponse } from '../src/dns/response-encoding.ts';
 import { silentLog } from '../src/logging/log.ts';
 import { endpoint, port, service } from './support/network-table.ts';
 
-// Processes and sockets take their time on a busy machine.
+// Processes and sockets are slow on a busy host.
 
 const headless = { name: 'db', clusterIp: '' };
 const many = Array.from({ length: 60 }, (_, index) => endpoint(`10.244.2.${index + 1}`));
@@ -86,7 +86,7 @@ test.each<[string, RecordType, string[]]>([
   expect(answer.kind === 'own' ? texts(answer.answers) : answer.kind).toEqual(wanted);
 });
 
-test('addresses of services and of named pods lead back to their names', () => {
+test('addresses of services and of pods with a hostname have PTR records', () => {
   const reverse = (address: string) => ask(`${address.split('.').reverse().join('.')}.in-addr.arpa`, 'PTR');
   expect(reverse('10.96.0.10')).toMatchObject({ answers: [{ data: 'web.default.svc.cluster.local' }] });
   expect(reverse('10.244.1.3')).toMatchObject({ answers: [{ data: 'db-0.db.default.svc.cluster.local' }] });
@@ -100,7 +100,7 @@ test.each([
   { name: 'default.svc.cluster.local', type: 'A', rcode: 0 },
   { name: 'cluster.local', type: 'A', rcode: 0 },
 ] as const)(
-  '$name $type has no records (code $rcode), and the absence may be remembered for 5 s',
+  '$name $type has no records (code $rcode), and the negative answer can be cached for 5 s',
   ({ name, type, rcode }) => {
     expect(ask(name, type)).toMatchObject({
       kind: 'own',
@@ -111,7 +111,7 @@ test.each([
   },
 );
 
-test('other names are somebody else’s, an external alias is followed there', () => {
+test('other names are forwarded, and an external alias is resolved upstream', () => {
   expect(ask('example.org')).toEqual({ kind: 'ask-others' });
   expect(ask('evilcluster.local')).toEqual({ kind: 'ask-others' });
   expect(ask('outside.default.svc.cluster.local')).toMatchObject({ kind: 'follow', target: 'example.org.' });
@@ -158,7 +158,7 @@ async function respond(name: string, options: { readonly udpPayloadSize?: number
   return decode(Buffer.from(answer));
 }
 
-test('an answer repeats id and question as they were asked, and says who it is from', async () => {
+test('a response repeats the ID and the question, and is authoritative', async () => {
   const answer = await respond('WeB.default.svc.cluster.local');
   expect(answer).toMatchObject({
     id: 77,
@@ -170,7 +170,7 @@ test('an answer repeats id and question as they were asked, and says who it is f
   });
 });
 
-test('a client that never asks over TCP gets the addresses that fit, one that does gets all', async () => {
+test('a UDP client gets the addresses that fit, and a TCP client gets all', async () => {
   const small = await respond('many.default.svc.cluster.local');
   expect(small.flag_tc).toBe(true);
   // As many as CoreDNS puts into 512 bytes.
@@ -185,7 +185,7 @@ test('a client that never asks over TCP gets the addresses that fit, one that do
   expect(whole).toMatchObject({ flag_tc: false, answers: large.answers?.map(() => ({ type: 'A' })) });
 });
 
-test('an answer is no larger than the client can take, the record that says so included', async () => {
+test('a response fits the size limit of the client, including the EDNS record', async () => {
   // An address takes 16 bytes: one of these sizes leaves no byte to spare.
   for (let udpPayloadSize = 600; udpPayloadSize < 616; udpPayloadSize++) {
     const answer = await respond('many.default.svc.cluster.local', { udpPayloadSize });
@@ -194,7 +194,7 @@ test('an answer is no larger than the client can take, the record that says so i
   }
 });
 
-test('what is written short reads as it was, names of aliases and authorities included, and never exceeds its limit', () => {
+test('compressed responses decode to the original records and never exceed their limit', () => {
   const name = fc.constantFrom('a.example', 'b.a.example', 'c');
   const record = fc.oneof(
     fc.record({ type: fc.constant('A' as const), name, ttl: fc.constant(5), data: fc.ipV4() }),
@@ -221,7 +221,7 @@ test('what is written short reads as it was, names of aliases and authorities in
   );
 });
 
-test('questions of others are passed on; when nobody answers that is said', async () => {
+test('external queries are forwarded, and fail if no upstream server responds', async () => {
   expect(await respond('example.org')).toMatchObject({ answers: [{ data: '192.0.2.80' }] });
   expect((await respond('outside.default.svc.cluster.local')).answers).toMatchObject([
     { type: 'CNAME', data: 'example.org' },
@@ -230,7 +230,7 @@ test('questions of others are passed on; when nobody answers that is said', asyn
   expect((await respond('silent.example')) as { rcode?: string }).toMatchObject({ rcode: 'SERVFAIL' });
 });
 
-test('no bytes whatever make the responder fail', async () => {
+test('arbitrary bytes never make the responder throw', async () => {
   await fc.assert(
     fc.asyncProperty(fc.uint8Array({ maxLength: 100 }), fc.boolean(), async (bytes, overTcp) => {
       await responder.respond(bytes, overTcp);
@@ -245,7 +245,7 @@ test('no bytes whatever make the responder fail', async () => {
   );
 });
 
-test('the server answers over UDP and over TCP at one port', async () => {
+test('the server responds over UDP and TCP on one port', async () => {
   await using server = await DnsServer.open({
     address: '127.0.0.1',
     port: 0,

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 
 const forwarder = fileURLToPath(new URL('../src/dns/dns-forwarder.ts', import.meta.url));
 
-/** In a network of its own, where even the loopback is down. */
+/** Runs in its own network namespace, where even loopback is down. */
 const question = `
   import { realWorld } from '@berth/world';
   import { DnsForwarder } from '${forwarder}';
@@ -12,7 +12,7 @@ const question = `
   for (const overTcp of [false, true]) console.log(await asked.ask(Buffer.alloc(12), overTcp));
 `;
 
-test('a machine without a way to its name servers gets no answer, and its agent lives on', () => {
+test('a query fails without crashing the agent when the upstream servers are unreachable', () => {
   const args = ['--net', process.execPath, '--input-type=module', '--eval', question];
   const cwd = fileURLToPath(new URL('..', import.meta.url));
   expect(execFileSync('unshare', args, { cwd, encoding: 'utf8' })).toBe('undefined\nundefined\n');

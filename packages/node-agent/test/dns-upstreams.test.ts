@@ -57,7 +57,7 @@ test('the addresses that lead back to an agent are known, and a DNS server in a 
   expect([...clusterNameServers({ routes, services })]).toEqual(['10.244.1.1', '10.96.0.10']);
 });
 
-test('one client with many open queries does not keep another from being answered', async () => {
+test('one client with many pending queries does not starve another', async () => {
   const upstream = await nameServer('192.0.2.1');
   const slow = Promise.withResolvers<readonly string[]>();
   const forwarder = new DnsForwarder(realWorld, async (name) => (name === 'slow' ? await slow.promise : [upstream]));

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { dockerContainerBody } from '../src/engine/docker-container-body.ts';
 import { bareSpec } from './support/fake-node.ts';
 
-test('a mount that asks for no propagation names none: the engine refuses a private one that holds its own folder', () => {
+test('private propagation is left implicit, because the engine rejects it for a path that contains its root', () => {
   const mounts = (['rprivate', 'rslave'] as const).map((propagation) => ({
     source: '/',
     target: '/host',

@@ -10,7 +10,7 @@ import { DockerEngine, hindrancesOf } from '../src/engine/docker-engine.ts';
 import { drainProgress } from '../src/engine/docker-images.ts';
 import { imageDirectoryOf } from '../src/node/machine-facts.ts';
 
-/** An engine's socket where every request is handled by `answer`, or by nobody. */
+/** A fake engine socket. Requests for which the handler returns undefined get no response. */
 async function engineSocket(answer: (path: string) => object | undefined) {
   const socketPath = join(tmpdir(), `berth-engine-${process.pid}-${Math.random().toString(36).slice(2)}.sock`);
   const asked: string[] = [];
@@ -32,19 +32,19 @@ async function engineSocket(answer: (path: string) => object | undefined) {
 
 afterEach(() => vi.unstubAllEnvs());
 
-test('an engine that takes requests and never answers counts as unreachable', async () => {
+test('an engine that accepts requests and never responds counts as unreachable', async () => {
   await using socket = await engineSocket(() => undefined);
   const engine = new DockerEngine({ socketPath: socket.socketPath, world: realWorld, answerLimitMs: 20 });
   await expect(engine.list({})).rejects.toMatchObject({ code: 'unreachable' });
 });
 
-test('the socket that was named is asked, whatever DOCKER_HOST says', async () => {
+test('the configured socket is used regardless of DOCKER_HOST', async () => {
   vi.stubEnv('DOCKER_HOST', 'tcp://127.0.0.1:9');
   await using socket = await engineSocket(() => []);
   expect(await new DockerEngine({ socketPath: socket.socketPath, world: realWorld }).list({})).toEqual([]);
 });
 
-test('the engine is asked in a version of its API that both know', async () => {
+test('requests use an API version that both sides support', async () => {
   await using socket = await engineSocket((path) =>
     path.endsWith('/version') ? { ApiVersion: '1.41', MinAPIVersion: '1.12' } : { ServerVersion: '20.10' },
   );
@@ -57,11 +57,11 @@ test.each([
   { what: 'the newest known', newest: '1.50', oldest: '1.24', wanted: '1.50' },
   { what: 'a newer engine', newest: '1.51', oldest: '1.44', wanted: '1.50' },
   { what: 'one that has given up all that is known', newest: '1.70', oldest: '1.60', wanted: '1.60' },
-])('version of the API: $what', ({ newest, oldest, wanted }) => {
+])('API version: $what', ({ newest, oldest, wanted }) => {
   expect(commonVersion(newest, oldest)).toBe(wanted);
 });
 
-test('an engine that maps users or runs without root is refused with what to do', () => {
+test('an engine with userns-remap or in rootless mode is rejected with advice', () => {
   expect(hindrancesOf(['name=apparmor', 'name=seccomp,profile=default', 'name=cgroupns'])).toEqual([]);
   expect(hindrancesOf(['name=userns'])[0]).toContain('userns-remap');
   expect(hindrancesOf(['name=rootless'])[0]).toContain('without root');
@@ -72,7 +72,7 @@ async function infoOf(info: object) {
   return await new DockerEngine({ socketPath: socket.socketPath, world: realWorld }).info();
 }
 
-test('the snap of Docker is refused with what to do', async () => {
+test('the Docker snap is rejected with advice', async () => {
   const { hindrances } = await infoOf({ DockerRootDir: '/var/snap/docker/common/var-lib-docker' });
   expect(hindrances).toEqual([expect.stringContaining('it is the snap of Docker')]);
 });
@@ -120,7 +120,7 @@ test('a cancelled pull closes its connection to the engine', async () => {
 test.each([
   { what: 'old engines', line: { error: 'denied', errorDetail: { message: 'denied' } } },
   { what: 'new engines', line: { errorDetail: { message: 'denied' } } },
-])('a pull that fails after its answer began fails: $what', async ({ line }) => {
+])('a pull that fails after its response has begun is an error: $what', async ({ line }) => {
   async function* progress() {
     yield Buffer.from(`{"status":"Pulling"}\n${JSON.stringify(line)}\n`);
   }

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { runDockerExec } from '../src/engine/docker-exec.ts';
 import { FakeWorld } from './support/fake-world.ts';
 
-/** An engine that takes its time to begin a command, which then goes on until it is ended. */
+/** An engine that is slow to start a command, which then runs until it is killed. */
 function busyEngine() {
   const world = new FakeWorld();
   const stream = new PassThrough();
@@ -15,10 +15,10 @@ function busyEngine() {
   return { world, stream, state, result: runDockerExec(docker, world, 'c1', request) };
 }
 
-test('the time that the engine takes to begin a command is not its own', async () => {
+test('the time that the engine takes to start a command does not count towards its timeout', async () => {
   const { result, state, stream, world } = busyEngine();
   await world.advance(20_000);
-  // Of no container, so that nothing is killed.
+  // The process belongs to no container, so nothing is killed.
   state.Pid = 2 ** 30;
   await world.advance(900);
   Object.assign(state, { Running: false, ExitCode: 0 });

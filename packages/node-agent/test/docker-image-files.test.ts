@@ -10,7 +10,7 @@ import { DockerEngine } from '../src/engine/docker-engine.ts';
 
 type Labels = Readonly<Record<string, string>>;
 
-/** As much of Docker as it takes to read the files of an image. */
+/** The part of the Docker API that is needed to read the files of an image. */
 class ScriptedDocker implements AsyncDisposable {
   readonly containers = new Map<string, Labels>();
   losesAnswer = false;
@@ -23,7 +23,7 @@ class ScriptedDocker implements AsyncDisposable {
     await once(this.#server.listen(this.#socketPath), 'listening');
   }
 
-  /** That of a new agent process. */
+  /** The engine client of a new agent process. */
   engine(): DockerEngine {
     return new DockerEngine({ socketPath: this.#socketPath, world: realWorld });
   }
@@ -64,7 +64,7 @@ async function open(engine: DockerEngine, node = 'n1'): Promise<AsyncIterable<Ui
   return archive;
 }
 
-test('a container for the files of an image goes with the next try, when the answer to its making was lost', async () => {
+test('a temporary container whose create response was lost is removed by the next read', async () => {
   await using docker = new ScriptedDocker();
   await docker.start();
   const engine = docker.engine();
@@ -75,7 +75,7 @@ test('a container for the files of an image goes with the next try, when the ans
   expect([...docker.containers.keys()]).toEqual([]);
 });
 
-test('so does one of a killed agent; those of pods, of other nodes, and those being read stay', async () => {
+test('the temporary container of a killed agent is removed, but not those of pods, other nodes or reads in progress', async () => {
   await using docker = new ScriptedDocker();
   await docker.start();
   docker.containers.set('pod', { node: 'n1' });

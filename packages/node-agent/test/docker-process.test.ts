@@ -6,13 +6,13 @@ import { expect, test } from 'vitest';
 import { openDockerExec } from '../src/engine/docker-process.ts';
 import { FakeWorld } from './support/fake-world.ts';
 
-test('a command that begins minutes after its client has left is hung up all the same', async () => {
+test('a command that starts minutes after its client disconnected still gets SIGHUP', async () => {
   const world = new FakeWorld();
   const state = { Pid: 0, ExitCode: null as number | null, Running: true };
   const exec = { start: async () => new PassThrough(), inspect: async () => state };
   const docker = { getContainer: () => ({ exec: async () => exec }) } as unknown as Docker;
   const request = { command: ['sh'], stdin: true, stdout: true, stderr: false, tty: true };
-  // The groups of every process have this in their names.
+  // This matches the cgroup path of every process.
   const command = await openDockerExec(docker, world, '/', request);
   const abandoned = command.abandon();
   await world.advance(600_000);
@@ -33,7 +33,7 @@ function frame(stream: 1 | 2, text: string): Buffer {
 }
 
 test.each([1, 3, 8, 9, 1000])(
-  'output that comes in pieces of %i bytes is passed on in order, what one stream has said at once in one piece',
+  'output that arrives in chunks of %i bytes is forwarded in order, with adjacent frames of one stream merged',
   async (size) => {
     const exec = { start: async () => output };
     const output = new PassThrough({ readableHighWaterMark: 1 });

@@ -8,7 +8,7 @@ import { FakeWorld } from './support/fake-world.ts';
 import { intercept } from './support/file-faults.ts';
 import { driverName, StorageDriver } from './support/storage-driver.ts';
 
-test('drivers stay while the folder of their sockets cannot be read, and it is read again', async () => {
+test('drivers stay registered while their socket directory is unreadable, and the scan is retried', async () => {
   const kubeletDir = mkdtempSync(join(tmpdir(), 'berth-sockets-'));
   const driver = new StorageDriver();
   onTestFinished(() => {

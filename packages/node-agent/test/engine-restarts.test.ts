@@ -6,13 +6,13 @@ import { container } from './support/pod-sights.ts';
 const second = 1000;
 const hour = 3600 * second;
 
-// It may be back before the agent has found its events again, or long after.
+// The engine may be back before the agent reconnects to its events, or much later.
 const cases = (['create', 'inspect', 'start'] as const).flatMap((call) =>
   [100, 900, 2900, 20_000].map((awayMs) => ({ call, awayMs })),
 );
 
 describe.each(cases)('the engine is restarted during a call to $call, and away for $awayMs ms', ({ call, awayMs }) => {
-  test('a new pod runs with what was made for it, without a warning', async () => {
+  test('a new pod uses the containers that were already created, without a warning', async () => {
     await using node = new FakeNode();
     await node.boot();
     node.engine.restartDuring(call, awayMs);
@@ -22,10 +22,10 @@ describe.each(cases)('the engine is restarted during a call to $call, and away f
     expect(node.events.filter(({ type }) => type === 'Warning')).toEqual([]);
   });
 
-  test('a container that has ended is replaced by one, which counts as one restart', async () => {
+  test('an exited container is replaced once, which counts as one restart', async () => {
     await using node = new FakeNode();
     const pod = await node.run(aPod());
-    // So that the calls which follow are those for the new container, not the look at the one that has ended.
+    // Ensure that the following calls concern the new container, not the inspect of the exited one.
     node.engine.failNext('create', new EngineError('unreachable', 'not yet'));
     node.engine.end(node.idOf(pod, 'web'), 1);
     await node.world.advance(0);
@@ -36,13 +36,13 @@ describe.each(cases)('the engine is restarted during a call to $call, and away f
   });
 });
 
-describe('a container that the engine has made too late, when the next had taken its place', () => {
+describe('a container that the engine created late, after the next attempt replaced it', () => {
   async function withLateContainer(node: FakeNode): Promise<void> {
     await node.boot();
     const create = node.engine.create.bind(node.engine);
     node.engine.create = async (spec) => {
       if (!spec.name.startsWith('berth_web_') || !spec.name.endsWith('_0')) return create(spec);
-      // Docker holds the name from the beginning of a call on, and lists the container at its end.
+      // Docker reserves the name when the call begins, but lists the container only when it completes.
       node.world.timers.after(5 * second, () => void create(spec));
       throw new EngineError('conflict', 'the name is taken');
     };
@@ -56,7 +56,7 @@ describe('a container that the engine has made too late, when the next had taken
     expect(await node.engine.contents()).toEqual(['sandbox/0 running', 'web/1 running']);
   });
 
-  test('is removed when the pod has ended', async () => {
+  test('is removed after the pod has finished', async () => {
     await using node = new FakeNode({ images: { sandbox: {}, web: { endsAfterMs: second } } });
     await withLateContainer(node);
     node.keeper.assign(aPod({ restartPolicy: 'Never' }));

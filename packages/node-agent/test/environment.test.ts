@@ -56,7 +56,7 @@ test('a variable sees those before it, not those after it', () => {
   expect(environment({ env })).toEqual({ FIRST: '$(SECOND)', SECOND: 'x', THIRD: 'xy' });
 });
 
-test('env wins over envFrom, and both over the services, which can still be used', () => {
+test('env overrides envFrom, and both override service variables, which can still be referenced', () => {
   const services = new Map([
     ['DB_SERVICE_HOST', '10.96.0.7'],
     ['a', 'service'],
@@ -97,14 +97,14 @@ test.each([
   { resource: 'requests.cpu', value: '1' },
   { resource: 'limits.memory', divisor: '1Mi', value: '8192' },
   { resource: 'requests.memory', divisor: '1Ki', value: '65536' },
-])('resourceFieldRef $resource by $divisor is $value; without a limit the node sets it', ({ value, ...selector }) => {
+])('resourceFieldRef $resource by $divisor is $value; a missing limit defaults to the allocatable amount', ({ value, ...selector }) => {
   const resources = { limits: { cpu: '500m' }, requests: { cpu: '250m', memory: '64Mi' } };
   expect(environment({ resources, env: [{ name: 'X', valueFrom: { resourceFieldRef: selector } }] })).toEqual({
     X: value,
   });
 });
 
-test('a limit of 0 is none, so the node sets it; a request of 0 is 0', () => {
+test('a limit of 0 defaults to the allocatable amount, and a request of 0 stays 0', () => {
   const zeros = { cpu: '0', memory: '0Mi' };
   const env = ['limits.cpu', 'limits.memory', 'requests.cpu'].map((resource) => ({
     name: resource,
@@ -117,7 +117,7 @@ test('a limit of 0 is none, so the node sets it; a request of 0 is 0', () => {
   });
 });
 
-test('resourceFieldRef tells of another container when it names one', () => {
+test('resourceFieldRef can refer to another container', () => {
   const limited = (name: string, cpu: string) => ({ name, resources: { limits: { cpu } } });
   const web = limited('web', '1');
   const pod = aPod({ initContainers: [limited('setup', '3')], containers: [web, limited('log', '4')] });
@@ -140,7 +140,7 @@ test.each([
     message: "couldn't find key z in ConfigMap default/map",
   },
   { what: 'a Secret', valueFrom: { secretKeyRef: { name: 'nope', key: 'a' } }, message: 'secret "nope" not found' },
-])('$what that is missing is named, unless it is optional', ({ valueFrom, message }) => {
+])('$what that is missing is reported unless it is optional', ({ valueFrom, message }) => {
   expect(() => environment({ env: [{ name: 'X', valueFrom }] })).toThrow(message);
   const [[kind, reference] = ['', {}]] = Object.entries(valueFrom);
   expect(environment({ env: [{ name: 'X', valueFrom: { [kind]: { ...reference, optional: true } } }] })).toEqual({});
@@ -163,7 +163,7 @@ function entry(name: string, namespace: string, clusterIp: string): agentV1.Serv
   };
 }
 
-test('services of the namespace and the API are told as Docker links were', () => {
+test('services of the namespace and the API service get Docker-link-style variables', () => {
   const services = [
     entry('my-db', 'default', '10.96.0.7'),
     entry('other', 'elsewhere', '10.96.0.8'),
@@ -186,7 +186,7 @@ test('services of the namespace and the API are told as Docker links were', () =
   expect(Object.keys(variables).some((name) => name.startsWith('OTHER') || name.startsWith('BARE'))).toBe(false);
 });
 
-test('of two ports each is told by its name and number, and the first is the port of the service', () => {
+test('each port gets variables by name and number, and the first is the service port', () => {
   const web = entry('web', 'default', '10.96.0.7');
   const ports = web.ports.flatMap((http) => [http, { ...http, name: 'dns', protocol: 'UDP', port: 53 }]);
   expect(Object.fromEntries(serviceEnvironment(aPod(), [{ ...web, ports }]))).toMatchObject({
@@ -197,13 +197,13 @@ test('of two ports each is told by its name and number, and the first is the por
   });
 });
 
-test('without service links only the API is told', () => {
+test('without service links only the API service gets variables', () => {
   const services = [entry('db', 'default', '10.96.0.7'), entry('kubernetes', 'default', '10.96.0.1')];
   const names = [...serviceEnvironment(aPod({ enableServiceLinks: false }), services).keys()];
   expect(names.every((name) => name.startsWith('KUBERNETES_'))).toBe(true);
 });
 
-test('variables out of Secrets that are no text keep their bytes, whichever way they come', () => {
+test('binary Secret values keep their bytes through both env and envFrom', () => {
   const config = new ConfigStore();
   const data = { text: Buffer.from('größe').toString('base64'), bytes: Buffer.from([0x80]).toString('base64') };
   config.put('Secret', { apiVersion: 'v1', kind: 'Secret', metadata: { name: 's', namespace: 'default' }, data });

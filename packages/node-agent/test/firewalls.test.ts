@@ -17,7 +17,7 @@ function run(...command: readonly string[]): void {
   execFileSync(program, args, { stdio: 'pipe' });
 }
 
-/** Programs of a machine that is a network namespace. */
+/** Runs host commands inside a network namespace. */
 class NamespaceCommands extends HostCommands {
   override run(program: string, args: readonly string[], input?: string): Promise<string> {
     return super.run('ip', ['netns', 'exec', names.machine, program, ...args], input);
@@ -58,7 +58,7 @@ async function listen(namespace: string, port: number): Promise<Disposable> {
 }
 
 function reaches(namespace: string, host: string, port: number): Promise<boolean> {
-  // A program that was kept waiting finds the end of its time and the connection at once: then the connection counts.
+  // After a stall, the timeout and the connection can fire together. The connection wins.
   const program = `require('node:net').connect({ host: '${host}', port: ${port}, timeout: 1000 })
     .on('connect', () => process.exit(0)).on('timeout', () => setImmediate(process.exit, 1)).on('error', () => process.exit(1))`;
   return new Promise((resolve) => {
@@ -66,7 +66,7 @@ function reaches(namespace: string, host: string, port: number): Promise<boolean
   });
 }
 
-test('where the machine is closed as ufw closes it, pods ask for names and reach others, and others reach them', async () => {
+test('with ufw-style iptables rules, pods can use DNS and have inbound and outbound connectivity', async () => {
   using _dns = await listen(names.machine, 53);
   using _own = await listen(names.machine, 5432);
   using _pod = await listen(names.pod, 8080);
@@ -76,7 +76,7 @@ test('where the machine is closed as ufw closes it, pods ask for names and reach
       reaches(names.pod, '10.9.0.1', 53),
       reaches(names.pod, '192.0.2.2', 8080),
       reaches(names.other, '10.9.0.2', 8080),
-      // What the owner has closed stays closed.
+      // Ports that the administrator has closed stay closed.
       reaches(names.pod, '10.9.0.1', 5432),
     ]);
   for (const chain of ['INPUT', 'FORWARD']) {
@@ -105,14 +105,14 @@ test('where the machine is closed as ufw closes it, pods ask for names and reach
   expect(await commands.run('iptables-save', [])).not.toContain('berth');
 });
 
-test('a table that somebody has written to drop what comes in is named; those of iptables are not', async () => {
+test('a foreign chain with a drop policy is reported, but not those of iptables', async () => {
   const rules = 'add table inet mine; add chain inet mine incoming { type filter hook input priority 0; policy drop; }';
   await commands.run('nft', [rules]);
   expect(await closedTables(commands)).toEqual(['inet mine incoming']);
 });
 
 describe('firewalld', () => {
-  /** Answers as `firewall-cmd` does, and keeps what it was told. */
+  /** Fakes `firewall-cmd` and records its calls. */
   class Firewalld extends HostCommands {
     readonly told: string[] = [];
     readonly #zoneAnswer: string | CommandError;
@@ -144,7 +144,7 @@ describe('firewalld', () => {
     expect(firewalld.told).toEqual([]);
   });
 
-  test('is told for good that everything from and to the bridge is allowed', async () => {
+  test('is permanently configured to allow all traffic from and to the bridge', async () => {
     const firewalld = new Firewalld(new CommandError('firewall-cmd', 2, 'no zone'));
     await joinFirewalld(firewalld, bridge);
     expect(firewalld.told).toEqual(
@@ -224,10 +224,10 @@ describe('firewalld', () => {
     }
   }
 
-  test('is joined by all agents of a machine at once, and nothing is left when all leave at once', async () => {
+  test('supports concurrent joins of all agents on a host, and is left clean after concurrent leaves', async () => {
     const firewalld = new RunningFirewalld();
     const bridges = ['br-1', 'br-2', 'br-3'];
-    // Who has reloaded it puts back the rules of iptables that are gone with that.
+    // The agent that reloaded it must restore the iptables rules that the reload flushed.
     expect(await Promise.all(bridges.map((each) => joinFirewalld(firewalld, each)))).toEqual([true, true, true]);
     expect(await joinFirewalld(firewalld, 'br-1')).toBe(false);
     expect(firewalld.live).toEqual({ zones: { public: [], berth: bridges }, policies: ['berth-forward'] });
@@ -236,7 +236,7 @@ describe('firewalld', () => {
     expect(firewalld.live).toEqual({ zones: { public: [] }, policies: [] });
   });
 
-  test('is left also where only the zone is there: its policy was never made, or is gone', async () => {
+  test('is cleaned up even if only the zone exists and its policy is missing', async () => {
     const firewalld = new RunningFirewalld();
     await joinFirewalld(firewalld, bridge);
     firewalld.kept = { ...firewalld.kept, policies: [] };

@@ -51,25 +51,25 @@ function volume(volumeHandle: string, annotations: Readonly<Record<string, strin
   return { apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name: 'v', uid: 'u', annotations }, spec: { csi } };
 }
 
-test('a folder is made when it is first needed, for everybody, and the servers hear of it', async () => {
+test('a directory is created world-writable on first use, and reported to the servers', async () => {
   const { path } = await volumes.open(volume('pvc-1'));
   expect(path).toBe(join(dataDir, 'volumes/pvc-1'));
   expect(statSync(path).mode & 0o777).toBe(0o777);
   expect(reports).toEqual([{ name: 'v', uid: 'u', gone: false }]);
 });
 
-test('a folder that held data is not made again', async () => {
+test('a missing directory that held data is not recreated', async () => {
   const made = { [folderMadeAnnotation]: '2026-01-01T00:00:00Z' };
   await expect(volumes.open(volume('pvc-1', made))).rejects.toThrow(/pvc-1 held its data/);
   expect(existsSync(join(dataDir, 'volumes'))).toBe(false);
 });
 
-test.each(['..', '../pods', 'a/b', ''])('a volume cannot lead out of the folder of volumes: %j', async (handle) => {
+test.each(['..', '../pods', 'a/b', ''])('a volume handle cannot escape the volumes directory: %j', async (handle) => {
   mkdirSync(join(dataDir, 'pods'));
   await expect(volumes.open(volume(handle))).rejects.toThrow(/cannot name a folder/);
 });
 
-test('what is ordered to be removed is gone, and said to be, also the second time', async () => {
+test('a requested removal deletes the directory and is reported, also when repeated', async () => {
   writeFileSync(join((await volumes.open(volume('pvc-1'))).path, 'data'), 'x');
   await volumes.open(volume('pvc-2'));
   for (let time = 0; time < 2; time += 1) await volumes.remove({ name: 'v', uid: 'u', folder: 'pvc-1' });
@@ -80,7 +80,7 @@ test('what is ordered to be removed is gone, and said to be, also the second tim
   ]);
 });
 
-test('the group of a pod may read and write all that lies in its volume, and nothing that only links lead to', async () => {
+test('fsGroup is applied to everything in a volume, but not through symlinks', async () => {
   const root = join(dataDir, 'root');
   mkdirSync(join(root, 'inner'), { recursive: true });
   for (const path of ['outside', 'root/inner/file']) {
@@ -97,7 +97,7 @@ test('the group of a pod may read and write all that lies in its volume, and not
   expect(mode('root/inner/file')).toBe('600');
 });
 
-test('the size is kept by a quota of the file system that the folder lies on, wherever links lead', async () => {
+test('the size is enforced by a quota on the file system of the directory, after resolving symlinks', async () => {
   const lines = [
     '1 0 8:1 / / rw - ext4 /dev/a rw',
     `2 1 8:2 / ${dataDir}/volumes rw - ext4 /dev/hidden-by-the-next rw`,
@@ -118,7 +118,7 @@ test('the size is kept by a quota of the file system that the folder lies on, wh
   );
 });
 
-test('the quota of a folder in use grows with its volume', async () => {
+test('the quota of a directory in use grows with its volume', async () => {
   const sized = (storage: string) => ({ ...volume('pvc-1'), spec: { ...volume('pvc-1').spec, capacity: { storage } } });
   await volumes.open(sized('1Ki'));
   for (const size of ['1Ki', '2Ki', '2Ki']) await volumes.grow(sized(size));

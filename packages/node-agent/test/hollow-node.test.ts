@@ -4,7 +4,7 @@ import { openHollowNode } from './support/hollow-node.ts';
 import { identityFor, ScriptedServer } from './support/scripted-server.ts';
 import { TestAuthority } from './support/test-authority.ts';
 
-test('a hollow node that loses its session comes back by itself, and tells again what runs on it', async () => {
+test('a hollow node that loses its session reconnects and reports its pods again', async () => {
   const authority = new TestAuthority();
   await using server = await ScriptedServer.open(authority);
   const removals: string[] = [];
@@ -25,7 +25,7 @@ test('a hollow node that loses its session comes back by itself, and tells again
   await server.until('it runs', () => server.seen.get('a')?.status.podIP === '10.128.7.3');
   server.seen.clear();
   const hellos = server.hellos.length;
-  // As a server does that has heard nothing for too long.
+  // As a server does after a heartbeat timeout.
   server.sessions.at(-1)?.end();
   await server.until('it is told again', () => server.hellos.length > hellos && server.seen.get('a') !== undefined);
   expect(server.seen.get('a')?.status.podIP).toBe('10.128.7.3');

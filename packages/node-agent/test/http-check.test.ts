@@ -8,7 +8,7 @@ test.each([
   ['HTTP/1.1 200 OK\n\nok\n', true],
   ['HTTP/1.1 503 Busy\n\n', false],
   ['ok\n', false],
-])('a probe reads answers whose lines end as those of a shell script do: %j', async (answer, ok) => {
+])('a probe accepts responses with bare line feeds, as shell scripts send them: %j', async (answer, ok) => {
   await using server = createServer((socket) =>
     socket.on('error', () => undefined).once('data', () => socket.end(answer)),
   );
@@ -17,7 +17,7 @@ test.each([
   expect(await checkHttp({ host: '127.0.0.1', port }, 30_000)).toMatchObject({ ok });
 });
 
-test('a probe sends every value of a header, and its own headers only where the pod names none', async () => {
+test('a probe sends every value of a header, and its default headers only if the pod does not set them', async () => {
   const heard = Promise.withResolvers<string>();
   await using server = createServer((socket) =>
     socket

@@ -20,7 +20,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-/** Pods have used `old`, then `middle`, then `new`; each takes 10 % of a disk on which 60 % are something else. */
+/** Pods have used `old`, then `middle`, then `new`. Each takes 10% of a disk that is otherwise 60% full. */
 async function nodeWithImages(change: Partial<ImageCleanerOptions> = {}) {
   const world = new FakeWorld();
   const engine = new FakeEngine({ world, images: { old: {}, middle: {}, new: {}, theirs: {} } });
@@ -72,7 +72,7 @@ test('an image that can be pulled again is removed before an older one that cann
   expect(await images()).toEqual(['old', 'new', 'theirs']);
 });
 
-test('a disk that is too full is relieved of the images unused for longest, and of no more than it takes', async () => {
+test('a full disk is freed by removing the least recently used images, and no more than needed', async () => {
   const { world, cleaner, images, removed } = await nodeWithImages();
   await world.advance(5 * minute);
   await cleaner.look();
@@ -80,7 +80,7 @@ test('a disk that is too full is relieved of the images unused for longest, and 
   expect(removed).toHaveLength(2);
 });
 
-test('an image that is used again is no longer the one unused for longest', async () => {
+test('using an image again moves it to the end of the removal order', async () => {
   const { cleaner, idOf, images, use, world } = await nodeWithImages();
   use.note(await idOf('old'));
   await world.advance(5 * minute);
@@ -98,16 +98,16 @@ test.each([
   expect(await images()).toHaveLength(4);
 });
 
-test('what was used lately stays, what a container has stays, and what no pod has used stays', async () => {
+test('keeps recently used images, images of containers, and images that no pod has used', async () => {
   const { engine, cleaner, images, idOf } = await nodeWithImages({ lowPercent: 0, minimumAgeMs: 1.5 * minute });
-  // Somebody else's, which has ended.
+  // An exited container that is not ours.
   await engine.create(bareSpec('theirs', 'old', {}));
   await cleaner.look();
   expect(await images()).toEqual(['old', 'new', 'theirs']);
   expect(await idOf('middle')).toBe('');
 });
 
-test('what pods have used is known to the next agent, and a broken note removes nothing', async () => {
+test('image usage survives an agent restart, and a damaged file causes no removal', async () => {
   const { use, world } = await nodeWithImages();
   await use.save();
   const path = join(folder, 'images.json');
@@ -117,7 +117,7 @@ test('what pods have used is known to the next agent, and a broken note removes 
   expect((await ImageUse.open(path, world, silentLog)).before(world.clock.wallMs())).toEqual([]);
 });
 
-test('credentials that no longer open the registry do not keep good ones from being tried', async () => {
+test('rejected credentials do not prevent valid ones from being tried', async () => {
   class Registry extends FakeEngine {
     override async pullImage(reference: string, credentials: RegistryCredentials | undefined): Promise<void> {
       if (credentials?.username !== 'good') throw new EngineError('registry', `denied: ${credentials?.username}`);

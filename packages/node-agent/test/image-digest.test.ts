@@ -19,7 +19,7 @@ test.each([
   expect(registryDigest(reference, names)).toBe(wanted);
 });
 
-test('imageID is the registry digest, and a container restarts only for another digest than it runs', async () => {
+test('imageID is the registry digest, and pinning a digest restarts a container only if it differs', async () => {
   await using node = new FakeNode({ images: { sandbox: {}, web: {}, [`web@${two}`]: {} } });
   const inspect = node.engine.inspect.bind(node.engine);
   node.engine.inspect = async (id): Promise<ContainerRecord> => ({ ...(await inspect(id)), imageDigest: `web@${one}` });

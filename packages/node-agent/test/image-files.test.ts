@@ -10,10 +10,10 @@ import { directAccess } from '../src/volume/files/volume-operations.ts';
 import { fillFromImage } from '../src/volume/image-files.ts';
 import { PodFolders } from '../src/volume/pod-folders.ts';
 
-/** Whoever runs the tests: only root can give files away. */
+/** Only root can change a file's owner, so other users use their own IDs. */
 const [uid, gid] = process.getuid?.() === 0 ? [70, 71] : [process.getuid?.() ?? 0, process.getgid?.() ?? 0];
 
-/** An image whose folder /var/data belongs to somebody, and holds a program and a link. */
+/** An image whose /var/data has a non-root owner and contains a program and a link. */
 class EngineWithFiles extends FakeEngine {
   readonly asked: string[] = [];
 
@@ -53,14 +53,14 @@ test('an empty volume gets the files of the image, and its owner and mode', asyn
   expect(await readlink(join(folder, 'latest'))).toBe('bin/run');
 });
 
-test('a volume that holds something stays as it is, and the image is not asked', async () => {
+test('a non-empty volume is left unchanged, and the image is not read', async () => {
   await writeFile(join(folder, 'mine'), 'x');
   await fill('/var/data');
   expect(await readdir(folder)).toEqual(['mine']);
   expect(engine.asked).toEqual([]);
 });
 
-test('an image without that folder leaves the volume empty', async () => {
+test('an image without that directory leaves the volume empty', async () => {
   await fill('/elsewhere');
   expect(await readdir(folder)).toEqual([]);
 });

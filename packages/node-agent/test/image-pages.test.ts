@@ -58,13 +58,13 @@ test('an administrator sends a node an image under any name', async () => {
   expect(await listed('/images')).toEqual(['web:1']);
 });
 
-test('whoever sends an image hears why the engine does not take it', async () => {
+test('the client gets the error of the engine for a rejected image', async () => {
   engine.loadImages = () => Promise.reject(new EngineError('failed', 'no space left on device'));
   expect(await pages.ask('/images', 'web:1\n')).toEqual([500, 'no space left on device']);
   expect(await load(savedImage('x'))).toEqual([500, 'no space left on device']);
 });
 
-test('programs of the machine cannot give it images', async () => {
+test('host processes cannot load images', async () => {
   await using local = await opened(agentPages(known));
   for (const path of ['/images', `/images/team/load?name=${own}`])
     expect((await local.ask(path, 'web:1\n'))[0]).toBe(404);
@@ -123,12 +123,12 @@ describe('an archive for a namespace', () => {
     ['a link to a file of the node', { 'a/layer.tar': { link: '/etc/passwd' } }, 'has no file "a/layer.tar"'],
     ['a damaged layer', { 'a/layer.tar': gzipSync('x').subarray(0, 12) }, 'cannot be read'],
     ['a manifest that is not JSON', { 'manifest.json': '[' }, 'is not JSON'],
-  ])('is refused with %s', async (_, files, message) => {
+  ])('is rejected with %s', async (_, files, message) => {
     expect(await load({ ...savedImage('x'), ...files })).toEqual([400, expect.stringContaining(message)]);
     expect([...engine.names]).toEqual([]);
   });
 
-  test('is refused when it breaks off', async () => {
+  test('is rejected when it is truncated', async () => {
     const half = (await archiveOf(savedImage(layer))).subarray(0, 100_000);
     expect(await pages.ask(`/images/team/load?uid=u1&name=${own}`, half)).toEqual([
       400,
@@ -182,6 +182,6 @@ test.each([
   ['{"name": "a", "pullSecrets": [1]}', 'pullSecrets: must be a list'],
   ['{', 'the body must be JSON'],
   ['{"name": "a", "pull": "missing"}', 'manifest unknown'],
-])('the inspection %s is refused', async (body, message) => {
+])('the inspection %s is rejected', async (body, message) => {
   expect(await pages.ask('/images/team/inspect?uid=u1', body)).toEqual([400, expect.stringContaining(message)]);
 });

@@ -56,7 +56,7 @@ function driverVolumes(): DriverVolumes {
 }
 
 test.each(['readdir', 'readFile'] as const)(
-  'a volume of a driver does not count as given up while its note cannot be read: %s',
+  'a CSI volume does not count as released while its mount record is unreadable: %s',
   async (call) => {
     const volumes = driverVolumes();
     await volumes.mount(driverMount('a'));
@@ -73,7 +73,7 @@ test('a volume stays staged while it is not known whether another pod has it', a
   expect(asked).not.toContain('unstage');
 });
 
-test('a second try to mount that breaks off does not lose the note of the first', async () => {
+test('an interrupted second mount attempt does not lose the record of the first', async () => {
   await driverVolumes().mount(driverMount('a'));
   {
     using _fault = diskIsFull();
@@ -85,26 +85,26 @@ test('a second try to mount that breaks off does not lose the note of the first'
 
 const record = { nodeName: 'n1', clusterId: 'c', runtimeDir: '/none', engineSocket: '/none' };
 
-test('a start that breaks off does not lose what the clean-up needs to know', async () => {
+test('an interrupted start does not lose the node record that cleanup needs', async () => {
   await writeNodeRecord(folder, record);
   using _fault = diskIsFull();
   await expect(writeNodeRecord(folder, record)).rejects.toThrow('ENOSPC');
   expect(await readNodeRecord(folder)).toEqual(record);
 });
 
-test('a record of the node that cannot be read does not say that there is nothing to clean up', async () => {
+test('an unreadable node record is not mistaken for nothing to clean up', async () => {
   expect(await readNodeRecord(folder)).toBeUndefined();
   await writeNodeRecord(folder, record);
   using _fault = failing('readFile', folder);
   await expect(readNodeRecord(folder)).rejects.toThrow('EMFILE');
 });
 
-test('a record of the node that is damaged is named, with what helps', async () => {
+test('a damaged node record is reported with advice', async () => {
   writeFileSync(join(folder, 'node.json'), '');
   await expect(readNodeRecord(folder)).rejects.toThrow(/node\.json is damaged.*start the agent once/);
 });
 
-test('everybody may write into an emptyDir volume, also when an agent was killed while it made it', async () => {
+test('an emptyDir volume is world-writable even if an agent was killed while creating it', async () => {
   const place = { folders, mounts: {} as MountTool, path: folders.volumeOnDisk('a', 'data'), group: undefined };
   await killedAt('chmod', '', () => makeEmptyDir(place, {}));
   await makeEmptyDir(place, {});
@@ -117,7 +117,7 @@ test('an emptyDir volume with a misspelled medium is not put on the disk instead
   expect(statSync(place.path, { throwIfNoEntry: false })).toBeUndefined();
 });
 
-test('everybody may write into the folder of a persistent volume, also when an agent was killed while it made it', async () => {
+test('the directory of a persistent volume is world-writable even if an agent was killed while creating it', async () => {
   const csi = { driver: folderDriver, volumeHandle: 'v', volumeAttributes: { node: 'n1' } };
   const volume: PersistentVolume = {
     apiVersion: 'v1',
@@ -142,7 +142,7 @@ test('everybody may write into the folder of a persistent volume, also when an a
   expect(readdirSync(folders.persistent)).toEqual(['.berth-volumes', 'v']);
 });
 
-test('an entry of the checkpoint may be named like the unfinished file of another', async () => {
+test('a checkpoint entry may be named like the temporary file of another', async () => {
   const checkpoint = new Checkpoint(folder);
   const keys = ['ConfigMap/default/settings.new', 'ConfigMap/default/settings'];
   for (const key of keys) checkpoint.put('config', key, Buffer.from(key));
@@ -153,7 +153,7 @@ test('an entry of the checkpoint may be named like the unfinished file of anothe
   expect(entries.map(({ key, bytes }) => [key, String(bytes)]).sort()).toEqual(keys.map((key) => [key, key]).sort());
 });
 
-test('an entry of the checkpoint that is being written is not taken for a leftover', async () => {
+test('a checkpoint entry that is being written is not mistaken for a leftover', async () => {
   const checkpoint = new Checkpoint(folder);
   const pods = join(folder, 'assigned/pods');
   mkdirSync(pods, { recursive: true });

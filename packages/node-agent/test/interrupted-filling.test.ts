@@ -70,7 +70,7 @@ test('the next agent fills a volume completely, wherever the one before was kill
   }
 });
 
-test('an engine that ends in the middle of the archive costs nothing that others have written, and not the agent', async () => {
+test('an engine failure in the middle of the archive neither loses files of others nor crashes the agent', async () => {
   mkdirSync(join(volume, 'lost+found'));
   async function* broken(): AsyncGenerator<Buffer> {
     writeFileSync(join(volume, 'mine'), 'x');
@@ -90,7 +90,7 @@ test('a file that another container has written meanwhile stays', async () => {
   expect(readFileSync(join(volume, 'a'), 'utf8')).toBe('mine');
 });
 
-test('two containers that find one volume empty fill it once, by whatever path they have it', async () => {
+test('two containers that find one volume empty fill it once, even through different paths', async () => {
   symlinkSync(volume, join(root, 'same'));
   let archives = 0;
   const counted = () => {

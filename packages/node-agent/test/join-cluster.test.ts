@@ -20,7 +20,7 @@ import { IdentityFiles } from '../src/identity/node-identity.ts';
 import { silentLog } from '../src/logging/log.ts';
 import { TestAuthority } from './support/test-authority.ts';
 
-// Processes and sockets take their time on a busy machine.
+// Processes and sockets are slow on a busy host.
 
 let folder: string;
 let server: Server;
@@ -28,7 +28,7 @@ let authority: TestAuthority;
 const asked: string[] = [];
 let refusal: { readonly code: number; readonly message: string; readonly path?: string } | undefined;
 
-/** The part of a server that lets nodes in. */
+/** The join and renewal endpoints of a server. */
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'berth-join-'));
   authority = new TestAuthority();
@@ -77,7 +77,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** The key stands whole in the request, behind the one header that P-256 keys have. */
+/** Finds the public key in the request by the fixed header of P-256 keys. */
 function publicKeyOf(request: string): Uint8Array {
   const bytes = Buffer.from(request.replace(/-----[A-Z ]+-----/g, ''), 'base64');
   const header = Buffer.from('3059301306072a8648ce3d020106082a8648ce3d030107', 'hex');
@@ -107,7 +107,7 @@ function join1(text: string, servers: readonly string[] = [url()]) {
   });
 }
 
-test('a node joins with a token and keeps who it is, for its owner’s eyes only', async () => {
+test('a node joins with a token and stores its identity readable only by its owner', async () => {
   const identity = await join1(token());
   expect(identity).toMatchObject({ nodeName: 'n1', clusterId: 'c1', settings: { podCidr: '10.244.0.0/16' } });
   const certificate = new X509Certificate(identity.certificate);
@@ -121,7 +121,7 @@ test('a node joins with a token and keeps who it is, for its owner’s eyes only
   expect(statSync(join(kept, 'identity.json')).mode & 0o777).toBe(0o600);
 });
 
-test('a cluster with another CA is refused in one sentence, before anything secret is sent', async () => {
+test('a cluster with another CA is rejected before any secret is sent', async () => {
   const wanted = 'f'.repeat(64);
   await expect(join1(token({ caHash: wanted }))).rejects.toThrow(
     new RegExp(
@@ -134,18 +134,18 @@ test('a cluster with another CA is refused in one sentence, before anything secr
 test.each([
   { what: 'a token of another form', text: 'secret', message: 'the join token must look like' },
   { what: 'a token for servers', text: 'server', message: 'this token is for servers' },
-])('$what is refused without asking anybody', async ({ text, message }) => {
+])('$what is rejected without contacting a server', async ({ text, message }) => {
   await expect(join1(text === 'server' ? token({ role: 'server' }) : text)).rejects.toThrow(message);
   expect(asked).toEqual([]);
 });
 
-test('what the server says of a token is passed on as it is, and not tried again', async () => {
+test('the error of the server for a token is passed on unchanged and not retried', async () => {
   refusal = { code: 401, message: 'the join token abcdefghij expired at noon' };
   await expect(join1(token())).rejects.toThrow('the join token abcdefghij expired at noon');
   expect(asked).toHaveLength(2);
 });
 
-test('a server that cannot be reached is passed over, and the key of the first try is used again', async () => {
+test('an unreachable server is skipped, and the key of the first attempt is reused', async () => {
   const files = new IdentityFiles(folder);
   const key = newPrivateKey();
   await files.saveJoiningKey(key);
@@ -153,7 +153,7 @@ test('a server that cannot be reached is passed over, and the key of the first t
   expect(identity.privateKey).toBe(key);
 });
 
-test('a certificate is renewed with a new key, for the identity that it has', async () => {
+test('a certificate is renewed with a new key and the same identity', async () => {
   let current = await join1(token());
   const before = current;
   const files = new IdentityFiles(folder);
@@ -171,7 +171,7 @@ test('a certificate is renewed with a new key, for the identity that it has', as
   expect(asked.at(-1)).toBe('POST /berth/v1/certificates/renew');
 });
 
-test('renewal is due at two thirds of the life, or up to a twentieth later', () => {
+test('renewal is due at two thirds of the lifetime, plus up to 5% jitter', () => {
   const { certificate } = authority.issue('system:nodes', 'system:node:n1', 90);
   const { validFromDate, validToDate } = new X509Certificate(certificate);
   const share =
@@ -181,13 +181,13 @@ test('renewal is due at two thirds of the life, or up to a twentieth later', () 
   expect(share).toBeLessThanOrEqual(2 / 3 + 1 / 20);
 });
 
-test('a certificate request is a PEM block of its own kind', () => {
+test('a certificate request is a PEM block of type CERTIFICATE REQUEST', () => {
   expect(certificateRequest(newPrivateKey(), 'n1')).toMatch(
     /^-----BEGIN CERTIFICATE REQUEST-----\n[A-Za-z0-9+/=\n]+-----END CERTIFICATE REQUEST-----\n$/,
   );
 });
 
-test('a node that was removed joins anew with another token, and not with the one it had', async () => {
+test('a removed node rejoins with a new token, but not with its old one', async () => {
   const before = await join1(token());
   const files = new IdentityFiles(folder);
   const means = { files, world: realWorld, log: silentLog, signal: new AbortController().signal };
@@ -243,7 +243,7 @@ test('a certificate that expired too long ago is replaced with a token and the o
   expect(await new IdentityFiles(folder).load()).toEqual(after);
 });
 
-test('a damaged identity is named; a damaged joining key or removal record does not stop the agent', async () => {
+test('a damaged identity is reported, and a damaged joining key or removal record does not stop the agent', async () => {
   await join1(token());
   const files = new IdentityFiles(folder);
   for (const name of ['identity.json', 'joining.key', 'removed.json'])
@@ -252,7 +252,7 @@ test('a damaged identity is named; a damaged joining key or removal record does 
   expect([await files.loadJoiningKey(), await files.loadRemoval()]).toEqual([undefined, {}]);
 });
 
-test('only one agent at a time has a data directory', async () => {
+test('only one agent at a time can lock a data directory', async () => {
   {
     using _first = await lockDataDirectory(folder);
     await expect(lockDataDirectory(folder)).rejects.toThrow(

@@ -75,7 +75,7 @@ async function ask(path: string, more: RequestOptions = {}): Promise<string> {
 
 const good = { headers: { authorization: 'Bearer good' } };
 
-test('a page is served only to a client that a server has authenticated and authorized for it', async () => {
+test('an endpoint is served only to a client that a server has authenticated and authorized for it', async () => {
   await using _port = open();
   await listening();
   expect(await ask('/metrics')).toBe('401 Unauthorized');
@@ -99,7 +99,7 @@ test("a client certificate counts only when the cluster's CA has signed it", asy
   expect(reviewed).toHaveLength(1);
 });
 
-test('a permission is remembered for 30 s, and without a server nothing is served after that', async () => {
+test('a permission is cached for 30 s, and without a server nothing is served after that', async () => {
   await using _port = open();
   await listening();
   await ask('/metrics', good);

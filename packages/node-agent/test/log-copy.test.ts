@@ -38,7 +38,7 @@ class Bench implements Disposable {
     rmSync(this.#root, { recursive: true });
   }
 
-  /** Every line has the same time unless `stepMs` is given, so that only the checkpoint can tell where to continue. */
+  /** Every line has the same time unless `stepMs` is given, so that only the checkpoint determines where to continue. */
   write(count: number, stepMs = 0): void {
     for (const end = this.lines + count; this.lines < end; this.lines += 1)
       appendFileSync(this.source, recordEntry(`line ${this.lines}\n`, 'stdout', startMs + this.lines * stepMs));

@@ -33,7 +33,7 @@ test.each([
   { members: ['exited', 'exited'], previous: true, found: 'exited1' },
   { members: ['created', 'exited'], previous: false, found: 'exited1' },
 ])(
-  'of $members (waiting: $waiting.reason, previous: $previous) the log of $found is meant',
+  'selects the log of $found among $members (waiting: $waiting.reason, previous: $previous)',
   ({ members, previous, waiting, found }) => {
     expect(logSource(aPod(), statusWith(waiting), runs(...members), { container: 'web', previous }).id).toBe(found);
   },
@@ -60,7 +60,7 @@ test.each([
   );
 });
 
-test('a container that the pod does not have is refused', () => {
+test('a container that is not in the pod is rejected', () => {
   expect(() => logSource(aPod(), {}, [], { container: 'other', previous: false })).toThrow(
     'container other is not valid for pod web-1',
   );

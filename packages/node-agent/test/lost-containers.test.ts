@@ -4,7 +4,7 @@ import { aPod, FakeNode } from './support/fake-node.ts';
 
 const second = 1000;
 
-test('what runs of a container is killed when the engine comes back without it, or with it as ended', async () => {
+test('the processes of a container are killed when the engine comes back without it, or reports it as exited', async () => {
   await using node = new FakeNode();
   const names = ['kept', 'lost', 'removed', 'ended'];
   const pod = await node.run(aPod({ containers: names.map((name) => ({ name, image: 'web' })) }));
@@ -20,7 +20,7 @@ test('what runs of a container is killed when the engine comes back without it, 
   expect(new Set(node.lost)).toEqual(new Set([lost, removed, ended]));
 });
 
-test('and when it has ended while no agent looked', async () => {
+test('the processes of a container that exited while no agent ran are killed', async () => {
   await using node = new FakeNode();
   const id = node.idOf(await node.run(aPod()), 'web');
   await node.kill();
@@ -29,7 +29,7 @@ test('and when it has ended while no agent looked', async () => {
   expect(node.lost).toEqual([id]);
 });
 
-test('nothing is killed of a pod that starts, crashes and goes as pods do', async () => {
+test('nothing is killed for a pod that starts, crashes and is deleted normally', async () => {
   await using node = new FakeNode();
   const pod = await node.run(aPod());
   node.engine.end(node.idOf(pod, 'web'), 1);
@@ -40,7 +40,7 @@ test('nothing is killed of a pod that starts, crashes and goes as pods do', asyn
   expect(node.lost).toEqual([]);
 });
 
-describe('of a container that the engine was starting when it ended, and shows as never started, what runs is killed', () => {
+describe('the processes of a container are killed if the engine crashed while starting it and reports it as never started', () => {
   const ends: Readonly<Record<string, (node: FakeNode, id: string) => void>> = {
     'when the next start fails': (node) => node.engine.addImage('web', { startError: 'task already exists' }),
     'when its sandbox is gone': (node) => node.engine.vanish(node.idOf(aPod(), 'sandbox')),

@@ -6,7 +6,7 @@ import { endpoint, port, service } from './support/network-table.ts';
 const own = '192.0.2.1';
 const localNodes = [{ nodeName: 'n1', nodeIp: own, podCidr: '10.244.1.0/24', zone: '' }];
 
-/** A machine whose clients have sent datagrams from port 4000 to these places before anybody answered there. */
+/** A host whose clients sent datagrams from port 4000 to these addresses before they had endpoints. */
 class Machine extends HostCommands {
   readonly dropped: string[] = [];
   readonly #flows: readonly string[];
@@ -28,7 +28,7 @@ class Machine extends HostCommands {
   }
 }
 
-test('clients who called a service too early are heard at each of its addresses once it answers', async () => {
+test('flows that predate the endpoints of a service are dropped at each of its addresses', async () => {
   const dns = port([endpoint('10.244.1.2')], { protocol: 'UDP', port: 53, nodePort: 30_053, balancerIps: [own] });
   const answers = [`10.96.0.10:53`, `198.51.100.7:53`, `${own}:53`, `${own}:30053`];
   const others = ['10.96.0.10:54', '203.0.113.1:30053'];

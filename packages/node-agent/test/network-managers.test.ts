@@ -28,7 +28,7 @@ describe('systemd-networkd', () => {
   });
   afterEach(() => rmSync(machine, { recursive: true }));
 
-  test('is told once to leave the bridge and the wires of pods alone, before files of people count', async () => {
+  test('is configured once to ignore the bridge and the veths, in a file that sorts first', async () => {
     mkdirSync(`${machine}/run/systemd/netif`, { recursive: true });
     writeFileSync(`${machine}/run/systemd/netif/state`, '');
     for (let look = 0; look < 2; look += 1) await keepFromNetworkd(commands, bridge);
@@ -51,7 +51,7 @@ describe('systemd-networkd', () => {
     expect(readdirSync(folder)).toEqual([]);
   });
 
-  test('finds the word when it starts later, and a machine without systemd gets no folders of it', async () => {
+  test('gets the file even if it starts later, and no directories are created on a host without systemd', async () => {
     await keepFromNetworkd(commands, bridge);
     expect(readdirSync(machine)).toEqual([]);
     mkdirSync(`${machine}/run/systemd`, { recursive: true });
@@ -60,7 +60,7 @@ describe('systemd-networkd', () => {
   });
 });
 
-test('a wire that somebody took out of its bridge comes back, without the address it was given', async () => {
+test('a veth that was detached from its bridge is reattached, without its foreign address', async () => {
   const [name, far] = [`test-wires-${process.pid}`, `test-wires-far-${process.pid}`];
   const ip = (...args: readonly string[]): string => execFileSync('ip', args, { encoding: 'utf8', stdio: 'pipe' });
   const commands = new (class extends HostCommands {

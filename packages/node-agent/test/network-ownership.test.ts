@@ -9,7 +9,7 @@ import { isNetworkKept, NetworkOwnership } from '../src/network/network-ownershi
 import { SharedFolder } from '../src/network/shared-folder.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'berth-ownership-'));
-// Only what the agents close themselves keeps others out.
+// Only the permissions that the agents set themselves may keep other users out.
 chmodSync(root, 0o755);
 const running = new Set<NetworkOwnership>();
 let folders = 0;
@@ -27,9 +27,9 @@ function newPath(): string {
 
 interface Agent {
   readonly ownership: NetworkOwnership;
-  /** Resolves when this agent keeps the tables. */
+  /** Resolves when this agent owns the tables. */
   readonly owns: Promise<void>;
-  /** The nodes that share the network, as the owner hears of them. */
+  /** The nodes that share the network, as reported to the owner. */
   readonly nodes: (count: number) => Promise<readonly string[]>;
   readonly applied: Promise<number>;
   readonly table: Promise<string>;
@@ -68,7 +68,7 @@ function agent(nodeName: string, path: string): Agent {
   return { ownership, owns: owner.promise, nodes, applied: applied.promise, table: table.promise };
 }
 
-test('one agent of a machine keeps the tables, the others hear from it and hand it what they know', async () => {
+test('one agent per host owns the tables, and followers get its confirmations and forward their tables', async () => {
   const path = newPath();
   const first = agent('n1', path);
   await first.owns;
@@ -81,7 +81,7 @@ test('one agent of a machine keeps the tables, the others hear from it and hand 
   expect(await first.table).toBe('a newer one');
 });
 
-test('another one takes over when the owner goes, and nobody is left in the end', async () => {
+test('another agent takes over when the owner stops, and no owner remains after the last', async () => {
   const path = newPath();
   const first = agent('n1', path);
   await first.owns;
@@ -95,7 +95,7 @@ test('another one takes over when the owner goes, and nobody is left in the end'
   expect(await isNetworkKept(new SharedFolder(path))).toBe(false);
 });
 
-test('a program of another user gets no word in, wherever it looks', async () => {
+test('a process of another user cannot connect to the owner', async () => {
   const path = newPath();
   mkdirSync(path, { recursive: true, mode: 0o755 });
   await agent('n1', path).owns;

@@ -15,7 +15,7 @@ function checked(services: agentV1.ServiceEntry[], routes: agentV1.NodeRoute[] =
   return checkedNetworkTable({ version: 1, services, routes }, podCidr);
 }
 
-test('what is right stays as it is', () => {
+test('a valid table is unchanged', () => {
   const { table, faults } = checked([good, service([], { clusterIp: '' })], [route]);
   expect(table).toEqual({ version: 1, services: [good, service([], { clusterIp: '' })], routes: [route] });
   expect(faults).toEqual([]);
@@ -25,7 +25,7 @@ test.each([
   ['an endpoint', '10.1.1.1\nflush ruleset'],
   ['the machine’s loopback as an endpoint', '127.0.0.1'],
   ['an IPv6 endpoint', 'fd00::3'],
-])('%s is left out; the others of the service answer', (_, ip) => {
+])('%s is dropped, and the other endpoints of the service are kept', (_, ip) => {
   const { table, faults } = checked([service([port([endpoint('10.244.1.2'), endpoint(ip)])])]);
   expect(table.services).toEqual([good]);
   expect(faults).toHaveLength(1);
@@ -59,7 +59,7 @@ const evilService = fc
     }),
   );
 
-test('no text of a table becomes a word of nft, whatever it says; the good service stands', () => {
+test('no text in a table can inject nft syntax, and the valid service is kept', () => {
   fc.assert(
     fc.property(fc.array(evilService, { maxLength: 5 }), fc.array(fc.tuple(evil, evil, evil)), (bad, routes) => {
       const { table } = checked(

@@ -61,7 +61,7 @@ const say = {
 const first = aPod({}, { name: 'first', uid: 'u1' });
 const second = aPod({}, { name: 'second', uid: 'u2' });
 
-test('pods run once all are named; what is not named is ended once all have been', async () => {
+test('pods start, and unlisted pods are terminated, once the full list has arrived', async () => {
   await using node = new FakeNode();
   await node.boot();
   const { assignment, heard } = assignmentFor(node);
@@ -70,7 +70,7 @@ test('pods run once all are named; what is not named is ended once all have been
   assignment.take(say.synced);
   await node.world.advance(10);
   expect([node.status('first').phase, node.status('second').phase]).toEqual(['Running', 'Running']);
-  // Another server, another session: it names only one of them.
+  // A session with another server, which lists only one of them.
   assignment.begin();
   assignment.take(say.pod(second));
   await node.world.advance(60_000);
@@ -81,7 +81,7 @@ test('pods run once all are named; what is not named is ended once all have been
   expect(heard.synced).toEqual([['u1', 'u2'], ['u2']]);
 });
 
-test('a pod whose object is gone is ended at once', async () => {
+test('a pod whose object was deleted is terminated at once', async () => {
   await using node = new FakeNode();
   await node.boot();
   const { assignment } = assignmentFor(node);
@@ -94,7 +94,7 @@ test('a pod whose object is gone is ended at once', async () => {
   expect(node.gone).toEqual(['u1']);
 });
 
-test('objects that pods refer to come, change and go', async () => {
+test('referenced objects are added, updated and deleted', async () => {
   await using node = new FakeNode();
   await node.boot();
   const { assignment, config } = assignmentFor(node);
@@ -114,7 +114,7 @@ test('objects that pods refer to come, change and go', async () => {
   expect(value()).toBeUndefined();
 });
 
-test('a message that cannot be understood is passed over', async () => {
+test('a message that cannot be parsed is skipped', async () => {
   await using node = new FakeNode();
   await node.boot();
   const { assignment } = assignmentFor(node);
@@ -126,7 +126,7 @@ test('a message that cannot be understood is passed over', async () => {
   expect(node.status('first').phase).toBe('Running');
 });
 
-test('what was said is kept for an agent that starts alone, for its eyes only, and forgotten when it is no longer so', async () => {
+test('the checkpoint serves an agent that starts offline, is private, and drops outdated entries', async () => {
   await using node = new FakeNode();
   await node.boot();
   const told = assignmentFor(node).assignment;
@@ -167,7 +167,7 @@ test('what was said is kept for an agent that starts alone, for its eyes only, a
   expect(heard.tables).toEqual([table]);
 });
 
-test('a server that answers while what was kept is being read has the last word', async () => {
+test('a server that syncs while the checkpoint is being read takes precedence', async () => {
   await using node = new FakeNode();
   await node.boot();
   const kept = new Checkpoint(folder);
@@ -183,7 +183,7 @@ test('a server that answers while what was kept is being read has the last word'
   expect([node.status('first').phase, node.status('second').phase]).toEqual([undefined, 'Running']);
 });
 
-test('when the node belongs to no cluster any more, its pods end', async () => {
+test('the pods of a node that was removed from the cluster are terminated', async () => {
   await using node = new FakeNode();
   await node.boot();
   const { assignment } = assignmentFor(node);

@@ -14,7 +14,7 @@ const scope = { clusterId: 'c', nodeName: 'n1' };
 const range = parseCidr('10.244.1.0/24');
 const sandbox = { id: 'a'.repeat(64), pid: 0, podIp: '10.244.1.2' };
 
-/** Runs no program. An agent before has wired the sandbox. */
+/** Runs no commands. An earlier agent has attached the sandbox. */
 class ScriptedCommands extends HostCommands {
   listsWires = true;
 
@@ -34,11 +34,11 @@ class ScriptedCommands extends HostCommands {
 class Machine implements Disposable {
   readonly world = new FakeWorld();
   readonly commands = new ScriptedCommands(undefined);
-  /** Of the sandbox, as its label has them. */
+  /** The sandbox's host ports, in the label format. */
   hostPorts = '';
   /** Whether the kernel has a rule for host port 8080. */
   isPortOpen = false;
-  /** nft has its effect, and is reported as failed. */
+  /** nft applies its change but reports a failure. */
   losesAnswer = false;
   readonly network = new MachinePodNetwork({
     commands: this.commands,
@@ -53,7 +53,7 @@ class Machine implements Disposable {
       return [{ id: sandbox.id, identity, state: { kind: 'running' } } as ObservedContainer];
     },
   });
-  /** The switches of this machine's kernel stay as they are. */
+  /** Leaves this host's sysctls unchanged. */
   readonly #switches = intercept('writeFile', (path, real) => (path.startsWith('/proc/') ? Promise.resolve() : real()));
 
   [Symbol.dispose](): void {
@@ -66,9 +66,9 @@ class Machine implements Disposable {
   }
 }
 
-// A sandbox for which `attach` rejects is removed, and its pod begins anew.
+// A sandbox for which `attach` rejects is removed, and its pod restarts.
 
-test('a pod that is wired stays so when the wires could not be listed at first', async () => {
+test('an attached pod stays attached if the veths cannot be listed at first', async () => {
   using machine = new Machine();
   const { commands, network } = machine;
   commands.listsWires = false;
@@ -80,7 +80,7 @@ test('a pod that is wired stays so when the wires could not be listed at first',
   expect(await attached).toBe('attached');
 });
 
-test('a pod that is wired waits for a new agent to open the network, however long that takes', async () => {
+test('an attached pod waits for a new agent to open the network, however long that takes', async () => {
   using machine = new Machine();
   const attached = machine.network.attach(aPod(), sandbox).then(() => 'attached', String);
   await machine.world.advance(60_000);
@@ -88,14 +88,14 @@ test('a pod that is wired waits for a new agent to open the network, however lon
   expect(await attached).toBe('attached');
 });
 
-test('a pod that is wired stays so when host ports cannot be changed', async () => {
+test('an attached pod stays attached if host ports cannot be updated', async () => {
   using machine = new Machine();
   await machine.network.open(range);
   Object.assign(machine, { hostPorts: 'tcp:8080:80:', losesAnswer: true });
   await expect(machine.network.attach(aPod(), sandbox)).resolves.toBeUndefined();
 });
 
-test('a host port that was opened without an answer is closed when its pod is gone', async () => {
+test('a host port that nft opened despite reporting a failure is closed when its pod is gone', async () => {
   using machine = new Machine();
   const { network, world } = machine;
   await network.open(range);
@@ -109,7 +109,7 @@ test('a host port that was opened without an answer is closed when its pod is go
   expect(machine.isPortOpen).toBe(false);
 });
 
-test('a host port whose pod went while it was being opened is closed at the next look', async () => {
+test('a host port whose pod was deleted while it was being opened is closed by the next check', async () => {
   using machine = new Machine();
   const { network, world } = machine;
   await network.open(range);

@@ -265,7 +265,7 @@ describe('storage', () => {
     expect(sizes.map(mebibytes)).toEqual([4, 6, 3]);
   });
 
-  test('a volume that does not answer is left out after a short wait, and is not asked again meanwhile', async () => {
+  test('an unresponsive volume is omitted after a short wait, and is not queried again meanwhile', async () => {
     let asked = 0;
     const storage = openStorage({ runOnMachine: () => new Promise(() => void asked++) });
     const first = storage.volumes(pod, { emptyDirs: false });

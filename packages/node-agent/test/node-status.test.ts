@@ -18,7 +18,7 @@ const types = [
   'OrphanedVolumes',
 ];
 
-test('a healthy node reports every problem as False, so that earlier reports end', () => {
+test('a healthy node reports every problem condition as False, which clears earlier reports', () => {
   expect(statusOf({}).conditions).toMatchObject(types.map((type) => ({ type, status: 'False' })));
 });
 
@@ -27,11 +27,11 @@ test.each(types)('the problem %s is a condition with the status True', (type) =>
   expect(conditions.filter(({ status }) => status === 'True')).toEqual([{ type, status: 'True', ...problem }]);
 });
 
-test('a node whose engine does not answer is not ready', () => {
+test('a node whose engine is unresponsive is not ready', () => {
   expect(statusOf({ engineAnswers: false }).conditions?.at(-1)).toMatchObject({ type: 'Ready', status: 'False' });
 });
 
-test('a node names its 50 largest images that have a name, in whatever order the engine lists them', () => {
+test('a node reports its 50 largest named images, regardless of the order of the engine', () => {
   const image = (sizeBytes: number, ...names: string[]) => ({ id: names.join(), names, sizeBytes, user: '' });
   const small = Array.from({ length: 49 }, (_, at) => image(at, `small-${at}`));
   const images = [...small, image(100, 'b'), image(200), image(100, 'a')];

@@ -58,7 +58,7 @@ test('a disk that stays near the threshold is reported once', async () => {
   expect(await problemsAfter(disk({ freeBytes: 41 }))).toEqual({});
 });
 
-test('a disk that does not answer is reported, and the other checks go on', async () => {
+test('an unresponsive disk is reported, and the other checks continue', async () => {
   const { machine, problemsAfter } = openWatch();
   const answer = Promise.withResolvers<DiskSpace>();
   const problems = await problemsAfter({ engineDisk: answer.promise, pids: 0 }, 40_000);

@@ -97,7 +97,7 @@ function podWith(tag: number) {
   });
 }
 
-test('whatever happens to it, a pod ends up running: one sandbox, each container once, and nothing else', async () => {
+test('after any sequence of faults a pod converges to one sandbox and one instance of each container', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(fc.tuple(fc.constantFrom(...troubles), fc.nat(1500)), { maxLength: 12 }),
@@ -115,7 +115,7 @@ test('whatever happens to it, a pod ends up running: one sandbox, each container
           // An agent that starts waits for the engine.
           await node.world.advance(trouble === 'restart agent' && !node.engine.answers ? 6 * second : 50);
           await made;
-          // Somebody else may start a second one; that the agent never does, and ends it, is seen in the end.
+          // A second one may be started externally. The final check shows that the agent starts none and stops it.
           if (trouble.includes('by hand') || trouble === 'start what had ended') byHand = true;
           if (byHand) continue;
           const running = node.table.ofPod('u1').filter(({ state }) => state.kind === 'running');
@@ -124,7 +124,7 @@ test('whatever happens to it, a pod ends up running: one sandbox, each container
         }
         await node.world.advance(1500 * second);
         const contents = (await node.engine.contents()).map((line) => line.replace(/\/\d+/, ''));
-        // Of each container the last ended run is kept, for its log.
+        // The last exited run of each container is kept for its log.
         expect(contents.filter((line) => !['side exited', 'web exited'].includes(line))).toEqual([
           'sandbox running',
           'side running',

@@ -4,7 +4,7 @@ import { container, deleted } from './support/pod-sights.ts';
 
 const second = 1000;
 
-test('a deleted pod is asked to end, then nothing of it is left, and only then it is reported gone', async () => {
+test('a deleted pod is stopped and cleaned up before it is reported gone', async () => {
   await using node = new FakeNode();
   const pod = await node.run(aPod());
   node.keeper.assign(deleted(pod, 30));
@@ -15,7 +15,7 @@ test('a deleted pod is asked to end, then nothing of it is left, and only then i
   expect(container(node).state?.terminated?.exitCode).toBe(143);
 });
 
-test('an agent that is about to end leaves every pod as it is, whatever it still hears of the engine or a server', async () => {
+test('an agent that is shutting down leaves every pod unchanged, despite further events and messages', async () => {
   await using node = new FakeNode();
   const containers = ['web', 'side'].map((name) => ({ name, image: 'web' }));
   const pod = await node.run(aPod({ containers }));
@@ -29,7 +29,7 @@ test('an agent that is about to end leaves every pod as it is, whatever it still
   expect(node.gone).toEqual([]);
 });
 
-test('a container that does not listen is killed when the grace period is over', async () => {
+test('a container that ignores the stop signal is killed when the grace period expires', async () => {
   await using node = new FakeNode({ images: { sandbox: {}, web: { ignoresSignals: true } } });
   const pod = await node.run(aPod());
   node.keeper.assign(deleted(pod, 30));
@@ -40,7 +40,7 @@ test('a container that does not listen is killed when the grace period is over',
   expect(node.gone).toEqual(['u1']);
 });
 
-test('a second deletion with a shorter grace period hastens the first', async () => {
+test('a second deletion with a shorter grace period shortens the first', async () => {
   await using node = new FakeNode({ images: { sandbox: {}, web: { ignoresSignals: true } } });
   const pod = await node.run(aPod());
   node.keeper.assign(deleted(pod, 600));
@@ -50,7 +50,7 @@ test('a second deletion with a shorter grace period hastens the first', async ()
   expect(node.gone).toEqual(['u1']);
 });
 
-test('a pod that still gets connections through a service is ended only when it gets none, but not never', async () => {
+test('a pod that is still a service endpoint is stopped only after it has been removed from the service', async () => {
   await using node = new FakeNode();
   const pod = await node.run(aPod());
   node.served.add('10.244.0.2');
@@ -63,7 +63,7 @@ test('a pod that still gets connections through a service is ended only when it 
   expect(node.engine.calls).toContain('signal SIGTERM web/0');
 });
 
-test('a pod whose service never lets go of it is ended after a second', async () => {
+test('a pod that is never removed from its service is stopped after a second', async () => {
   await using node = new FakeNode();
   const pod = await node.run(aPod());
   node.served.add('10.244.0.2');
@@ -72,7 +72,7 @@ test('a pod whose service never lets go of it is ended after a second', async ()
   expect(node.gone).toEqual(['u1']);
 });
 
-test('the stop hook runs before the signal', async () => {
+test('the preStop hook runs before the signal', async () => {
   await using node = new FakeNode();
   await node.boot();
   const lifecycle = { preStop: { exec: { command: ['drain'] } } };
@@ -85,7 +85,7 @@ test('the stop hook runs before the signal', async () => {
   expect(node.gone).toEqual(['u1']);
 });
 
-test('a stop hook that takes all of the grace period leaves the program two seconds', async () => {
+test('a preStop hook that uses the whole grace period leaves the container two seconds', async () => {
   await using node = new FakeNode({ images: { sandbox: {}, web: { ignoresSignals: true } } });
   const hooks = {
     run: (_: unknown, __: unknown, timeoutMs: number) =>
@@ -105,7 +105,7 @@ test('a stop hook that takes all of the grace period leaves the program two seco
   expect(node.events.map(({ reason }) => reason)).toContain('FailedPreStopHook');
 });
 
-test('sidecars have what the others leave of the grace period, but two seconds', async () => {
+test('sidecars get the rest of the grace period, but at least two seconds', async () => {
   await using node = new FakeNode({ images: { sandbox: {}, web: { ignoresSignals: true } } });
   const initContainers = [{ name: 'proxy', image: 'web', restartPolicy: 'Always' }];
   const pod = await node.run(aPod({ initContainers }));
@@ -117,7 +117,7 @@ test('sidecars have what the others leave of the grace period, but two seconds',
   expect(node.gone).toEqual(['u1']);
 });
 
-test('when the object is gone whatever runs of it is ended without ceremony', async () => {
+test('the containers of a pod whose object is gone are stopped promptly', async () => {
   await using node = new FakeNode({ images: { sandbox: {}, web: { ignoresSignals: true } } });
   await node.run(aPod({ terminationGracePeriodSeconds: 3600 }));
   node.keeper.unassign('u1');
@@ -125,7 +125,7 @@ test('when the object is gone whatever runs of it is ended without ceremony', as
   expect(node.gone).toEqual(['u1']);
 });
 
-test('a pod is ended when its deadline is over', async () => {
+test('a pod is terminated when its active deadline expires', async () => {
   await using node = new FakeNode();
   await node.boot();
   node.keeper.assign(aPod({ activeDeadlineSeconds: 30 }));
@@ -136,7 +136,7 @@ test('a pod is ended when its deadline is over', async () => {
   expect(node.engine.calls).toContain('signal SIGTERM web/0');
 });
 
-test('how a deleted pod ended is told, however long its last words take to read', async () => {
+test('the termination of a deleted pod is reported, however long its termination message takes to read', async () => {
   await using node = new FakeNode();
   node.readTermination = () => node.world.timers.sleep(second).then(() => 'bye');
   const pod = await node.run(aPod());
@@ -146,7 +146,7 @@ test('how a deleted pod ended is told, however long its last words take to read'
   expect(container(node).state?.terminated).toMatchObject({ exitCode: 143, message: 'bye' });
 });
 
-test('a pod that is deleted before it ever ran has failed: its Job waits for an end', async () => {
+test('a pod that is deleted before it ever ran is Failed, because its Job waits for a terminal phase', async () => {
   await using node = new FakeNode({ images: { sandbox: {} } });
   const pod = await node.run(aPod());
   const phase = () => node.status(pod.metadata.name ?? '').phase;
@@ -156,7 +156,7 @@ test('a pod that is deleted before it ever ran has failed: its Job waits for an 
   expect([phase(), node.gone]).toEqual(['Failed', ['u1']]);
 });
 
-test('a container that ends because its pod is deleted is not said to be restarted', async () => {
+test('a container that exits because its pod is deleted is not reported as restarting', async () => {
   await using node = new FakeNode();
   const pod = await node.run(aPod());
   node.engine.end(node.idOf(pod, 'web'), 1);
@@ -167,7 +167,7 @@ test('a container that ends because its pod is deleted is not said to be restart
   expect(node.events.map(({ reason }) => reason)).not.toContain('BackOff');
 });
 
-test.each(['is deleted', 'has ended'])('a pod that %s says once why its volumes stay mounted', async (how) => {
+test.each(['is deleted', 'has ended'])('a pod that %s reports once why its volumes stay mounted', async (how) => {
   await using node = new FakeNode();
   const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
   const pod = await node.run(aPod({ restartPolicy: 'Never', volumes }));

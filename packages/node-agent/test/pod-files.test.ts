@@ -12,7 +12,7 @@ const metadata = { name: 'a', namespace: 'default' };
 const secretVolume = { name: 'secret', secret: { secretName: 'a' } };
 const configVolume = { name: 'config', configMap: { name: 'a' } };
 
-/** Files below a folder; what would be asked of the kernel, of drivers and of the books is noted. */
+/** Pod files in a directory. Calls to the kernel, the drivers and the token and certificate managers are recorded. */
 function openFiles(root: string) {
   const config = new ConfigStore();
   config.put('Secret', { apiVersion: 'v1', kind: 'Secret', metadata, data: { key: btoa('secret') } });
@@ -33,7 +33,7 @@ function openFiles(root: string) {
   return { config, done, files };
 }
 
-test('nothing is left of a pod that is gone, in memory or on the disk, and all of its neighbour', async () => {
+test('a released pod leaves no files in memory or on disk, and other pods keep theirs', async () => {
   await using root = await mkdtempDisposable(join(tmpdir(), 'pod-files-'));
   const { done, files } = openFiles(root.path);
   for (const uid of ['gone', 'there']) await files.prepare(aPod({ volumes: [secretVolume, configVolume] }, { uid }));
@@ -49,7 +49,7 @@ test('nothing is left of a pod that is gone, in memory or on the disk, and all o
   ]);
 });
 
-test('a volume that was never made keeps its pod waiting, and holds up no other', async () => {
+test('a volume that was never created keeps its pod waiting, and does not block other volumes', async () => {
   await using root = await mkdtempDisposable(join(tmpdir(), 'pod-files-'));
   const { config, files } = openFiles(root.path);
   config.delete('Secret', 'default', 'a');
@@ -57,7 +57,7 @@ test('a volume that was never made keeps its pod waiting, and holds up no other'
   expect(existsSync(join(root.path, 'disk/pods/u1/volumes/config/key'))).toBe(true);
 });
 
-test('a volume whose object goes keeps its files, and that is told', async () => {
+test('a volume whose object is deleted keeps its files, and the error is reported', async () => {
   await using root = await mkdtempDisposable(join(tmpdir(), 'pod-files-'));
   const { config, files } = openFiles(root.path);
   const pod = aPod({ volumes: [configVolume] });

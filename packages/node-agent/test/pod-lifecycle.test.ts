@@ -23,7 +23,7 @@ test('a pod gets its sandbox, then its container, and reports Ready', async () =
   expect(node.events.map(({ reason }) => reason)).toEqual(['Created', 'Started']);
 });
 
-test('nothing is done when nothing is to be done', async () => {
+test('a converged pod causes no engine calls', async () => {
   await using node = new FakeNode();
   await node.boot();
   node.keeper.assign(aPod());
@@ -74,7 +74,7 @@ test('init containers run one after the other, each until it has succeeded, befo
   expect(conditionsOf(node)['Initialized']).toBe('True');
 });
 
-test('a failing init container is tried again with back-off, or ends the pod when it must not be restarted', async () => {
+test('a failing init container is retried with backoff, or fails the pod if it must not be restarted', async () => {
   const images = { sandbox: {}, web: {}, broken: { endsAfterMs: 10, exitCode: 1 } };
   const initContainers = [{ name: 'setup', image: 'broken' }];
   for (const [restartPolicy, phase] of [
@@ -91,7 +91,7 @@ test('a failing init container is tried again with back-off, or ends the pod whe
   }
 });
 
-test('sidecars start before the others, run beside them, and are ended after them, the last one first', async () => {
+test('sidecars start before the app containers, run beside them, and stop after them in reverse order', async () => {
   await using node = new FakeNode({ images: { sandbox: {}, web: {}, proxy: {} } });
   await node.boot();
   const initContainers = ['proxy', 'logger'].map((name) => ({ name, image: 'proxy', restartPolicy: 'Always' }));
@@ -117,7 +117,7 @@ test('sidecars start before the others, run beside them, and are ended after the
   ]);
 });
 
-test('an image that cannot be pulled shows the words of the registry, then a back-off, then is tried again', async () => {
+test('a failed pull reports the registry error, then a backoff, and is then retried', async () => {
   await using node = new FakeNode({ images: { sandbox: {} } });
   const pulls: number[] = [];
   await node.boot({
@@ -143,7 +143,7 @@ test('an image that cannot be pulled shows the words of the registry, then a bac
   expect(gaps).toEqual([10, 20, 40, 80, 160]);
 });
 
-test('missing configuration keeps a container waiting until it comes', async () => {
+test('missing configuration keeps a container waiting until it arrives', async () => {
   await using node = new FakeNode();
   await node.boot();
   const env = [{ name: 'A', valueFrom: { configMapKeyRef: { name: 'settings', key: 'a' } } }];
@@ -170,7 +170,7 @@ test('a program that cannot be run counts as a failed start, with the reason of 
   expect(container(node).state?.waiting?.reason).toBe('CrashLoopBackOff');
 });
 
-test('a container that took too much memory says so', async () => {
+test('a container that exceeded its memory limit reports OOMKilled', async () => {
   await using node = new FakeNode();
   const pod = await node.run(aPod());
   node.engine.end(node.idOf(pod, 'web'), 137, { oomKilled: true });
@@ -178,7 +178,7 @@ test('a container that took too much memory says so', async () => {
   expect(container(node).lastState?.terminated?.reason).toBe('OOMKilled');
 });
 
-test('a pod that asks for settings of the whole machine is refused before anything is made', async () => {
+test('a pod with a forbidden sysctl is rejected before anything is created', async () => {
   const sysctls = ['net.core.somaxconn', 'kernel.msgmax'].map((name) => ({ name, value: '1' }));
   await using node = new FakeNode();
   await node.boot();
@@ -192,7 +192,7 @@ test('a pod that asks for settings of the whole machine is refused before anythi
   expect(node.engine.calls).toEqual([]);
 });
 
-test('an engine that fails for a moment delays a pod, no more', async () => {
+test('a transient engine failure only delays a pod', async () => {
   await using node = new FakeNode();
   await node.boot();
   node.engine.failNext('start', new EngineError('unreachable', 'gone'));
@@ -201,7 +201,7 @@ test('an engine that fails for a moment delays a pod, no more', async () => {
   expect(node.status('web-1').phase).toBe('Running');
 });
 
-test('a debugging container joins a pod that runs, once, and what becomes of it does not touch the pod', async () => {
+test('an ephemeral container joins a running pod once, and its exit does not affect the pod', async () => {
   await using node = new FakeNode({ images: { sandbox: {}, web: {}, tools: { endsAfterMs: 100, exitCode: 2 } } });
   await node.boot();
   node.keeper.assign(aPod());
@@ -222,7 +222,7 @@ test('a debugging container joins a pod that runs, once, and what becomes of it 
   ]);
 });
 
-test('containers start one after another, each when the start hook of the one before has ended; a debugging one waits for nobody', async () => {
+test('containers start in order, each after the previous postStart hook, but an ephemeral container does not wait', async () => {
   await using node = new FakeNode({ images: { sandbox: {}, web: {} } });
   const hook = Promise.withResolvers<void>();
   const images = {
@@ -245,7 +245,7 @@ test('containers start one after another, each when the start hook of the one be
   expect(started()).toEqual(['sandbox/0', 'proxy/0', 'look/0', 'web/0']);
 });
 
-test('a pod that names its node itself is refused when its host port is taken, and one that has begun already is not', async () => {
+test('a pod with nodeName is rejected if its host port is taken, unless it has already started', async () => {
   await using node = new FakeNode();
   await node.boot();
   const ports = [{ containerPort: 80, hostPort: 8080 }];
@@ -273,14 +273,14 @@ test.each([
   [{ a: 'True', b: 'False' }, 'False'],
   [{ a: 'Unknown', b: 'True' }, 'False'],
   [{ a: 'True', b: 'True', other: 'False' }, 'True'],
-])('a pod with the readiness gates a and b, of which others say %j, is Ready: %s', async (said, Ready) => {
+])('a pod with readiness gates a and b and conditions %j is Ready: %s', async (said, Ready) => {
   await using node = new FakeNode();
   const pod = aPod({ readinessGates: [{ conditionType: 'a' }, { conditionType: 'b' }] });
   await node.run({ ...pod, status: { conditions: Object.entries(said).map(([type, status]) => ({ type, status })) } });
   expect(conditionsOf(node)).toMatchObject({ ContainersReady: 'True', Ready });
 });
 
-test('a readiness gate that is closed is told from one of which nobody has spoken', async () => {
+test('a False readiness gate is distinguished from a missing condition', async () => {
   await using node = new FakeNode();
   const pod = aPod({ readinessGates: [{ conditionType: 'a' }, { conditionType: 'b' }] });
   await node.run({ ...pod, status: { conditions: [{ type: 'a', status: 'False' }] } });
@@ -289,7 +289,7 @@ test('a readiness gate that is closed is told from one of which nobody has spoke
   );
 });
 
-test('a pod that runs follows its readiness gate, open and closed', async () => {
+test('a running pod follows changes of its readiness gate', async () => {
   await using node = new FakeNode();
   const pod = await node.run(aPod({ readinessGates: [{ conditionType: 'a' }] }));
   for (const status of ['True', 'False']) {

@@ -29,7 +29,7 @@ function resizing(status: PodStatus): readonly unknown[] {
     .map(({ message, reason, type }) => [type, reason, message]);
 }
 
-test('a running container gets another size without a restart', async () => {
+test('a running container is resized without a restart', async () => {
   const before = await node.run(podOf(sized('1')));
   const status = await assign(podOf(sized('2', '2Gi'), 2));
   expect(node.engine.calls.filter((call) => !call.includes('sandbox'))).toEqual([
@@ -48,7 +48,7 @@ test('a running container gets another size without a restart', async () => {
   expect(resizing(status)).toEqual([]);
 });
 
-test('a container that wants to be started anew for more memory is', async () => {
+test('a container with the RestartContainer policy is restarted for more memory', async () => {
   const resizePolicy = [{ resourceName: 'memory', restartPolicy: 'RestartContainer' }];
   const pod = (memory: string): Pod =>
     aPod({ containers: [{ name: 'web', image: 'web', resizePolicy, resources: sized('1', memory) }] });
@@ -59,7 +59,7 @@ test('a container that wants to be started anew for more memory is', async () =>
   expect(node.events.map(({ message }) => message)).toContain('Container web resize requires restart');
 });
 
-test('less memory than it uses is not taken from a program', async () => {
+test('the memory limit is not reduced below the current usage', async () => {
   await node.run(podOf(sized('1', '2Gi')));
   node.memoryBytes = 1.5 * 2 ** 30;
   const status = await assign(podOf(sized('1', '1Gi'), 2));
@@ -71,7 +71,7 @@ test('less memory than it uses is not taken from a program', async () => {
   expect(resizing(node.status('web-1'))).toEqual([]);
 });
 
-test('a pod waits for room that others take, and what the node cannot ever give is said to be so', async () => {
+test('a resize is Deferred while other pods use the capacity, and Infeasible if it can never fit', async () => {
   await node.run(podOf(sized('1')));
   const other = podOf(sized('2'), 1, { name: 'other', uid: 'u2' });
   await assign(other);
@@ -88,7 +88,7 @@ test('a pod waits for room that others take, and what the node cannot ever give 
   ]);
 });
 
-test('what a pod has as a whole grows before its containers do, and shrinks after them', async () => {
+test('the pod cgroup grows before its containers and shrinks after them', async () => {
   const told: string[] = [];
   const limit = async (_pid: number, { cpuQuotaMicros }: { cpuQuotaMicros: number }) => {
     told.push(`pod ${cpuQuotaMicros}`);
@@ -105,7 +105,7 @@ test('what a pod has as a whole grows before its containers do, and shrinks afte
   expect(node.status('web-1')).toMatchObject({ resources: sized('1'), allocatedResources: sized('1').requests });
 });
 
-test('an agent that starts anew knows what a pod was granted', async () => {
+test('a restarted agent knows the allocated resources of a pod', async () => {
   const pod = await node.run(podOf(sized('1')));
   await assign(podOf(sized('3'), 1, { name: 'other', uid: 'u2' }));
   const status = await assign(podOf(sized('2'), 2));

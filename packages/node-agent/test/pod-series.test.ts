@@ -31,7 +31,7 @@ function reader(): SeriesReader {
   });
 }
 
-test('pods are read that ask for it, at their own address and nowhere else', async () => {
+test('annotated pods are scraped, and only at their own address', async () => {
   const annotations = { ...scraped, 'prometheus.io/path': '//elsewhere.example/metrics?a=b' };
   pods = [aPod({}, { annotations: scraped }), aPod(), aPod({}, { uid: 'u3', annotations })];
   answers.set('http://10.0.0.1:9000/metrics', 'queue_length{queue="mail"} 7\n');
@@ -41,7 +41,7 @@ test('pods are read that ask for it, at their own address and nowhere else', asy
   expect(asked).toEqual(['http://10.0.0.1:9000/metrics', 'http://10.0.0.3:9000//elsewhere.example/metrics?a=b']);
 });
 
-test('a counter is told as its growth a second, over a restart of the program too', async () => {
+test('a counter is reported as a rate per second, also across a counter reset', async () => {
   pods = [aPod({}, { annotations: scraped })];
   const looks = reader();
   const counted: unknown[] = [];
@@ -57,7 +57,7 @@ test('a counter is told as its growth a second, over a restart of the program to
   ]);
 });
 
-test('whoever tells too much is heard in part', async () => {
+test('the series of a pod that exposes too many are truncated', async () => {
   pods = Array.from({ length: 12 }, (_, at) => aPod({}, { uid: `u${at}`, annotations: scraped }));
   const text = Array.from({ length: 300 }, (_, at) => `m${at} 1`).join('\n');
   for (let at = 1; at <= 12; at++) answers.set(`http://10.0.0.${at}:9000/metrics`, text);
@@ -78,7 +78,7 @@ test('a namespace with many series leaves another namespace its share', async ()
   expect(read.flatMap(({ series }) => series)).toHaveLength(seriesPerNodeMax);
 });
 
-test('of a histogram sum and count are read, and lines that are none are left out', () => {
+test('the sum and count of a histogram are read, and invalid lines are skipped', () => {
   const text = [
     '# TYPE seconds histogram',
     'seconds_bucket{le="1"} 3',

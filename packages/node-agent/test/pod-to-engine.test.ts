@@ -25,7 +25,7 @@ beforeAll(async () => {
     scope,
     sandboxImage: 'sandbox',
     folders: new PodFolders({ root, dataDir: '/disk', runtimeDir: '/memory' }),
-    // Only parts of volumes are mounted by the agent itself.
+    // The agent itself mounts only subPaths.
     mounts: {} as MountTool,
     access: directAccess(),
     config: new ConfigStore(),
@@ -42,7 +42,7 @@ beforeAll(async () => {
 });
 afterAll(() => rm(root, { recursive: true }));
 
-/** What Docker is asked to make of the one container of a pod. */
+/** The Docker create request for the pod's only container. */
 async function bodyOf(container: Partial<Container>, ofPod: Partial<PodSpec> = {}, metadata: Pod['metadata'] = {}) {
   const spec = { name: 'web', image: 'web', ...container };
   const place = { attempt: 0, sandboxId: 's', podIp: '10.244.0.2', runtime: '', devices: '', backoffSeconds: 0 };
@@ -50,7 +50,7 @@ async function bodyOf(container: Partial<Container>, ofPod: Partial<PodSpec> = {
   return dockerContainerBody(await composer.container(pod, { spec, role: 'container', sidecar: false }, place));
 }
 
-test('a container that asks for nothing has no special right, no limit, and shares no more than its pod', async () => {
+test('a default container has no privileges and no limits, and shares only the namespaces of its pod', async () => {
   const body = await bodyOf({});
   expect(body).toMatchObject({ Image: 'web', User: '', Tty: false, OpenStdin: false, StopTimeout: 30 });
   expect(body.Healthcheck).toEqual({ Test: ['NONE'] });
@@ -97,7 +97,7 @@ test.each<[Partial<Container>, object]>([
     { HostConfig: { CpuShares: 512, CpuPeriod: 100_000, CpuQuota: 50_000 } },
   ],
   [{ resources: { limits: { memory: '1Gi' } } }, { HostConfig: { Memory: 2 ** 30, MemorySwap: 2 ** 30 } }],
-])('the engine hears of %j', async (container, wanted) => {
+])('passes %j to the engine', async (container, wanted) => {
   expect(await bodyOf(container)).toMatchObject(wanted);
 });
 
@@ -113,7 +113,7 @@ test.each<[NonNullable<Container['securityContext']>, object]>([
   [{ appArmorProfile: { type: 'Unconfined' } }, { SecurityOpt: ['apparmor=unconfined'] }],
   [{ appArmorProfile: { type: 'Localhost', localhostProfile: 'web' } }, { SecurityOpt: ['apparmor=web'] }],
   [{ seLinuxOptions: { type: 'web_t' } }, { SecurityOpt: ['label=type:web_t'] }],
-])('%j gives or takes this right and no other', async (securityContext, changed) => {
+])('%j changes this privilege and no other', async (securityContext, changed) => {
   expect((await bodyOf({ securityContext })).HostConfig).toEqual({ ...(await bodyOf({})).HostConfig, ...changed });
 });
 
@@ -132,11 +132,11 @@ test.each<[Partial<PodSpec>, object]>([
     { HostConfig: { SecurityOpt: ['seccomp=unconfined'] } },
   ],
   [{ resources: { limits: { memory: '1Gi' } } }, { HostConfig: { CgroupParent: expect.stringContaining('u1') } }],
-])('%j of a pod holds for its containers', async (ofPod, wanted) => {
+])('the pod setting %j applies to its containers', async (ofPod, wanted) => {
   expect(await bodyOf({}, ofPod)).toMatchObject(wanted);
 });
 
-test('what an annotation asks of the engine reaches it, and a device is no mount', async () => {
+test('engine settings from the annotation are passed on, and a device is not a mount', async () => {
   const settings = { init: true, ulimits: { nofile: { soft: 1, hard: 2 } }, devices: ['/dev/modem'] };
   const { HostConfig } = await bodyOf(
     { volumeMounts: [{ name: 'v', mountPath: '/dev/modem' }] },
@@ -195,7 +195,7 @@ test.each<[Omit<Volume, 'name'>, Partial<VolumeMount>, object]>([
   [{ persistentVolumeClaim: { claimName: 'c', readOnly: true } }, {}, { ReadOnly: true }],
   [{ nfs: { server: 's', path: '/', readOnly: true } }, {}, { ReadOnly: true }],
   [{ csi: { driver: 'd', readOnly: true } }, {}, { ReadOnly: true }],
-])('%j with %j is mounted once, as both say', async (source, mount, wanted) => {
+])('%j with %j is mounted once with the combined settings', async (source, mount, wanted) => {
   const { HostConfig } = await bodyOf(
     { volumeMounts: [{ name: 'v', mountPath: '/data', ...mount }] },
     { volumes: [{ name: 'v', ...source }] },
@@ -204,7 +204,7 @@ test.each<[Omit<Volume, 'name'>, Partial<VolumeMount>, object]>([
   expect(HostConfig?.Mounts?.filter(({ Target }) => Target === path)).toMatchObject([wanted]);
 });
 
-test('under SELinux the engine labels the files of the agent, and no path of the machine or of a server', async () => {
+test('under SELinux the engine relabels the files of the agent, but no host path or network volume', async () => {
   features.push('selinux');
   onTestFinished(() => void features.pop());
   const volumes = [
@@ -232,7 +232,7 @@ test.each<[Partial<PodSpec>, string | undefined, object]>([
   [{ hostIPC: true }, 'web-1', { IpcMode: 'host' }],
   [{ hostPID: true }, 'web-1', { PidMode: 'host' }],
   [{ securityContext: { sysctls } }, 'web-1', { Sysctls: { 'kernel.shm_rmid_forced': '1' } }],
-])('the sandbox of a pod with %j has the rights that it takes and no more', async (ofPod, hostname, changed) => {
+])('the sandbox of a pod with %j has only the privileges that it needs', async (ofPod, hostname, changed) => {
   const { HostConfig, Hostname } = dockerContainerBody(
     await composer.sandbox(aPod(ofPod), 0, { devices: '', podIp: '' }),
   );

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { processLog } from '../src/logging/process-log.ts';
 
-test('a line names level, time and node in words, tells an error with its cause, and hides credentials', () => {
+test('a line has a readable level, time and node, includes the cause of an error, and redacts credentials', () => {
   const lines: string[] = [];
   const log = processLog({ level: 'info', nodeName: 'n1', destination: { write: (line) => void lines.push(line) } });
   log.debug({}, 'not at this level');

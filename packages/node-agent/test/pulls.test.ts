@@ -12,7 +12,7 @@ import { silentLog } from '../src/logging/log.ts';
 import { aPod, FakeNode } from './support/fake-node.ts';
 import { FakeWorld } from './support/fake-world.ts';
 
-/** Its registry lets in those who are named, and everybody while nobody is. */
+/** Its registry accepts only the listed users, or all clients if none is listed. */
 class GuardedEngine extends FakeEngine {
   readonly pulledAs: string[] = [];
   users: readonly string[] = [];
@@ -85,7 +85,7 @@ test.each([
   expect(engine.pulledAs).toHaveLength(events.includes('Pulling') ? 1 : 0);
 });
 
-test('who wants an image while it is pulled waits for that pull; who comes later asks the registry again', async () => {
+test('concurrent requests share a pull, and a later request pulls again', async () => {
   const { engine, ensure } = openNode();
   await Promise.all([ensure('there', 'Always'), ensure('there', 'Always')]);
   expect(engine.pulledAs).toHaveLength(1);
@@ -93,7 +93,7 @@ test('who wants an image while it is pulled waits for that pull; who comes later
   expect(engine.pulledAs).toHaveLength(2);
 });
 
-test('a pull that has failed is not held against the next one', async () => {
+test('a failed pull does not affect the next one', async () => {
   const { engine, ensure } = openNode();
   engine.failNext('pullImage', new EngineError('registry', 'too many requests'));
   expect([await ensure('there', 'IfNotPresent'), await ensure('there', 'IfNotPresent')]).toEqual([
@@ -102,7 +102,7 @@ test('a pull that has failed is not held against the next one', async () => {
   ]);
 });
 
-test('secrets are tried in their order until one opens the registry', async () => {
+test('secrets are tried in order until the registry accepts one', async () => {
   const { engine, ensure } = openNode();
   engine.users = ['bob'];
   expect(await ensure('there', 'Always', 'ann', 'bob')).toBe('ready');
@@ -110,14 +110,14 @@ test('secrets are tried in their order until one opens the registry', async () =
   expect(engine.pulledAs).toEqual(['ann', 'bob', 'bob']);
 });
 
-test('nobody gets an image by the pull of somebody with other secrets', async () => {
+test('a pull is not shared with a pod that has different secrets', async () => {
   const { engine, ensure } = openNode();
   engine.users = ['bob'];
   const pulls = [ensure('there', 'Always', 'bob'), ensure('there', 'Always', 'ann'), ensure('there', 'Always')];
   expect(await Promise.all(pulls)).toEqual(['ready', 'ErrImagePull', 'ErrImagePull']);
 });
 
-test('a fault of the engine is not blamed on the registry', async () => {
+test('an engine error is not reported as a registry error', async () => {
   const { engine, ensure } = openNode();
   engine.failNext('pullImage', new EngineError('unreachable', 'the engine does not answer'));
   expect(await ensure('there', 'Always', 'ann', 'bob')).toBe('the engine does not answer');
@@ -129,7 +129,7 @@ test('a missing pull secret is reported, and the pull is tried without it', asyn
   expect(told).toEqual(['FailedToRetrieveImagePullSecret', 'Pulling', 'Pulled']);
 });
 
-test('pulls without progress fail after five minutes and make way for others; a slow pull goes on', async () => {
+test('pulls without progress fail after five minutes and free their slots, but a slow pull continues', async () => {
   const { engine, ensure, world } = openNode();
   const outcomes: string[] = [];
   for (const image of ['stalled-1', 'stalled-2', 'stalled-3', 'there'])
@@ -142,7 +142,7 @@ test('pulls without progress fail after five minutes and make way for others; a 
   expect(engine.stalled.map(({ signal }) => signal.aborted)).toEqual([false, true, true]);
 });
 
-test('a pod that is deleted during a pull goes at once, and the pull is cancelled with the last such pod', async () => {
+test('a pod that is deleted during a pull is removed at once, and the pull is cancelled with the last such pod', async () => {
   const { engine, images } = openNode();
   await using node = new FakeNode();
   await node.boot({ images });
@@ -206,7 +206,7 @@ test('without the flag every pod may use it, but it is recorded for later', asyn
   expect(await ensure('there', 'Never')).toBe('ErrImageNeverPull');
 });
 
-test('an image that was on the node before, or that the registry gives to everybody, is open to all', async () => {
+test('an image that was already on the node, or that is public, can be used by all pods', async () => {
   const { ensure } = await verifyingNode();
   for (const image of ['here', 'there']) await ensure(image, 'Always', 'bob');
   await ensure('there', 'IfNotPresent');

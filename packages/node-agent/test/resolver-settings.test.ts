@@ -50,19 +50,19 @@ test.each<{ what: string; spec: Partial<PodSpec>; nameservers: string[]; searche
   expect(podResolverSettings(aPod(spec), cluster, machine)).toEqual({ nameservers, searches, options });
 });
 
-test('search domains carry no point at their end, and `search .` is none: old musl would take names for faulty', () => {
+test('search domains lose their trailing dot and `search .` is dropped, for the sake of old musl', () => {
   const own = { nameservers: ['192.0.2.53'], searches: ['.', 'corp.example.'], options: [] };
   expect(podResolverSettings(aPod(), cluster, own).searches).toEqual(clusterSearches);
   expect(podResolverSettings(aPod({ dnsPolicy: 'Default' }), cluster, own).searches).toEqual(['corp.example']);
 });
 
-test('a name server on the machine’s loopback address is for those who share its network; others ask the node’s', () => {
+test('a loopback name server of the host is used only by hostNetwork pods, and others use the DNS server of the node', () => {
   const own = { nameservers: ['127.0.0.1'], searches: [], options: [] };
   expect(podResolverSettings(aPod({ dnsPolicy: 'Default' }), cluster, own).nameservers).toEqual(['10.244.1.1']);
   expect(podResolverSettings(aPod({ hostNetwork: true }), cluster, own).nameservers).toEqual(['127.0.0.1']);
 });
 
-test('resolv.conf reads and prints the same; comments and unknown lines are passed over', () => {
+test('resolv.conf round-trips, and comments and unknown lines are ignored', () => {
   const text =
     '# made by hand\nsearch a b\nnameserver 1.1.1.1 ; first\nnameserver 2.2.2.2\nsortlist x\noptions ndots:2 rotate\n';
   const settings = { nameservers: ['1.1.1.1', '2.2.2.2'], searches: ['a', 'b'], options: ['ndots:2', 'rotate'] };
@@ -70,11 +70,11 @@ test('resolv.conf reads and prints the same; comments and unknown lines are pass
   expect(parseResolverSettings(formatResolverSettings(settings))).toEqual(settings);
 });
 
-test('of two search lines the last counts, as for the programs of the machine', () => {
+test('the last of two search lines wins, as in the resolver of the host', () => {
   expect(parseResolverSettings('search old.example\nsearch a b\n').searches).toEqual(['a', 'b']);
 });
 
-test('a pod finds itself under its short and its full name, and its aliases', () => {
+test('the hosts file has the short and full name of the pod, and its aliases', () => {
   const pod = aPod({ hostname: 'db-0', subdomain: 'db', hostAliases: [{ ip: '192.0.2.7', hostnames: ['a', 'b'] }] });
   expect(hostsFile(pod, '10.244.1.5', 'cluster.local').split('\n').slice(-5)).toEqual([
     '10.244.1.5\tdb-0.db.default.svc.cluster.local\tdb-0',

@@ -15,7 +15,7 @@ test.each([
   expect(afterCrash({ startedAtMs: 1000, finishedAtMs: 1000 + ranMs, backoffSeconds: 40 }).delaySeconds).toBe(delay);
 });
 
-test('a program that never ran waits as was decided', () => {
+test('a container that never ran waits for its recorded backoff', () => {
   expect(afterCrash({ finishedAtMs: 1_000_000_000, backoffSeconds: 20 }).delaySeconds).toBe(20);
 });
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
-// Processes and sockets take their time on a busy machine.
+// Processes and sockets are slow on a busy host.
 
 const main = fileURLToPath(new URL('../src/main.ts', import.meta.url));
 
@@ -19,7 +19,7 @@ function agent(...args: readonly string[]) {
   return spawnSync(process.execPath, [main, ...args, '--data-dir', folder], { encoding: 'utf8' });
 }
 
-test('a mistake on the command line ends with 2 and says where help is', () => {
+test('a usage error exits with 2 and points to --help', () => {
   expect(agent('--name', 'Not A Name')).toMatchObject({
     status: 2,
     stdout: '',
@@ -28,7 +28,7 @@ test('a mistake on the command line ends with 2 and says where help is', () => {
   });
 });
 
-test('what keeps an agent from starting ends with 1 and one sentence', () => {
+test('a startup failure exits with 1 and a one-line message', () => {
   const { status, stderr } = agent('--name', 'n1');
   expect(status).toBe(1);
   expect(stderr).toBe(

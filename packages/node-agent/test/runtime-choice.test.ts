@@ -15,7 +15,7 @@ for (const handler of ['fake', 'runsc'])
     handler,
   });
 
-test('the class of a pod says which runtime of the engine runs it', async () => {
+test('the RuntimeClass of a pod selects the engine runtime', async () => {
   expect(await chosenRuntime(aPod({ runtimeClassName: 'class-fake' }), config, engine)).toBe('fake');
   expect(await chosenRuntime(aPod(), config, engine)).toBe('');
 });

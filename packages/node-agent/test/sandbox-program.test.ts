@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { hostNetworkArguments, sandboxProgram } from '../src/sandbox/sandbox-program.ts';
 
-// Processes and sockets take their time on a busy machine.
+// Processes and sockets are slow on a busy host.
 
 let folder: string;
 let program: string;
@@ -30,7 +30,7 @@ function start(args: readonly string[]): ChildProcess {
 
 const own = readlinkSync('/proc/self/ns/net');
 
-/** Waits until the program sleeps without rights: giving them up is the last thing it does before it waits. */
+/** Waits until the program sleeps without capabilities. Dropping them is its last step before it waits. */
 async function waiting(child: ChildProcess): Promise<string> {
   for (;;) {
     const status = readFileSync(`/proc/${child.pid}/status`, 'utf8');
@@ -39,7 +39,7 @@ async function waiting(child: ChildProcess): Promise<string> {
   }
 }
 
-test('it makes a network of its own, gives up its rights, and ends when asked', async () => {
+test('it creates a network namespace, drops its capabilities, and exits on a signal', async () => {
   const child = start([]);
   const status = await waiting(child);
   expect(readlinkSync(`/proc/${child.pid}/ns/net`)).not.toBe(own);
@@ -51,7 +51,7 @@ test('it makes a network of its own, gives up its rights, and ends when asked', 
   expect(await once(child, 'exit')).toEqual([0, null]);
 });
 
-test('asked to, it keeps the network it was started in', async () => {
+test('with the host argument, it stays in its network namespace', async () => {
   const child = start(hostNetworkArguments);
   await waiting(child);
   expect(readlinkSync(`/proc/${child.pid}/ns/net`)).toBe(own);

@@ -27,7 +27,7 @@ function open(joined: readonly KnownServer[]): Promise<ServerBook> {
   return ServerBook.open(new IdentityFiles(folder), joined, silentLog);
 }
 
-test('every list that a server tells is there again after a restart, and who was heard of before as well', async () => {
+test('the current and former servers survive a restart', async () => {
   {
     await using book = await open(servers('a'));
     book.learn(servers('a', 'b', 'c'));
@@ -41,7 +41,7 @@ test('every list that a server tells is there again after a restart, and who was
   expect(statSync(join(folder, 'identity/servers.json')).mode & 0o777).toBe(0o600);
 });
 
-test('an empty list says nothing, and the same list again is not written again', async () => {
+test('an empty list is ignored, and an unchanged list is not written again', async () => {
   await using book = await open(servers('a', 'b'));
   book.learn([]);
   book.learn(servers('a', 'b'));
@@ -50,7 +50,7 @@ test('an empty list says nothing, and the same list again is not written again',
   expect(() => readFileSync(join(folder, 'identity/servers.json'))).toThrow('ENOENT');
 });
 
-test('a damaged file leaves what was said at joining', async () => {
+test('a damaged file falls back to the list from joining', async () => {
   {
     await using book = await open(servers('a'));
     book.learn(servers('b'));
@@ -60,14 +60,14 @@ test('a damaged file leaves what was said at joining', async () => {
   expect(names(book.list)).toEqual([['a'], []]);
 });
 
-test('of servers that have gone a bounded number is kept, the latest', async () => {
+test('only a bounded number of the most recent former servers is kept', async () => {
   await using book = await open(servers('s0'));
   for (let index = 1; index <= 30; index += 1) book.learn(servers(`s${index}`));
   expect(book.list.former).toHaveLength(16);
   expect(book.list.former[0]?.name).toBe('s29');
 });
 
-test('servers are asked in turn, and those of before only when none of the others answered', () => {
+test('servers are tried round-robin, and former servers only after all current ones have failed', () => {
   let list: ServerList = { current: servers('a', 'b', 'c'), former: servers('x') };
   const rotation = new ServerRotation(() => list, 1);
   const turns = (count: number) => Array.from({ length: count }, () => rotation.next()?.replace(':6444', ''));
@@ -80,14 +80,14 @@ test('servers are asked in turn, and those of before only when none of the other
   expect(turns(2)).toEqual(['d', 'b']);
 });
 
-test('with no list of now the servers of before are asked, and without any nobody', () => {
+test('without current servers the former ones are tried, and without any there is no address', () => {
   expect(new ServerRotation(() => ({ current: [], former: servers('x') }), 0).next()).toBe('x:6444');
   const nobody = new ServerRotation(() => ({ current: [], former: [] }), 0);
   expect(nobody.next()).toBeUndefined();
   expect(nobody.roundEnded).toBe(true);
 });
 
-test('the command line’s servers are asked when they are none of the known ones, and ever more seldom', async () => {
+test('unknown servers from the command line are queried with backoff', async () => {
   let nowMs = 0;
   const asked: (readonly string[])[] = [];
   const world: World = { ...realWorld, clock: { ...realWorld.clock, monotonicMs: () => nowMs } };
@@ -109,7 +109,7 @@ test('the command line’s servers are asked when they are none of the known one
   expect(asked).toEqual(Array.from({ length: 4 }, () => ['https://new:6443']));
 });
 
-test('nobody is asked when the command line names known servers only', async () => {
+test('no query is made if the command line names only known servers', async () => {
   const search = new ServerSearch({
     urls: ['https://a:6443'],
     book: { list: { current: [], former: servers('a') } },

@@ -7,7 +7,7 @@ import { connectingMax, ServerStreams } from '../src/tunnel/server-stream.ts';
 import { identityFor } from './support/scripted-server.ts';
 import { TestAuthority } from './support/test-authority.ts';
 
-/** A server that keeps agents waiting until it is told to `answer`. */
+/** A server that keeps agents waiting until the test releases them. */
 async function openServer(authority: TestAuthority) {
   const { certificate: cert, privateKey: key } = authority.issue('system:servers', 'server-1');
   const server = createServer({ cert, key });
@@ -34,7 +34,7 @@ async function openServer(authority: TestAuthority) {
   };
 }
 
-test('of many streams to one server a few are connected at once, the others in order; other servers are not held up', async () => {
+test('concurrent connections to one server are limited and queued in order, without blocking other servers', async () => {
   const authority = new TestAuthority();
   using busy = await openServer(authority);
   using idle = await openServer(authority);
@@ -55,7 +55,7 @@ test('of many streams to one server a few are connected at once, the others in o
   expect(busy.asked.toSorted((a, b) => Number(a) - Number(b))).toEqual(names);
 });
 
-test('a client that has left meanwhile is nothing to warn of', async () => {
+test('a client that has already disconnected causes no warning', async () => {
   const authority = new TestAuthority();
   using server = await openServer(authority);
   const opened = new ServerStreams().open(() => identityFor(authority, 'n1', 'c1', []), server.address, 'late');

@@ -33,7 +33,7 @@ function ruleset(
 
 const two = [endpoint('10.244.1.2'), endpoint('10.244.2.2', { nodeName: 'n2' })];
 
-test('a service is one look-up and one rule, whatever the number of its endpoints', () => {
+test('a service needs one lookup and one rule, regardless of its number of endpoints', () => {
   const { sets, chains } = ruleset([service([port(two)])]);
   const [[key, verdict] = ['', '']] = sets.get('addresses')?.elements ?? [];
   expect(key).toBe('10.96.0.10 . tcp . 80');
@@ -43,13 +43,13 @@ test('a service is one look-up and one rule, whatever the number of its endpoint
   ]);
 });
 
-/** What a connection to a place comes to: the rules of the chain that the look-up names. */
+/** The rules of the chain that a map lookup of this key jumps to. */
 function rulesAt({ sets, chains }: Ruleset, look: 'addresses' | 'node-ports' | 'balancers', key: string): string {
   const verdict = sets.get(look)?.elements?.get(key) ?? '';
   return chains.get(verdict.replace('goto ', ''))?.rules.join('\n') ?? '';
 }
 
-test('a service with one number for TCP and UDP is two ports, each with its own endpoints', () => {
+test('a service with the same port number for TCP and UDP has separate endpoints for each', () => {
   const dns = ruleset([
     service([
       port([endpoint('10.244.1.2', { port: 5353 })], { name: 'dns', protocol: 'UDP', port: 53, nodePort: 30_053 }),
@@ -65,7 +65,7 @@ test('a service with one number for TCP and UDP is two ports, each with its own 
   }
 });
 
-test('no map has addresses with ports for values: nft before 1.0 (Debian 11) does not read them', () => {
+test('no map has address and port pairs as values, which nft before 1.0 (Debian 11) cannot parse', () => {
   const uneven = [endpoint('10.244.1.2', { port: 81 }), endpoint('10.244.1.2', { port: 82 }), endpoint('10.244.1.3')];
   const rules = [two, uneven].flatMap((endpoints) => rulesetReplacement('t', ruleset([service([port(endpoints)])])));
   expect(rules.filter((rule) => /: \d+\.\d+\.\d+\.\d+ \. /.test(rule))).toEqual([]);
@@ -73,7 +73,7 @@ test('no map has addresses with ports for values: nft before 1.0 (Debian 11) doe
     expect(rules.filter((rule) => rule.endsWith(`dnat ip to ${place}`))).toHaveLength(1);
 });
 
-describe('a service that prefers near pods', () => {
+describe('a service with topology hints', () => {
   const place = '10.96.0.10 . tcp . 80';
   const here = endpoint('10.244.1.2', { forZones: ['a'], forNodes: ['n1'] });
   const beside = endpoint('10.244.2.2', { forZones: ['a'], forNodes: ['n2'] });
@@ -91,7 +91,7 @@ describe('a service that prefers near pods', () => {
     expect(rules.match(/10\.244\.\d\.\d/g)).toEqual(used);
   });
 
-  test('knows nodes that share a machine apart', () => {
+  test('distinguishes nodes that share a host', () => {
     const nodes = [...localNodes, { nodeName: 'n3', nodeIp: '192.0.2.1', podCidr: '10.244.3.0/24', zone: 'b' }];
     expect(rulesAt(ruleset([service([port([here, far])])], undefined, nodes), 'addresses', place).split('\n')).toEqual([
       'ip saddr 10.244.1.0/24 meta l4proto tcp dnat ip to 10.244.1.2:8080',
@@ -106,7 +106,7 @@ describe('a load balancer', () => {
     service([port(two, { balancerIps: ['192.0.2.1', '192.0.2.2'] })], change),
   ];
 
-  test('answers at this machine’s address, and leaves those of other machines to them', () => {
+  test('is served at the address of this host, but not at those of other hosts', () => {
     const rules = ruleset(balanced());
     expect([...(rules.sets.get('balancers')?.elements?.keys() ?? [])]).toEqual([
       '192.0.2.1 . tcp . 80',
@@ -117,7 +117,7 @@ describe('a load balancer', () => {
     );
   });
 
-  test('lets only clients of its source ranges through, at its own address alone', () => {
+  test('applies its source ranges only at its own address', () => {
     const rules = ruleset(balanced({ sourceRanges: ['198.51.100.0/24', '203.0.113.7/32'] }));
     expect(rulesAt(rules, 'balancers', '192.0.2.1 . tcp . 80').split('\n')).toEqual([
       expect.stringMatching(/^ip saddr 198\.51\.100\.0\/24 goto svc-/),
@@ -127,14 +127,14 @@ describe('a load balancer', () => {
     expect(rulesAt(rules, 'addresses', '10.96.0.10 . tcp . 80')).toContain('dnat ip to');
   });
 
-  test('takes no port at which a program of the machine listens', () => {
+  test('does not take a port on which a host process listens', () => {
     const isTaken = (protocol: string, ip: string, number: number) =>
       `${protocol} ${ip} ${number}` === 'tcp 192.0.2.1 80';
     expect(ruleset(balanced(), isTaken).sets.get('balancers')?.elements?.size).toBe(0);
   });
 });
 
-test('only endpoints of this machine can call themselves here', () => {
+test('only local endpoints get hairpin entries', () => {
   expect([
     ...(ruleset([service([port(two)])])
       .sets.get('hairpins')
@@ -142,18 +142,18 @@ test('only endpoints of this machine can call themselves here', () => {
   ]).toEqual(['10.244.1.2 . 10.244.1.2']);
 });
 
-test('endpoints outside of the pod network are known apart', () => {
+test('endpoints outside the pod network are tracked separately', () => {
   const { sets } = ruleset([service([port([...two, endpoint('192.0.2.7')])])]);
   expect([...(sets.get('other-endpoints')?.elements?.keys() ?? [])]).toEqual(['192.0.2.7']);
 });
 
-test('a service without endpoints is refused, one that is headless is not the kernel’s business', () => {
+test('a service without endpoints rejects connections, and a headless service gets no rules', () => {
   const { sets } = ruleset([service([port([])]), service([port(two)], { name: 'bare', clusterIp: '' })]);
   expect([...(sets.get('refused')?.elements?.keys() ?? [])]).toEqual(['10.96.0.10 . tcp . 80']);
   expect(sets.get('addresses')?.elements?.size).toBe(0);
 });
 
-test('a change of one service touches nothing of the others', () => {
+test('changing one service does not touch the others', () => {
   const others = Array.from({ length: 50 }, (_, index) =>
     service([port(two)], { name: `s${index}`, clusterIp: `10.96.1.${index}` }),
   );
@@ -165,7 +165,7 @@ test('a change of one service touches nothing of the others', () => {
   expect(rulesetChange('t', after, after)).toEqual([]);
 });
 
-test('who was seen by a sticky service stays known when another endpoint comes', () => {
+test('session affinity entries survive the addition of an endpoint', () => {
   const sticky = { affinitySeconds: 60 };
   const before = ruleset([service([port(two)], sticky)]);
   const after = ruleset([service([port([...two, endpoint('10.244.1.9')])], sticky)]);
@@ -174,7 +174,7 @@ test('who was seen by a sticky service stays known when another endpoint comes',
   expect(change).not.toMatch(/delete set/);
 });
 
-/** A network namespace of our own, and the kernel's own judgement. */
+/** Applies the commands to the real kernel, in a new network namespace. */
 function kernelAccepts(batches: readonly (readonly string[])[]): string {
   const folder = mkdtempSync(join(tmpdir(), 'berth-rules-'));
   try {
@@ -211,7 +211,7 @@ const someService = fc.record({
   externalLocal: fc.boolean(),
   balanced: fc.constantFrom<string[]>([], ['192.0.2.1']),
   sourceRanges: fc.constantFrom<string[]>([], ['198.51.100.0/24', '198.51.0.0/16']),
-  /** Of a second port: the same number for the other protocol, with endpoints that differ in their ports. */
+  /** A second port with the same number, the other protocol, and endpoints with differing ports. */
   second: someEndpoints.map((endpoints) => endpoints.map((each, index) => ({ ...each, port: 8080 + index }))),
 });
 const someTable = fc.uniqueArray(someService, { selector: ({ number }) => number, maxLength: 4 }).map((entries) =>
@@ -238,7 +238,7 @@ const someTable = fc.uniqueArray(someService, { selector: ({ number }) => number
   ),
 );
 
-/** The table without what the kernel numbers as it likes. */
+/** Normalizes a listing by removing what the kernel numbers arbitrarily. */
 function normal(listing: string): string {
   const { nftables } = JSON.parse(listing) as { nftables: Record<string, { name?: string; chain?: string }>[] };
   const lines = nftables.map((entry) => JSON.stringify(entry, (key, value) => (key === 'handle' ? undefined : value)));
@@ -256,7 +256,7 @@ function sortElements(line: string): string {
   return JSON.stringify(entry);
 }
 
-test('the kernel takes every change, and ends where it would have been by a replacement', () => {
+test('the kernel accepts every incremental change, with the same result as a full replacement', () => {
   fc.assert(
     fc.property(fc.array(someTable, { minLength: 2, maxLength: 5 }), (tables) => {
       const rulesets = tables.map((services) => ruleset(services));
@@ -272,7 +272,7 @@ test('the kernel takes every change, and ends where it would have been by a repl
   );
 });
 
-test('the kernel takes the table of a node', () => {
+test('the kernel accepts the table of a node', () => {
   const ports = ['tcp:80:8080:', 'udp:53:5353:192.0.2.1']
     .flatMap(parseHostPorts)
     .map((each) => ({ ...each, podIp: '10.244.1.2' }));
@@ -282,7 +282,7 @@ test('the kernel takes the table of a node', () => {
   }
 });
 
-test('host ports survive as a label; pods with the machine’s network have none', () => {
+test('host ports round-trip through a label, and hostNetwork pods have none', () => {
   const ports = [
     { containerPort: 80, hostPort: 8080 },
     { containerPort: 53, hostPort: 53, protocol: 'UDP', hostIP: '192.0.2.1' },
@@ -294,7 +294,7 @@ test('host ports survive as a label; pods with the machine’s network have none
   expect(hostPortsOf(aPod({ hostNetwork: true, containers: pod.spec.containers }))).toEqual([]);
 });
 
-test('a host port is taken when one pod has it at the same address, or either at all', () => {
+test('host ports conflict if they have the same address, or if either has none', () => {
   const ports = (text: string) => parseHostPorts(text);
   const held = ports('tcp:80:8080:,udp:53:53:192.0.2.1');
   expect(takenHostPort(ports('tcp:81:1:,tcp:80:1:192.0.2.1'), held)).toMatchObject({ hostPort: 80 });
@@ -302,7 +302,7 @@ test('a host port is taken when one pod has it at the same address, or either at
   expect(takenHostPort(ports('udp:80:1:,udp:53:1:192.0.2.2,tcp:53:1:'), held)).toBeUndefined();
 });
 
-test('connections are cut when their endpoint has vanished; datagrams already when it takes no new ones', () => {
+test('TCP flows are dropped when their endpoint is removed, and UDP flows as soon as it takes no new flows', () => {
   const tables = (change: Partial<agentV1.Endpoint> | undefined, protocol: string) => {
     const endpoints = change === undefined ? [] : [endpoint('10.244.1.2', change)];
     return [service([port([...endpoints, endpoint('10.244.1.3')], { protocol })])];
@@ -319,7 +319,7 @@ test('connections are cut when their endpoint has vanished; datagrams already wh
   }
 });
 
-test('connections go to ready endpoints; without any, to those that still serve while they end, and never to others', () => {
+test('connections go to ready endpoints, else to serving and terminating ones, and never to others', () => {
   const others = [
     endpoint('starting', { ready: false, serving: false, terminating: false }),
     endpoint('ending', { ready: false, serving: true, terminating: true }),

@@ -10,9 +10,9 @@ import { SessionKeeper } from '../src/session/session-keeper.ts';
 import { identityFor, json, ScriptedServer } from './support/scripted-server.ts';
 import { TestAuthority } from './support/test-authority.ts';
 
-// Processes and sockets take their time on a busy machine.
+// Processes and sockets are slow on a busy host.
 
-/** A keeper with what it heard and told. */
+/** A session client that records its messages and callbacks. */
 async function keeperFor(authority: TestAuthority, joinedAt: readonly ScriptedServer[], world = patient(realWorld)) {
   const heard: ServerWord[] = [];
   const welcomes: string[] = [];
@@ -44,7 +44,7 @@ async function keeperFor(authority: TestAuthority, joinedAt: readonly ScriptedSe
 const connectMs = 1000;
 const welcomeMs = 3000;
 
-/** Where these times are never up. */
+/** A world in which these timeouts never fire. */
 function patient(world: World, limitsMs = [connectMs, welcomeMs]): World {
   const after: World['timers']['after'] = (delayMs, run) =>
     limitsMs.includes(delayMs) ? { [Symbol.dispose]: () => undefined } : world.timers.after(delayMs, run);
@@ -55,7 +55,7 @@ function status(uid: string, phase: string, gone = false) {
   return { namespace: 'default', name: uid, uid, status: json({ phase }), gone };
 }
 
-test('a session greets, beats, and tells what happens', async () => {
+test('a session sends hello, heartbeats and reports', async () => {
   const authority = new TestAuthority();
   await using server = await ScriptedServer.open(authority);
   const { keeper, reports } = await keeperFor(authority, [server]);
@@ -68,7 +68,7 @@ test('a session greets, beats, and tells what happens', async () => {
   await server.until('both have come', () => server.statusOf('a')?.phase === 'Running' && server.networkApplied === 7);
 });
 
-test('when its server dies the agent goes to another one without a pause, and tells everything again', async () => {
+test('when its server dies the agent fails over without delay and resends all state', async () => {
   const authority = new TestAuthority();
   await using first = await ScriptedServer.open(authority, 's1');
   await using second = await ScriptedServer.open(authority, 's2');
@@ -95,7 +95,7 @@ test('when its server dies the agent goes to another one without a pause, and te
 test.each([
   { agent: 'is on time', intervalsPerBeat: 1 },
   { agent: 'stands still again and again', intervalsPerBeat: 3 },
-])('a server that falls silent is given up by an agent that $agent', async ({ intervalsPerBeat }) => {
+])('an unresponsive server is abandoned by an agent that $agent', async ({ intervalsPerBeat }) => {
   const authority = new TestAuthority();
   await using first = await ScriptedServer.open(authority, 's1');
   await using second = await ScriptedServer.open(authority, 's2');
@@ -120,7 +120,7 @@ test.each([
   expect(welcomes).toEqual([server.name, other.name]);
 });
 
-test('a machine that takes connections and says nothing is passed over before the next one loses patience', async () => {
+test('a host that accepts connections but never responds is skipped before the next server times out', async () => {
   const authority = new TestAuthority();
   await using server = await ScriptedServer.open(authority, 's1');
   const silent = createServer();
@@ -138,7 +138,7 @@ test('a machine that takes connections and says nothing is passed over before th
   silent.close();
 });
 
-test('after a goodbye the old session ends only when the new one stands', async () => {
+test('after a goodbye the old session is closed only once the new one is established', async () => {
   const authority = new TestAuthority();
   await using first = await ScriptedServer.open(authority, 's1');
   await using second = await ScriptedServer.open(authority, 's2');
@@ -205,7 +205,7 @@ test('an agent stays with a server that recovers before another one has answered
   expect(welcomes).toEqual(['s1']);
 });
 
-test('a server with a certificate of another kind is refused', async () => {
+test('a server with a non-server certificate is rejected', async () => {
   const authority = new TestAuthority();
   await using impostor = await ScriptedServer.open(authority, 's1', authority.issue('system:nodes', 'system:node:n2'));
   await using stranger = await ScriptedServer.open(new TestAuthority(), 's2');
@@ -218,7 +218,7 @@ test('a server with a certificate of another kind is refused', async () => {
   expect([...impostor.hellos, ...stranger.hellos]).toEqual([]);
 });
 
-test('a node that is removed hears so once, whether it is in a session then or comes later', async () => {
+test('a removed node is notified once, whether it has a session then or connects later', async () => {
   const authority = new TestAuthority();
   await using server = await ScriptedServer.open(authority);
   const impatient: World = {
@@ -235,7 +235,7 @@ test('a node that is removed hears so once, whether it is in a session then or c
   expect(removals).toEqual([sentence]);
 });
 
-test('an agent that was refused as a duplicate gives way once, and uses no later session', async () => {
+test('an agent that was rejected as a duplicate yields once, and uses no later session', async () => {
   const authority = new TestAuthority();
   await using server = await ScriptedServer.open(authority);
   const impatient: World = {
@@ -254,7 +254,7 @@ test('an agent that was refused as a duplicate gives way once, and uses no later
   expect(keeper.rejection).toBe('an older agent has the identity of node n1');
 });
 
-test('a server that joins while a session runs is the next one when the first dies', async () => {
+test('a server that joins during a session is used when the first one dies', async () => {
   const authority = new TestAuthority();
   await using first = await ScriptedServer.open(authority, 's1');
   const { keeper, servers, unreachable } = await keeperFor(authority, [first]);
@@ -270,7 +270,7 @@ test('a server that joins while a session runs is the next one when the first di
   expect(unreachable()).toBe(0);
 });
 
-test('what is said behind the welcome in the same breath is heard', async () => {
+test('messages that arrive together with the welcome are delivered', async () => {
   const authority = new TestAuthority();
   await using server = await ScriptedServer.open(authority);
   server.opening = Array.from({ length: 50 }, (_, index) => ({ $case: 'podGone', value: { uid: String(index) } }));
@@ -280,7 +280,7 @@ test('what is said behind the welcome in the same breath is heard', async () => 
   expect(heard).toHaveLength(50);
 });
 
-test('of each pod only the latest status waits, and a new session hears all of them again', () => {
+test('only the latest status of each pod is queued, and a new session gets all of them again', () => {
   const queue = new ReportQueue(() => undefined);
   queue.podStatus(status('a', 'Pending'));
   queue.podStatus(status('b', 'Pending'));
@@ -307,7 +307,7 @@ test('of each pod only the latest status waits, and a new session hears all of t
   expect(told()).toEqual(['networkApplied']);
 });
 
-test('events are dropped, the oldest first, rather than kept without bound', () => {
+test('the event queue is bounded and drops the oldest first', () => {
   const queue = new ReportQueue(() => undefined);
   for (let index = 0; index < 600; index += 1) {
     queue.event({

@@ -56,7 +56,7 @@ async function hear(...words: readonly ServerWord[]): Promise<void> {
   await node.world.advance(2000);
 }
 
-test('a server that is behind does not bring back a pod that is gone, nor does it while it catches up', async () => {
+test('a stale server does not bring back a deleted pod, even while it catches up', async () => {
   assignment.begin();
   await hear(pod, synced);
   await hear(gone);
@@ -67,7 +67,7 @@ test('a server that is behind does not bring back a pod that is gone, nor does i
   expect(node.engine.calls).toEqual(calls);
 });
 
-test('what pods refer to stays as a current server has told it, until the next one is known to be current too', async () => {
+test('referenced objects keep their values until the next server is known to be up to date', async () => {
   const value = () => config.get('ConfigMap', 'default', 'settings')?.data?.['value'];
   assignment.begin();
   await hear(settings('two'), synced);
@@ -80,7 +80,7 @@ test('what pods refer to stays as a current server has told it, until the next o
   expect(value()).toBe('four');
 });
 
-test('what a server has said without a quorum is forgotten with its session', async () => {
+test('messages from a server without a quorum are discarded with its session', async () => {
   assignment.begin();
   await hear(synced);
   assignment.begin();
@@ -90,7 +90,7 @@ test('what a server has said without a quorum is forgotten with its session', as
   expect(node.engine.calls.filter((call) => call.startsWith('create'))).toEqual([]);
 });
 
-test('an agent that has just started acts on nothing that a server without a quorum says', async () => {
+test('a freshly started agent does not act on messages from a server without a quorum', async () => {
   assignment.begin();
   await hear(settings('one'), pod, { $case: 'removeFolder', value: { name: 'v', uid: 'v1', folder: 'v' } });
   expect(node.engine.calls.filter((call) => call.startsWith('create'))).toEqual([]);
@@ -101,7 +101,7 @@ test('an agent that has just started acts on nothing that a server without a quo
   expect(removed).toEqual(['v']);
 });
 
-test('beside a server without a quorum, a restarted agent runs the pods of its checkpoint until a quorum says otherwise', async () => {
+test('with only a server without a quorum, a restarted agent runs the pods of its checkpoint until a quorum syncs', async () => {
   checkpoint.put('pods', 'u1', json(aPod()));
   await checkpoint.idle();
   assignment.begin();

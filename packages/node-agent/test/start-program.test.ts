@@ -22,12 +22,12 @@ async function started(texts: readonly (string | Buffer)[], ...command: readonly
   return (await run(join(folder, 'start'), [join(folder, 'file'), ...command], options)).stdout;
 }
 
-test('a program gets variables of any bytes, and its arguments as they are', async () => {
+test('a program gets binary variables and unchanged arguments', async () => {
   const bytes = Buffer.concat([Buffer.from('BYTES='), Buffer.from([0x80, 0xff])]);
   const places = ['/nowhere/env', '/usr/bin/env', '/bin/env'];
   expect(await started([bytes, '', ...places, ''], 'env', 'MORE=1')).toBe('BYTES=\x80\xff\nBYTES_TOO=kept\nMORE=1\n');
 });
 
-test('a program that is nowhere ends like an unknown command', async () => {
+test('a missing program exits like an unknown shell command', async () => {
   await expect(started(['', '/nowhere/env', ''], 'env')).rejects.toMatchObject({ code: 127 });
 });

@@ -59,11 +59,11 @@ async function untilPresent(count: number): Promise<void> {
     });
 }
 
-test('the folders that the manifests of drivers expect are there before any driver', () => {
+test('the directories that driver manifests expect exist before any driver starts', () => {
   expect(readdirSync(folder)).toEqual(['plugins', 'plugins_registry', 'pods']);
 });
 
-test('a driver that comes is asked what it is, told that it is wanted, and forgotten when it goes', async () => {
+test('a new driver is queried and registered, and deregistered when its socket is removed', async () => {
   await driver.start(folder);
   await untilPresent(1);
   expect(driver.asked).toEqual(['registered true']);
@@ -74,13 +74,13 @@ test('a driver that comes is asked what it is, told that it is wanted, and forgo
 });
 
 test('a driver that is back after a long crash loop is found within a second', async () => {
-  // Where the registry does not look: this channel is the only one.
+  // Outside the directory that the registry scans, so that this channel is the only one.
   const apart = join(folder, 'apart');
   for (const path of [join('plugins', name), 'plugins_registry']) mkdirSync(join(apart, path), { recursive: true });
   const socket = join(apart, 'plugins', name, 'csi.sock');
   await using crashing = createServer((connection) => connection.destroy()).listen(socket);
   await once(crashing, 'listening');
-  // gRPC rests by the global timers, and adds up to a fifth by chance.
+  // gRPC's backoff uses the global timers, with up to 20% jitter.
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   const passSecond = () => vi.advanceTimersByTime(1_200);
   const client = clientAt(csiV1.NodeClient, socket);
@@ -100,7 +100,7 @@ test('a driver that is back after a long crash loop is found within a second', a
   expect(await answerOf(client.nodeGetInfo.bind(client), {})).toMatchObject({ nodeId: 'node-7' });
 });
 
-test('a volume is staged once for the node, published for each pod, and leaves with the last of them', async () => {
+test('a volume is staged once per node, published per pod, and unstaged with the last pod', async () => {
   await driver.start(folder);
   await untilPresent(1);
   driver.asked.length = 0;
@@ -122,13 +122,13 @@ test('a volume is staged once for the node, published for each pod, and leaves w
   driver.refusal = 'the disk is busy';
   await expect(volumes.release('b')).rejects.toThrow('the disk is busy');
   driver.asked.length = 0;
-  // As after a restart of the agent: what is to be undone is known from the disk.
+  // As after an agent restart, the mounts to undo are read from disk.
   await new DriverVolumes({ folders, mounts, drivers: registry, kubeletDir: folder }).release('b');
   expect(driver.asked).toEqual([`unpublish ${target('b')}`, `unstage ${staging}`]);
   expect(existsSync(join(folder, staging))).toBe(false);
 });
 
-test('a volume that its driver no longer knows is not given up while it is still mounted', async () => {
+test('a volume that its driver no longer knows is not released while it is still mounted', async () => {
   await driver.start(folder);
   await untilPresent(1);
   let isMounted = true;
@@ -145,7 +145,7 @@ test('a volume that its driver no longer knows is not given up while it is still
   expect(driver.last).toHaveProperty('unstage');
 });
 
-test('a pod that asks for a driver which is not there is told so', async () => {
+test('a pod that needs an unregistered driver gets an error', async () => {
   const folders = new PodFolders({ root: '', dataDir: folder, runtimeDir: folder });
   const volumes = new DriverVolumes({ folders, mounts, drivers: registry, kubeletDir: folder });
   await expect(volumes.mount({ driver: 'other.example.com' } as DriverMount)).rejects.toThrow(
@@ -153,7 +153,7 @@ test('a pod that asks for a driver which is not there is told so', async () => {
   );
 });
 
-test('a registrar whose socket takes the place of an earlier one is asked anew', async () => {
+test('a registrar whose socket replaces an earlier one is registered again', async () => {
   await driver.start(folder);
   await untilPresent(1);
   const [before] = present;
@@ -169,7 +169,7 @@ test('a registrar whose socket takes the place of an earlier one is asked anew',
   expect(registry.find(name)).not.toBe(before);
 });
 
-/** A node on which the driver runs, with what its CSIDriver says. */
+/** A node with the driver running and this CSIDriver spec. */
 async function nodeWith(spec: CSIDriverSpec = {}) {
   await driver.start(folder);
   await untilPresent(1);
@@ -205,7 +205,7 @@ async function nodeWith(spec: CSIDriverSpec = {}) {
 const verbs = (): string => driver.asked.map((line) => line.split(' ')[0]).join(' ');
 const nodesTurn = { allocatedResourceStatuses: { storage: 'NodeResizePending' } };
 
-test('of two pods that leave together one is the last, and no folder of theirs is left', async () => {
+test('when two pods stop together the volume is unstaged once, and their directories are removed', async () => {
   const { mounter } = await nodeWith();
   for (const uid of ['a', 'b']) await mounter.mount(claimed({}, {}, uid));
   driver.asked.length = 0;
@@ -214,7 +214,7 @@ test('of two pods that leave together one is the last, and no folder of theirs i
   expect(existsSync(join(folder, 'pods/a'))).toBe(false);
 });
 
-test('a claim that a pod names twice is at one place, named after its volume, and writable if one name is', async () => {
+test('a claim that a pod references twice has one mount, named after its volume and writable if either reference is', async () => {
   const { mounter } = await nodeWith();
   const use = claimed();
   const volumes = [true, false].map((readOnly) => {
@@ -230,13 +230,13 @@ test('a claim that a pod names twice is at one place, named after its volume, an
   expect(verbs()).toMatch(/unpublish unstage$/);
 });
 
-test("a volume in a pod that has the name of a claim's volume has a place of its own", async () => {
+test('an inline volume with the same name as a PersistentVolume gets its own path', async () => {
   const { mounter } = await nodeWith({ volumeLifecycleModes: ['Persistent', 'Ephemeral'] });
   const first = await mounter.mount({ ...inline(), volume: { name: 'v', csi: { driver: name } } });
   expect((await mounter.mount(claimed())).path).not.toBe(first.path);
 });
 
-test('a volume in a pod is not staged, and is released although the driver does not know it', async () => {
+test('an inline volume is not staged, and is released even if the driver does not know it', async () => {
   const { mounter } = await nodeWith({ volumeLifecycleModes: ['Ephemeral'] });
   await mounter.mount(inline());
   await mounter.republish(inline());
@@ -245,7 +245,7 @@ test('a volume in a pod is not staged, and is released although the driver does 
   expect(verbs()).toBe('publish unpublish');
 });
 
-test('a driver that has not said that it expects them gets no volume that a pod describes', async () => {
+test('a driver that has not opted in gets no inline volumes', async () => {
   const { config, mounter } = await nodeWith({ volumeLifecycleModes: ['Persistent'] });
   await expect(mounter.mount(inline())).rejects.toThrow('must have Ephemeral for a volume in a pod, found Persistent');
   config.delete('CSIDriver', '', name);
@@ -255,7 +255,7 @@ test('a driver that has not said that it expects them gets no volume that a pod 
   expect(verbs()).toBe('');
 });
 
-test('a driver that asks for it is called every minute while the pod lives, with tokens that are good', async () => {
+test('a driver with requiresRepublish is called every minute with valid tokens while the pod exists', async () => {
   const tokenRequests = [{ audience: 'vault', expirationSeconds: 600 }];
   const { due, mounter, world } = await nodeWith({ requiresRepublish: true, tokenRequests });
   const told = (token: string, expirationTimestamp: string) => ({
@@ -279,7 +279,7 @@ test('a driver that asks for it is called every minute while the pod lives, with
 });
 
 test.each([nodesTurn, { conditions: [{ type: 'FileSystemResizePending', status: 'True' }] }])(
-  'a volume is expanded once, when the resizer says %j',
+  'a volume is expanded once when the resizer reports %j',
   async (said) => {
     const { mounter, reports } = await nodeWith();
     const { path } = await mounter.mount(claimed());
@@ -297,7 +297,7 @@ test.each([nodesTurn, { conditions: [{ type: 'FileSystemResizePending', status: 
   },
 );
 
-test("an expansion that is refused is told in the driver's words, and tried again", async () => {
+test('a failed expansion is reported with the error of the driver, and retried', async () => {
   const { mounter, reports } = await nodeWith();
   [driver.refusal, driver.refusalCode] = ['too large', status.OUT_OF_RANGE];
   const error = 'volume v could not be expanded to 2Gi: too large';
@@ -316,7 +316,7 @@ test('a shared volume is expanded here too when another node was first', async (
   expect(verbs()).toBe('expand');
 });
 
-test('a driver is asked for what it says it can do, and for nothing else', async () => {
+test('a driver gets only the calls that its capabilities allow', async () => {
   driver.capabilities = [csiV1.RPC_Type.VOLUME_MOUNT_GROUP, csiV1.RPC_Type.SINGLE_NODE_MULTI_WRITER];
   const { mounter } = await nodeWith();
   expect(await mounter.mount(claimed())).toMatchObject({ isOwnable: false });
@@ -330,7 +330,7 @@ test('a driver is asked for what it says it can do, and for nothing else', async
   });
 });
 
-test('a driver is told the group 0 like any other', async () => {
+test('fsGroup 0 is passed to a driver like any other group', async () => {
   driver.capabilities = [csiV1.RPC_Type.VOLUME_MOUNT_GROUP];
   const { mounter } = await nodeWith();
   const use = claimed();
@@ -350,7 +350,7 @@ test.each([
   expect(driver.last['publish']).toMatchObject({ readonly });
 });
 
-test('a block volume is asked for as a device', async () => {
+test('a block volume is requested with the block access type', async () => {
   const { mounter } = await nodeWith();
   const { isOwnable, path } = await mounter.mount(claimed({}, { volumeMode: 'Block' }));
   expect([isOwnable, path]).toEqual([false, expect.stringContaining('/csi/volumeDevices/publish/')]);
@@ -360,7 +360,7 @@ test('a block volume is asked for as a device', async () => {
   });
 });
 
-test('an attachment concerns the pods of its claim, and is of no use while it is being deleted', async () => {
+test('an attachment affects the pods of its claim, and is not used while it is being deleted', async () => {
   const { config, mounter } = await nodeWith({ attachRequired: true });
   const spec = { attacher: name, nodeName: 'n1', source: { persistentVolumeName: 'v' } };
   const ending = {

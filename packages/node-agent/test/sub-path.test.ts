@@ -31,14 +31,14 @@ async function opened(subPath: string): Promise<OpenPath> {
   return await openSubPath(volume, { root, subPath, create: 'directory' });
 }
 
-test('a missing subPath is made with the mode of its volume', async () => {
+test('a missing subPath is created with the mode of its volume', async () => {
   const mode = statSync(root).mode;
   await using found = await opened('logs/web');
   expect((await found.stat()).mode).toBe(mode);
   expect(statSync(join(root, 'logs')).mode).toBe(mode);
 });
 
-test('a folder that is swapped for a link after it was opened is still the folder', async () => {
+test('an opened directory stays valid after it is replaced with a symlink', async () => {
   mkdirSync(join(root, 'data'));
   writeFileSync(join(root, 'data', 'file'), 'inside');
   await using found = await opened('data');
@@ -68,13 +68,13 @@ test.each([
     why: 'leads out of the volume',
   },
   { what: 'a link to itself', target: 'link', path: 'link', why: 'has too many links' },
-])('$what is refused, and nothing is made outside', async ({ target, path, why }) => {
+])('$what is rejected, and nothing is created outside', async ({ target, path, why }) => {
   symlinkSync(target.replace('FOLDER', folder), join(root, 'link'));
   await expect(opened(path)).rejects.toThrow(why);
   expect(existsSync(join(folder, 'outside', 'made'))).toBe(false);
 });
 
-test('a way through a file is refused with the reason', async () => {
+test('a path through a file is rejected with the reason', async () => {
   writeFileSync(join(root, 'file'), '');
   await expect(opened('file/below')).rejects.toThrow('cannot be opened (ENOTDIR)');
 });

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { TokenBook } from '../src/volume/token-book.ts';
 import { FakeWorld } from './support/fake-world.ts';
 
-/** Tokens say what they were asked for. */
+/** Each token encodes its request. */
 function openBook() {
   const world = new FakeWorld();
   const due: string[] = [];
@@ -16,7 +16,7 @@ function openBook() {
   return { book, due, tokenOf, world };
 }
 
-test('each pod has a token of its own for each audience and life', async () => {
+test('each pod has a separate token for each audience and lifetime', async () => {
   const { tokenOf } = openBook();
   expect([
     await tokenOf('a', 'vault', 600),
@@ -26,7 +26,7 @@ test('each pod has a token of its own for each audience and life', async () => {
   ]).toEqual(['a vault 600', 'b vault 600', 'a cloud 600', 'a vault 900']);
 });
 
-test('a token is renewed within a day however long it lives, unless its pod is gone', async () => {
+test('a token is renewed within a day regardless of its lifetime, unless its pod is gone', async () => {
   const { book, due, tokenOf, world } = openBook();
   for (const podUid of ['gone', 'there']) await tokenOf(podUid, 'vault', 7 * 24 * 3_600);
   book.forget('gone');

@@ -12,7 +12,7 @@ import { aPod } from './support/fake-node.ts';
 import { identityFor, json, ScriptedServer } from './support/scripted-server.ts';
 import { TestAuthority } from './support/test-authority.ts';
 
-/** An engine whose logs go on until the test ends them. */
+/** An engine whose logs stream until the test stops them. */
 class EndlessLogs extends FakeEngine {
   readonly over = Promise.withResolvers<void>();
   following = 0;
@@ -67,7 +67,7 @@ async function openDesk() {
 
 const request = { podUid: 'u1', container: 'web', follow: true };
 
-test('a request beyond those that are served at once is answered with the reason, unless it is of another namespace; when others end there is room again', async () => {
+test('a request over the concurrency limit is rejected with the reason, unless it is from another namespace, until slots are freed', async () => {
   await using bench = await openDesk();
   const { engine, server } = bench;
   const served = Array.from({ length: tunnelsMax }, () => server.logs(request));
@@ -85,7 +85,7 @@ test('a request beyond those that are served at once is answered with the reason
   expect(await server.logs(request)).toBe('the end\n');
 });
 
-test('numbers of a request for logs reach the engine as they are: 0 lines are not all lines', async () => {
+test('log options reach the engine unchanged: 0 lines does not mean all lines', async () => {
   await using bench = await openDesk();
   const { engine, server } = bench;
   engine.over.resolve();
@@ -99,7 +99,7 @@ test('numbers of a request for logs reach the engine as they are: 0 lines are no
   ]);
 });
 
-test('a request of a kind that came with a later version is answered too', async () => {
+test('a request type from a later version gets an error response', async () => {
   await using bench = await openDesk();
   await expect(bench.server.ask(undefined)).rejects.toMatchObject({
     code: 400,

@@ -11,7 +11,7 @@ import { GroupUsage, machineReading, type UsageReading, type UsageSource } from 
 import { FakeWorld } from './support/fake-world.ts';
 import { runningContainer } from './support/running-container.ts';
 
-describe('what the kernel counts of a container', () => {
+describe('container usage from cgroups', () => {
   let root: string;
   beforeEach(async () => {
     root = await mkdtemp(join(tmpdir(), 'berth-usage-'));
@@ -30,7 +30,7 @@ describe('what the kernel counts of a container', () => {
     return new GroupUsage({ filePrefix: root, mountTable: 'mounts', readGroups });
   }
 
-  test('under version 2', async () => {
+  test('with cgroup v2', async () => {
     const scope = '/sys/fs/cgroup/system.slice/docker-1.scope';
     await files({
       [`${scope}/cpu.stat`]: 'usage_usec 2500\nuser_usec 2000\nsystem_usec 500\n',
@@ -42,7 +42,7 @@ describe('what the kernel counts of a container', () => {
     expect(usage).toEqual({ cpuNanos: 2_500_000, memoryBytes: 1_000_000 });
   });
 
-  test('under version 1, inside of a container that sees a part of the groups', async () => {
+  test('with cgroup v1, inside a container that sees only a subtree', async () => {
     await files({
       '/sys/fs/cgroup/cpu,cpuacct/docker/1/cpuacct.usage': '77000\n',
       '/sys/fs/cgroup/memory/docker/1/memory.usage_in_bytes': '9000\n',
@@ -57,19 +57,19 @@ describe('what the kernel counts of a container', () => {
     expect(await source(mounts, groups).container('1', 7)).toEqual({ cpuNanos: 77_000, memoryBytes: 8_000 });
   });
 
-  test('nothing, once it has ended', async () => {
+  test('is undefined after the container has exited', async () => {
     const mounts = '30 24 0:26 / /sys/fs/cgroup rw - cgroup2 cgroup2 rw';
     expect(await source(mounts, '0::/gone\n').container('1', 7)).toBeUndefined();
   });
 });
 
-test('what the machine uses is what is neither idle nor free to take', () => {
+test('host usage excludes idle time and reclaimable memory', () => {
   const stat = 'cpu  100 10 50 9000 300 5 5 70 0 0\ncpu0 1 1 1 1\n';
   const memory = 'MemTotal:  1000 kB\nMemFree:  200 kB\nMemAvailable: 700 kB\nInactive(file):  300 kB\n';
   expect(machineReading(stat, memory)).toEqual({ cpuNanos: 1_700_000_000, memoryBytes: 500 * 1024 });
 });
 
-describe('averages between two looks', () => {
+describe('averages between measurements', () => {
   const world = new FakeWorld();
   const readings = new Map<string, UsageReading>();
   const told: agentV1.NodeUsage[] = [];
@@ -94,12 +94,12 @@ describe('averages between two looks', () => {
       onUsage: (usage) => told.push(usage),
     });
 
-  test('a pod is told of as soon as all its containers can be measured', async () => {
+  test('a pod is reported as soon as all its containers can be measured', async () => {
     containers = [running('old', 'a', 3_600_000), running('young', 'b', 4_000), running('newborn', 'c', 100)];
     for (const { id } of containers) readings.set(id, { cpuNanos: 2_000_000_000, memoryBytes: 1_000 });
     using _meter = startMeter();
     await world.advance(0);
-    // Two seconds of a processor in the four since its start.
+    // Two seconds of CPU time in the four seconds since its start.
     const first = { name: 'young', usage: { cpuNanocores: 500_000_000, memoryBytes: 1_000, windowMs: 4_000 } };
     expect(told.at(-1)?.pods).toEqual([{ uid: 'b', containers: [first] }]);
 
@@ -109,7 +109,7 @@ describe('averages between two looks', () => {
     expect(told.at(-1)?.pods[0]?.containers[0]?.usage?.cpuNanocores).toBe(1_000_000_000);
   });
 
-  test('a pod of which only some containers can be measured would look smaller than it is, and is left out', async () => {
+  test('a pod is omitted if only some of its containers can be measured', async () => {
     containers = [running('web', 'a', 4_000), running('log', 'a', 100), running('web', 'b', 4_000)];
     for (const { id } of containers) readings.set(id, { cpuNanos: 0, memoryBytes: 1_000 });
     using _meter = startMeter();
@@ -125,7 +125,7 @@ describe('averages between two looks', () => {
   test.each([
     { cpu: 1.8, load: 0 },
     { cpu: 0, load: 3 },
-  ])('the times of probes are told, and whether the machine was busy since the first: %j', async (strain) => {
+  ])('probe latencies are reported, with whether the host was busy since the first: %j', async (strain) => {
     containers = [running('web', 'a', 3_600_000)];
     readings.set('a-web', { cpuNanos: 0, memoryBytes: 1_000 });
     const askedMs = world.clock.monotonicMs() + 1;
@@ -156,7 +156,7 @@ describe('averages between two looks', () => {
     expect(await after({ cpu: 0, load: 0 })).toMatchObject({ nodeWasBusy: true });
   });
 
-  test('a pod that answers late with its own metrics holds up no other figure', async () => {
+  test('a pod with a slow metrics endpoint does not delay other values', async () => {
     containers = [running('web', 'a', 3_600_000)];
     readings.set('a-web', { cpuNanos: 0, memoryBytes: 1_000 });
     const answer = Promise.withResolvers<readonly agentV1.PodSeries[]>();

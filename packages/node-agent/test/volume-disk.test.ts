@@ -81,7 +81,7 @@ test('while the disk is not mounted, no volume is created and the node says why'
 });
 
 test.each([true, false])(
-  'a removal waits for the disk, and happens then if it is still ordered: %s',
+  'a removal waits for the disk, and happens then if it is still requested: %s',
   async (removing) => {
     await volumes.open(volume('old'));
     const mount = rebootWithoutDisk();
@@ -141,7 +141,7 @@ test('a directory that another volume has adopted is kept when its first volume 
   expect([removed, existsSync(join(directory, 'old'))]).toEqual([['old'], true]);
 });
 
-test('a disk that does not answer is reported, and only one call waits for it', async () => {
+test('an unresponsive disk is reported, and only one call waits for it', async () => {
   let calls = 0;
   using _dead = intercept('readdir', (path, real) => (path === directory ? new Promise(() => calls++) : real()));
   const first = disk.problems();

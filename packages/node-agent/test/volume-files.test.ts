@@ -49,7 +49,7 @@ describe.each<[string, (name: string, wish: Wish, mode: { readonly defaultMode?:
     [{}, '644'],
     [{ defaultMode: 0o400 }, '400'],
     [{ defaultMode: 0 }, '0'],
-  ])('has a file for each key, with %j of the mode %s', (mode, bits) => {
+  ])('has a file for each key, and %j gives mode %s', (mode, bits) => {
     expect(filesOf(volume('known', {}, mode))).toEqual([`a ${bits} 1`, `b ${bits} 2`]);
   });
 
@@ -70,7 +70,7 @@ describe.each<[string, (name: string, wish: Wish, mode: { readonly defaultMode?:
   });
 });
 
-test('fields of the pod are files with their own modes or that of the volume, also beside other sources', () => {
+test('downward API files have their own mode or the default mode, also beside other sources', () => {
   const items = [
     { path: 'name', fieldRef: { fieldPath: 'metadata.name' } },
     { path: 'uid', fieldRef: { fieldPath: 'metadata.uid' }, mode: 0 },
@@ -90,7 +90,7 @@ test.each([
   ['Socket', 'refused', 'refused', 'refused'],
   ['CharDevice', 'refused', 'refused', 'refused'],
   ['BlockDevice', 'refused', 'refused', 'refused'],
-])('with the type %j a path of the machine that is missing is %s, a folder %s, a file %s', async (type, ...wanted) => {
+])('with hostPath type %j, a missing path is %s, a directory %s, a file %s', async (type, ...wanted) => {
   await using temporary = await mkdtempDisposable(join(tmpdir(), 'host-path-'));
   const folders = new PodFolders({ root: temporary.path, dataDir: '/disk', runtimeDir: '/memory' });
   await mkdir(folders.own('/folder'));

@@ -26,7 +26,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(root, { recursive: true }));
 
-/** Answers the names in the volume afterwards. */
+/** Returns the names in the volume afterwards. */
 async function seed(
   given: VolumeSeed,
   { volume = claim, present = '', list = engine.list.bind(engine) } = {},

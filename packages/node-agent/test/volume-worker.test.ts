@@ -33,7 +33,7 @@ async function workerPid(): Promise<number> {
   return pid;
 }
 
-test('an operation that gets no answer fails after 30 s, and a new process takes the next one', async () => {
+test('an operation without a response fails after 30 s, and a new process takes the next one', async () => {
   const pid = await workerPid();
   process.kill(pid, 'SIGSTOP');
   const outcome = worker.run('inspect', root).catch((error: Error) => error.message);
@@ -45,7 +45,7 @@ test('an operation that gets no answer fails after 30 s, and a new process takes
   await expect.poll(() => existsSync(`/proc/${pid}`)).toBe(false);
 });
 
-test('the time that the agent takes to answer the process does not count, and its error is reported', async () => {
+test('the time spent in a callback does not count towards the timeout, and its error is reported', async () => {
   await worker.run('pin', root, whole(), () => world.advance(600_000));
   await expect(worker.run('pin', root, whole(), () => Promise.reject(new Error('no mount')))).rejects.toThrow(
     'no mount',

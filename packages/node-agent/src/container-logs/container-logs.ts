@@ -25,7 +25,7 @@ export interface ContainerLogsOptions {
 
 interface Entry {
   readonly record: LogRecord;
-  /** The start of the run that the follower is for. A container that is started again needs a new one. */
+  /** The start time of the run being followed. A restarted container needs a new follower. */
   startedAtMs?: number;
   follower?: LogFollower;
   /** Set once the container is gone. */
@@ -37,7 +37,7 @@ export class ContainerLogs implements AsyncDisposable {
   readonly #options: ContainerLogsOptions;
   readonly #entries = new Map<string, Entry>();
   readonly #turns = new StartLimiter(1);
-  /** Creating and removing share directories, so they take turns. */
+  /** Serializes creation and removal, which share directories. */
   readonly #layout = new StartLimiter(1);
   readonly #pending = new Set<Promise<unknown>>();
   #isClosed = false;
@@ -137,7 +137,7 @@ export class ContainerLogs implements AsyncDisposable {
     entry.removal = this.#options.world.timers.after(logLingerMs, () => this.#track(this.#remove(entry)));
   }
 
-  /** A container that was removed from outside can be followed by one with the same attempt number, and so the same file name. */
+  /** A container that was removed externally can be replaced by one with the same attempt number and file name. */
   async #removeNamesakes({ attempt, container, id, uid }: LoggedContainer): Promise<void> {
     for (const entry of [...this.#entries.values()]) {
       const other = entry.record.container;

@@ -1,6 +1,6 @@
 import type { LogFormat } from '../engine/log-format.ts';
 
-/** Of `2026-01-02T03:04:05.123456789Z`, with which every line begins. Times of this form sort as text. */
+/** The length of the timestamp that begins every line (`2026-01-02T03:04:05.123456789Z`). These sort as text. */
 export const timeLength = 30;
 /** Time, stream and tag with a space after each. */
 const prefixLength = timeLength + ' stdout F '.length;

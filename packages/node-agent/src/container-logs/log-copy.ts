@@ -25,10 +25,10 @@ export interface LogCopyParts {
  */
 export class LogCopy {
   readonly #parts: LogCopyParts;
-  /** The file of the engine that is being read, and its start of an entry that is not complete yet. */
+  /** The index of the engine's log file that is being read. `#unread` holds an incomplete entry from it. */
   #file = 0;
   #unread: Buffer = Buffer.alloc(0);
-  /** Of that file; undefined until a checkpoint names it. */
+  /** The fingerprint of that file. Undefined until a checkpoint needs it. */
   #head: LogCheckpoint['head'] | undefined;
   /** The length of the output that corresponds to what was read. */
   #outputBytes = 0;
@@ -43,7 +43,7 @@ export class LogCopy {
     this.#parts = parts;
   }
 
-  /** Answers `gap` when the engine has removed the file that the checkpoint names, so that lines may be missing. */
+  /** Returns `gap` if the engine has removed the file that the checkpoint names, so that lines may be missing. */
   async resume(checkpoint: LogCheckpoint | undefined): Promise<'exact' | 'gap'> {
     const { output, save, source } = this.#parts;
     if (checkpoint?.rotateTo !== undefined) {
@@ -89,7 +89,7 @@ export class LogCopy {
     return true;
   }
 
-  /** Saves the present place, so that the next start has nothing to convert again. */
+  /** Saves the current position, so that the next start has nothing to convert again. */
   async checkpoint(): Promise<void> {
     const { file, offset } = this.#parts.source.place;
     if (this.#head === undefined || file !== this.#file || this.#outputBytes === this.#savedBytes) return;
@@ -100,7 +100,7 @@ export class LogCopy {
   async #prepareWrite(offset: number): Promise<void> {
     const { output, source } = this.#parts;
     const size = await output.size();
-    // The size differs when somebody else has truncated the file.
+    // The size differs if another process has truncated the file.
     const isDue =
       this.#head === undefined || size !== this.#outputBytes || size - this.#savedBytes >= checkpointEveryBytes;
     this.#head ??= headOf(await source.head(this.#file, headBytesMax));

@@ -36,12 +36,12 @@ function linkName({ container, id, namespace, pod }: LoggedContainer): string {
  * mount these directories writable, so no link below `pods` and `containers` is followed. Calls must not overlap.
  */
 export class LogDirectory {
-  /** On the machine. */
+  /** The path on the host. */
   readonly path: string;
   readonly #pods: string;
   readonly #containers: string;
 
-  /** `filePrefix`: what stands before a path of the machine for this process. */
+  /** `filePrefix` is the prefix through which this process reaches host paths. */
   constructor(path: string, filePrefix: string) {
     this.path = path;
     this.#pods = join(filePrefix, path, 'pods');

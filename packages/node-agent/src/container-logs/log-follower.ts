@@ -12,7 +12,7 @@ import type { RotatedFile } from './rotated-file.ts';
 
 /** Lines that are written within this time are copied together. */
 const gatherMs = 200;
-/** Where the kernel has no inotify watch left. */
+/** The polling interval when no inotify watch is available. */
 const pollMs = 1_000;
 const retryMs = 5_000;
 
@@ -34,7 +34,7 @@ export class LogFollower implements AsyncDisposable {
   readonly #stop = new AbortController();
   readonly #stopped = Promise.withResolvers<undefined>();
   readonly #opened = Promise.withResolvers<void>();
-  /** Resolves when the container has ended and its log is copied, or the follower was disposed of. Never rejects. */
+  /** Resolves when the container has exited and its log is copied, or the follower was disposed of. Never rejects. */
   readonly done: Promise<void>;
   #source: LogFiles | undefined;
   #changed = Promise.withResolvers<void>();
@@ -53,7 +53,7 @@ export class LogFollower implements AsyncDisposable {
     await this.done;
   }
 
-  /** The container writes no more. */
+  /** Signals that the container will write no more output. */
   finish(): void {
     this.#hasEnded = true;
     this.#changed.resolve();
@@ -87,7 +87,7 @@ export class LogFollower implements AsyncDisposable {
   async #follow(): Promise<'finished' | 'reopen'> {
     const { findSource, onGap, openOutput, save, turns, world } = this.#options;
     const { signal } = this.#stop;
-    // An engine that does not answer must not keep the agent from stopping.
+    // An unresponsive engine must not block the agent's shutdown.
     const found = await Promise.race([findSource(), this.#stopped.promise]);
     if (found === undefined) return 'finished';
     await using source = await LogFiles.open(found.path, { follow: true });
@@ -98,7 +98,7 @@ export class LogFollower implements AsyncDisposable {
     const copy = new LogCopy({ source, format: found.format, output, save });
     if ((await copy.resume(opened.checkpoint)) === 'gap') onGap();
     while (!signal.aborted) {
-      // Read before the files are: by the end of a container, all of its output is in them.
+      // Read the flag before the files: once a container has exited, all of its output is in them.
       const isLast = this.#hasEnded;
       this.#changed = Promise.withResolvers();
       await source.look();

@@ -5,19 +5,19 @@ import { removeTree } from '../volume/files/remove-tree.ts';
 import type { PodFolders } from '../volume/pod-folders.ts';
 import { LogDirectory, type LoggedContainer } from './log-directory.ts';
 
-/** Ties a place in the engine's log to the length that the CRI file had there. */
+/** Maps a position in the engine's log to the length of the CRI file at that position. */
 export interface LogCheckpoint {
   /** Identifies a file of the engine by its first bytes: its name changes, and its inode number is reused. */
   readonly head: { readonly bytes: number; readonly hash: string };
   readonly offset: number;
   readonly outputBytes: number;
-  /** Of the last line before this place; empty when there is none. */
+  /** The timestamp of the last line before this position. Empty if there is none. */
   readonly time: string;
   /** The CRI file is about to get this name. Everything else describes the new file. */
   readonly rotateTo?: string;
 }
 
-/** What the agent has to know of a container's log files to continue or remove them. */
+/** The state that the agent needs to continue or remove a container's log files. */
 export interface LogRecord {
   readonly logDir: string;
   readonly container: LoggedContainer;
@@ -61,7 +61,7 @@ export class LogRecords {
     await removeFile(join(this.#path, container.id));
   }
 
-  /** Leaves nothing of this node's container logs. */
+  /** Removes all container logs of this node. */
   async removeAll(): Promise<void> {
     for (const record of await this.list()) await this.remove(record);
     await removeTree(this.#path);

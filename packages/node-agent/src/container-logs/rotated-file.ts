@@ -40,7 +40,7 @@ export class RotatedFile implements AsyncDisposable {
     await this.#directory[Symbol.asyncDispose]();
   }
 
-  /** Creates the file if it is missing. Rejects when somebody has removed it while it was open. */
+  /** Creates the file if it is missing. Rejects if another process removed it while it was open. */
   async size(): Promise<number> {
     const { nlink, size } = await (await this.#open()).stat();
     if (nlink === 0) throw new Error(`${this.#name} was removed`);
@@ -51,7 +51,7 @@ export class RotatedFile implements AsyncDisposable {
     await (await this.#open()).writeFile(text);
   }
 
-  /** Ends a line that was cut short, and answers the time of the last line; empty when there is none. */
+  /** Terminates an incomplete last line. Returns the timestamp of the last line, or '' if there is none. */
   async finishLastLine(): Promise<string> {
     const size = await this.size();
     const length = Math.min(size, tailBytes);

@@ -5,12 +5,12 @@ import { startProgram } from '../sandbox/start-program.ts';
 import { writeInPlace } from '../volume/files/agent-files.ts';
 import type { PodFolders } from '../volume/pod-folders.ts';
 
-/** Where the engine itself looks for programs when neither pod nor image says. */
+/** The engine's default PATH, used if neither the pod nor the image sets one. */
 const searchPathDefault = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 const programTarget = '/dev/berth-start';
 const variablesTarget = '/dev/berth-variables';
 
-/** What the container was to run; what is absent the image says. */
+/** The container's original command. Absent fields default to the image's. */
 interface WantedProgram {
   readonly image: string;
   readonly entrypoint?: readonly string[];
@@ -24,8 +24,8 @@ interface BinaryStart {
 }
 
 /**
- * Lets a small program of ours start the container's own one, with variables whose values are any bytes. They lie in memory, the program on the disk: what is
- * in memory may not be run on all machines.
+ * Wraps the container's command in a small launcher that sets environment variables with binary values. The values are
+ * stored on tmpfs. The launcher is stored on disk, because some hosts mount tmpfs with `noexec`.
  */
 export async function binaryStart(
   { engine, folders }: { readonly engine: Engine; readonly folders: PodFolders },
@@ -39,7 +39,7 @@ export async function binaryStart(
     ...(wanted.entrypoint ?? image?.entrypoint ?? []),
     ...(wanted.arguments ?? image?.arguments ?? []),
   ];
-  // Nothing to run: the engine says so.
+  // There is no command. The engine reports that error.
   if (name === undefined) return { start: {}, mounts: [] };
   const ofImage = image?.environment?.find((text) => text.startsWith('PATH='))?.slice('PATH='.length);
   const searchPath = wanted.searchPath ?? ofImage ?? searchPathDefault;

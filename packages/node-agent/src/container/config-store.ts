@@ -44,10 +44,10 @@ const configKinds: Readonly<Record<ConfigKind, true>> = {
   VolumeAttachment: true,
 };
 
-/** What the pods of this node refer to, as the server sent it last. */
+/** The objects that this node's pods reference, as last sent by the server. */
 export interface ConfigView {
   get<K extends ConfigKind>(kind: K, namespace: string, name: string): ConfigKinds[K] | undefined;
-  /** In the order of their names. */
+  /** Sorted by name. */
   all<K extends ConfigKind>(kind: K): readonly ConfigKinds[K][];
 }
 
@@ -71,13 +71,13 @@ export class ConfigStore implements ConfigView {
     this.#objects.delete(key(kind, namespace, name));
   }
 
-  /** Forgets everything that is not named; what was named is answered by the caller's list of keys. */
+  /** Removes every object whose key (see `configKey`) is not in `keys`. */
   retainOnly(keys: ReadonlySet<string>): void {
     for (const known of this.#objects.keys()) if (!keys.has(known)) this.#objects.delete(known);
   }
 }
 
-/** The key by which `retainOnly` knows an object. */
+/** The key that identifies an object for `retainOnly`. */
 export function configKey(kind: ConfigKind, namespace: string, name: string): string {
   return key(kind, namespace, name);
 }

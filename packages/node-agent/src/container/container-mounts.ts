@@ -26,7 +26,9 @@ const propagations: Readonly<Record<string, BindMount['propagation']>> = {
   Bidirectional: 'rshared',
 };
 
-/** Everything that is mounted into a container: its volumes, and the files that carry the pod's name and the container's last words. */
+/**
+ * All mounts of a container: its volumes, the hosts, hostname and resolv.conf files, and the termination message file.
+ */
 export async function containerMounts(
   places: VolumeTools,
   pod: Pod,
@@ -102,7 +104,7 @@ export function checkDeviceVolumes(pod: Pod, container: Container, devices: read
   }
 }
 
-/** Whether the agent has created what is mounted at `target`, unlike a path of the machine or a volume of a server. */
+/** Whether the agent created what is mounted at `target`, as opposed to a host path or a network volume. */
 export function isAgentOwned(pod: Pod, container: Container, target: string, config: ConfigView): boolean {
   const name = container.volumeMounts?.find((mount) => mountTarget(mount) === target)?.name;
   const volume = pod.spec.volumes?.find((each) => each.name === name);
@@ -154,7 +156,7 @@ async function volumeMount(
 ): Promise<BindMount> {
   const root = volumePath(places.folders, pod, volume);
   const propagation = propagations[mount.mountPropagation ?? 'None'] ?? 'rprivate';
-  // The engine would block on a file system that does not answer, and hold up the starts of other pods meanwhile.
+  // The engine would block on an unresponsive file system, which would delay the starts of other pods.
   if (isMounted(volume) || volume.hostPath !== undefined) await places.access.run('inspect', places.folders.own(root));
   // Pods share the files of an image, so nothing is created there.
   const create = volume.image === undefined ? 'directory' : 'nothing';
@@ -175,7 +177,7 @@ function isReadOnly(volume: Volume): boolean {
   return (volume.persistentVolumeClaim ?? volume.nfs ?? volume.csi)?.readOnly === true || isMadeFromObjects(volume);
 }
 
-/** The parts of volumes that earlier runs saw. */
+/** Removes the subPath mounts of earlier runs. */
 async function forgetSubPaths({ folders, mounts }: VolumeTools, uid: string, container: string): Promise<void> {
   const path = folders.subPaths(uid, container);
   await mounts.unmountBelow(path);
@@ -203,7 +205,7 @@ function checkSubPath(subPath: string, volume: string): string {
   return subPath;
 }
 
-/** One file for each run, so that a run cannot be blamed for what another one wrote. */
+/** Each run has its own file, so that it never reports the message of an earlier run. */
 async function makeTerminationFile(
   folders: PodFolders,
   uid: string,

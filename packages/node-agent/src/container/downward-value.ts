@@ -8,12 +8,14 @@ import {
 } from '@berth/api';
 import { PodStepError } from '../pod/pod-ports.ts';
 
-/** What a pod may learn about itself besides its own object. */
+/** Downward API values that do not come from the pod object. */
 export interface DownwardFacts {
   readonly nodeName: string;
   readonly hostIps: readonly string[];
   readonly podIp: string;
-  /** What the node offers to pods, e.g. `{ cpu: '2', memory: '8Gi' }`: the limit of a container that has none. */
+  /**
+   * The node's allocatable resources, e.g. `{ cpu: '2', memory: '8Gi' }`. They stand in for missing container limits.
+   */
   readonly allocatable: Readonly<Record<string, string>>;
 }
 
@@ -51,7 +53,7 @@ export function fieldValue(pod: Pod, fieldPath: string, facts: DownwardFacts): s
   }
 }
 
-/** One `key="value"` a line, sorted, with Go's quoting: the form of the downward API's files. */
+/** The format of downward API files: sorted `key="value"` lines with Go's quoting. */
 function mapText(entries: Readonly<Record<string, string>> | undefined): string {
   return Object.entries(entries ?? {})
     .sort(([a], [b]) => (a < b ? -1 : 1))

@@ -8,13 +8,13 @@ import { expandVariables } from './variable-expansion.ts';
 export interface EnvironmentSources {
   readonly config: ConfigView;
   readonly facts: DownwardFacts;
-  /** Variables of the services that the pod may see; anything of its own with the same name wins. */
+  /** The service environment variables. The container's own variables override them. */
   readonly services: ReadonlyMap<string, string>;
 }
 
 /**
- * A container's variables, in Kubernetes' order: `envFrom`, then `env`, then the services. `$(NAME)` sees what stands before it and the
- * services. Rejects with `CreateContainerConfigError` when something is missing that is not optional.
+ * A container's environment, in Kubernetes' order: `envFrom`, then `env`, then the services. `$(NAME)` can refer to
+ * earlier variables and to service variables. Throws `CreateContainerConfigError` if a required source is missing.
  */
 export function environmentOf(
   pod: Pod,
@@ -77,8 +77,8 @@ function referredValue(
 }
 
 /**
- * Variables out of Secrets whose bytes are no text, by name: no container engine passes them on. `environment` is what `environmentOf` makes of the same
- * container; where another value has won, the bytes do not count.
+ * The variables from Secrets whose values are not valid UTF-8, which no container engine can pass on. `environment` is
+ * the result of `environmentOf` for the same container. Variables that another value overrides are omitted.
  */
 export function binaryVariables(
   pod: Pod,
@@ -95,7 +95,7 @@ export function binaryVariables(
     return reference === undefined ? [] : [[name, dataOf(reference.name)[reference.key] ?? ''] as const];
   });
   const found = [...imported, ...named].map(([name, value]) => [name, Buffer.from(value, 'base64')] as const);
-  // A zero byte ends a variable for every program: the engine refuses it.
+  // A NUL byte terminates a variable, so the engine rejects such values.
   const isBinary = (bytes: Buffer): boolean => !isUtf8(bytes) && !bytes.includes(0);
   return new Map(found.filter(([name, bytes]) => isBinary(bytes) && environment.get(name) === bytes.toString('utf8')));
 }

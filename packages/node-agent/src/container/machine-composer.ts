@@ -38,7 +38,7 @@ import { securitySettings } from './security-settings.ts';
 import { serviceEnvironment } from './service-environment.ts';
 import { expandVariables } from './variable-expansion.ts';
 
-/** Kept of a container's output: five files of 10 MiB, the kubelet's defaults. */
+/** Log retention per container: five files of 10 MiB, the kubelet's defaults. */
 const log = { kind: 'file', maxBytes: 10 * 2 ** 20, maxFiles: 5 } as const;
 
 export interface MachineComposerOptions extends VolumeTools {
@@ -52,15 +52,15 @@ export interface MachineComposerOptions extends VolumeTools {
   readonly inventory: DeviceInventory;
   readonly imageVolumes: Pick<ImageVolumes, 'prepare'>;
   readonly profiles: NodeProfiles;
-  /** Processes and threads of one pod; 0 = no limit. */
+  /** The PID limit per pod. 0 means no limit. */
   readonly podPidsMax: number;
   readonly clusterDomain: () => string;
   readonly services: () => readonly agentV1.ServiceEntry[];
-  /** About this node; the pod's own address is added. */
+  /** The node's downward API values. The pod's address is added later. */
   readonly facts: () => Omit<DownwardFacts, 'podIp'>;
 }
 
-/** Translates the specification of pods into what the engine is told. */
+/** Translates pod specs into container specs for the engine. */
 export class MachineComposer implements ContainerComposer {
   readonly #options: MachineComposerOptions;
 
@@ -80,7 +80,7 @@ export class MachineComposer implements ContainerComposer {
       labels: identityLabels(scope, identity),
       ...(hostNetwork === true ? { arguments: hostNetworkArguments } : { hostname: podHostname(pod, clusterDomain()) }),
       environment: [],
-      // The program leaves the machine's network by itself, see sandbox-program.ts.
+      // The sandbox program unshares the host's network namespace itself. See sandbox-program.ts.
       network: { kind: 'host' },
       ...this.#group(pod),
       ipc: hostIPC === true ? { kind: 'host' } : { kind: 'shareable' },
@@ -112,7 +112,7 @@ export class MachineComposer implements ContainerComposer {
     return needsLabel ? { ...mount, relabel: true } : mount;
   }
 
-  /** Containers that share what the pod may use lie in one group. */
+  /** Containers that share pod-level resources get a common parent cgroup. */
   #group(pod: Pod): Pick<ContainerSpec, 'parentGroup'> {
     if (groupLimits(pod) === undefined) return {};
     return { parentGroup: groupName(pod.metadata.uid ?? '', this.#options.groupKeeper) };
@@ -188,7 +188,7 @@ function deviceMapping({ readOnly, source, target }: BindMount): DeviceMapping {
   return { source, target, ...(readOnly && { permissions: 'r' }) };
 }
 
-/** Devices that the pod names itself, and those of the node that it was given. */
+/** Combines the devices that the pod names with the node devices allocated to it. */
 function deviceSettings(
   named: readonly DeviceMapping[],
   given: readonly Device[],
@@ -238,13 +238,13 @@ function processNamespace(pod: Pod, sandboxId: string): NamespaceChoice | { read
   return pod.spec.shareProcessNamespace === true ? { kind: 'container', containerId: sandboxId } : { kind: 'own' };
 }
 
-/** Settings of the network are made when it is wired; those of IPC belong to the sandbox. */
+/** IPC sysctls are set on the sandbox. Network sysctls are set when the pod network is attached. */
 function ipcSysctls(pod: Pod): Readonly<Record<string, string>> {
   const all = pod.spec.securityContext?.sysctls ?? [];
   return Object.fromEntries(all.filter(({ name }) => !name.startsWith('net.')).map(({ name, value }) => [name, value]));
 }
 
-/** Where the pod does not say who is to run it, but asks for a group, or for anybody but root. */
+/** True if the pod sets `runAsGroup` or `runAsNonRoot` without `runAsUser`. */
 function needsImageUser(pod: Pod, { spec }: SpecifiedContainer): boolean {
   const { runAsGroup, runAsNonRoot, runAsUser } = { ...pod.spec.securityContext, ...spec.securityContext };
   return runAsUser === undefined && (runAsNonRoot === true || runAsGroup !== undefined);

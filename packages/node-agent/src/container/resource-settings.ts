@@ -1,26 +1,26 @@
 import { type Container, cpuMillis, type Pod, qosClass, type ResourceRequirements, wholeAmount } from '@berth/api';
 import type { ContainerLimits, ContainerResources } from '../engine/container-spec.ts';
 
-/** Kernel's bounds: a container without a request gets the smallest weight, one with a tiny limit the smallest quota. */
+/** Kernel limits. A container without a request gets the minimum weight, and a tiny limit gets the minimum quota. */
 const sharesMin = 2;
 const sharesMax = 262_144;
 const sharesPerCpu = 1024;
 const quotaMicrosMin = 1000;
 const periodMicros = 100_000;
-/** Docker refuses less. */
+/** Docker rejects lower limits. */
 const memoryBytesMin = 6 * 2 ** 20;
 
-/** What the kernel is told to enforce; the mapping is the kubelet's. */
+/** The cgroup settings of a container, mapped as the kubelet does. */
 export function resourceSettings(pod: Pod, container: Container, nodeMemoryBytes: number): ContainerResources {
   return { ...containerLimits(pod, container), oomScoreAdjust: oomScoreAdjust(pod, container, nodeMemoryBytes) };
 }
 
-/** The part that can change while the container runs. Where it has no limit of its own, that of the pod counts. */
+/** The settings that can change while the container runs. Missing container limits default to the pod's. */
 export function containerLimits(pod: Pod, { resources }: Container): ContainerLimits {
   return limitsOf({ ...resources, limits: { ...pod.spec.resources?.limits, ...resources?.limits } });
 }
 
-/** What the containers of a pod may use together; undefined where it does not say. */
+/** The pod-level limits. Undefined if the pod sets no pod-level resources. */
 export function groupLimits({ spec: { resources } }: Pod): ContainerLimits | undefined {
   const isSaid = Object.keys({ ...resources?.limits, ...resources?.requests }).length > 0;
   return isSaid ? limitsOf(resources ?? {}) : undefined;
@@ -47,14 +47,14 @@ function limitsOf({ limits, requests }: ResourceRequirements): ContainerLimits {
   };
 }
 
-/** 0 stays: it means no limit. */
+/** Leaves 0 unchanged, because it means no limit. */
 function atLeast(least: number, limit: number): number {
   return limit === 0 ? 0 : Math.max(least, limit);
 }
 
 /**
- * Who goes first when memory runs out: whoever asked for nothing, then whoever asked for little. The kubelet protects Guaranteed pods with a
- * negative value; not every machine allows that, so here they stay at the kernel's neutral 0, below all others.
+ * The OOM killer picks BestEffort containers first, then those with small requests. The kubelet gives Guaranteed pods a
+ * negative value. Not every host allows that, so here they get 0, which is still below all other pods.
  */
 function oomScoreAdjust(pod: Pod, container: Container, nodeMemoryBytes: number): number {
   const qos = pod.status?.qosClass ?? qosClass(pod.spec);
@@ -64,7 +64,7 @@ function oomScoreAdjust(pod: Pod, container: Container, nodeMemoryBytes: number)
   return Math.min(999, Math.max(3, adjust));
 }
 
-/** What the pod asks for beyond its containers is shared by them. */
+/** The part of the pod's request that exceeds its containers' requests is divided equally among them. */
 function requestedMemory({ spec: { containers, resources } }: Pod, container: Container): number {
   const own = ({ resources: given }: Container): number => wholeAmount(given?.requests?.['memory'] ?? '0');
   const together = containers.reduce((sum, each) => sum + own(each), 0);

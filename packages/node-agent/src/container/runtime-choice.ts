@@ -4,8 +4,8 @@ import { PodStepError } from '../pod/pod-ports.ts';
 import type { ConfigView } from './config-store.ts';
 
 /**
- * The engine's runtime for the containers of a pod, by way of its RuntimeClass; empty for the engine's default. Runtimes can be added to an engine that
- * runs: it is asked each time.
+ * The engine runtime that the pod's RuntimeClass selects. Empty for the engine's default. The engine is queried every
+ * time, because runtimes can be added while it runs.
  */
 export async function chosenRuntime(pod: Pod, config: ConfigView, engine: Pick<Engine, 'info'>): Promise<string> {
   const { runtimeClassName: name = '' } = pod.spec;

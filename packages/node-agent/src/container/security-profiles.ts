@@ -5,7 +5,7 @@ import { messageOf } from '../engine/engine-error.ts';
 import { PodStepError } from '../pod/pod-ports.ts';
 import { readText } from '../volume/files/agent-files.ts';
 
-/** What the node offers for profiles of the type `Localhost`. */
+/** The node's support for profiles of type `Localhost`. */
 export interface NodeProfiles {
   /** The agent's own path of the directory with seccomp profiles. */
   readonly seccompDirectory: string;
@@ -59,7 +59,7 @@ function appArmorOf({ metadata, spec }: Pod, container: Container, node: NodePro
   if (type !== 'Localhost') return type === 'Unconfined' ? 'unconfined' : 'default';
   // Pod Security allows every Localhost profile, but the engine reads this name as "no profile".
   if (name === 'unconfined') throw profileError('AppArmor', name, 'use the type Unconfined to run without a profile');
-  // The engine would ignore the profile without a word.
+  // The engine would silently ignore the profile.
   if (!node.features.includes('apparmor')) throw profileError('AppArmor', name, 'AppArmor is not enabled on this node');
   return { name };
 }

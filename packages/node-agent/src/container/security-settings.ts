@@ -2,7 +2,7 @@ import type { Container, EngineSettings, Pod, SELinuxOptions } from '@berth/api'
 import type { ContainerSecurity } from '../engine/container-spec.ts';
 import { PodStepError } from '../pod/pod-ports.ts';
 
-/** The engine's settings for a container's and its pod's security contexts; the container's own wishes win. */
+/** Maps the pod's and the container's security contexts to engine settings. The container's takes precedence. */
 export function securitySettings(
   pod: Pod,
   container: Container,
@@ -35,7 +35,7 @@ function seLinuxParts({ user, role, type, level }: SELinuxOptions): readonly str
     .map(([part, value]) => `${part}:${value}`);
 }
 
-/** Empty for what the image says. A group alone goes with the user of the image, who is root where it names none. */
+/** Returns '' to use the image's user. A group without a user is combined with the image's user (root by default). */
 function userText(uid: number | undefined, gid: number | string | undefined, imageUser: string): string {
   const user = uid === undefined ? imageUser.split(':')[0] || '0' : String(uid);
   if (gid !== undefined) return `${user}:${gid}`;

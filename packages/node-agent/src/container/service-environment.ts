@@ -2,8 +2,8 @@ import type { Pod } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 
 /**
- * The variables by which a container finds the services of its namespace, as Kubernetes sets them (and Docker links did before):
- * `WEB_SERVICE_HOST`, `WEB_SERVICE_PORT`, `WEB_PORT_80_TCP_ADDR` and so on. The `kubernetes` service is told to everybody, the others
+ * The service environment variables, as Kubernetes sets them: `WEB_SERVICE_HOST`, `WEB_SERVICE_PORT`,
+ * `WEB_PORT_80_TCP_ADDR` and so on. Every pod gets the `kubernetes` service. It also gets the services of its namespace
  * unless `enableServiceLinks` is false.
  */
 export function serviceEnvironment(pod: Pod, services: readonly agentV1.ServiceEntry[]): ReadonlyMap<string, string> {

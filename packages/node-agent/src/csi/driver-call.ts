@@ -9,17 +9,17 @@ import {
   status,
 } from '@grpc/grpc-js';
 
-/** Drivers format disks and wait for clouds. */
+/** Generous, because drivers format disks and wait for cloud APIs. */
 const answerLimitMs = 120_000;
 
-/** A driver that is back after a long crash loop is found within a second: gRPC alone would rest for up to two minutes. */
+/** Reconnect within a second after a driver's crash loop. gRPC's default backoff grows to two minutes. */
 const driverChannel = channelOptions({ 'grpc.max_reconnect_backoff_ms': 1_000 });
 
 interface ClientClass<Client> {
   new (address: string, credentials: ChannelCredentials, options?: Partial<ClientOptions>): Client;
 }
 
-/** A method of a generated client, as far as one question with one answer goes. */
+/** A unary method of a generated gRPC client. */
 type Method<Request, Response> = (
   request: Request,
   metadata: Metadata,
@@ -27,12 +27,12 @@ type Method<Request, Response> = (
   callback: (error: ServiceError | null, response: Response) => void,
 ) => unknown;
 
-/** Speaks with a program of this machine that listens at a Unix socket. Nothing is sent before the first question. */
+/** A client for a local Unix socket. It connects on the first call. */
 export function clientAt<Client>(type: ClientClass<Client>, socket: string): Client {
   return new type(`unix:${socket}`, credentials.createInsecure(), driverChannel);
 }
 
-/** Rejects with the driver's own words. `ask` is a bound method of the client. */
+/** Calls a bound unary method of a client. Rejects with the driver's error message. */
 export function answerOf<Request, Response>(ask: Method<Request, Response>, request: Request): Promise<Response> {
   return new Promise((resolve, reject) => {
     const options = { deadline: Date.now() + answerLimitMs };
@@ -43,13 +43,13 @@ export function answerOf<Request, Response>(ask: Method<Request, Response>, requ
   });
 }
 
-/** Whether what `answerOf` rejected with says that the question itself is at fault. */
+/** Whether an error from `answerOf` means that the request itself is invalid, so that a retry cannot succeed. */
 export function isInfeasible(error: unknown): boolean {
   const code = codeOf(error);
   return code === status.INVALID_ARGUMENT || code === status.OUT_OF_RANGE || code === status.NOT_FOUND;
 }
 
-/** Throws it again, unless the driver has no such volume. */
+/** Rethrows the error unless it is NOT_FOUND. */
 export function unlessUnknownVolume(error: unknown): void {
   if (codeOf(error) !== status.NOT_FOUND) throw error;
 }

@@ -5,7 +5,7 @@ import type { DriverMount } from './driver-volumes.ts';
 
 type Texts = Readonly<Record<string, string>>;
 
-/** The volume of a claim, as its driver is told of it. Rejects while it is not attached to the node. */
+/** The mount parameters for a claim's volume. Throws while the volume is not attached to the node. */
 export function claimedMount(
   pod: Pod,
   { name, persistentVolumeClaim }: Volume,
@@ -38,21 +38,21 @@ export function claimedMount(
   };
 }
 
-/** A pod may name a claim twice and gets one mount; containers are held to what each name allows. */
+/** A pod that references a claim twice gets one mount. `readOnly` is then enforced per container mount. */
 function writes(pod: Pod, claimName: string): boolean {
   return podClaims(pod).some(({ name, readOnly }) => name === claimName && !readOnly);
 }
 
-/** A volume that the driver makes for the pod alone. */
+/** The mount parameters for a CSI ephemeral inline volume. */
 export function inlineMount(pod: Pod, { csi, name }: Volume, config: ConfigView): DriverMount {
   if (csi === undefined) throw new Error(`volume "${name}" has no storage driver`);
   const { driver, fsType = '', nodePublishSecretRef, readOnly, volumeAttributes } = csi;
   const { namespace = '', uid = '' } = pod.metadata;
-  // Whoever may make pods chooses the attributes: a driver must have said that it expects this.
+  // Any user who can create pods chooses the attributes, so the driver must opt in.
   const modes = config.get('CSIDriver', '', driver)?.spec.volumeLifecycleModes;
   if (modes?.includes('Ephemeral') !== true)
     throw new Error(
-      `volumeLifecycleModes of CSIDriver ${driver} must have Ephemeral for a volume in a pod, found ${modes?.join(', ') ?? 'no CSIDriver'}`,
+      `CSIDriver ${driver} does not allow inline volumes: its volumeLifecycleModes must include Ephemeral, found ${modes?.join(', ') ?? 'no CSIDriver'}`,
     );
   return {
     podUid: uid,
@@ -74,7 +74,7 @@ export function inlineMount(pod: Pod, { csi, name }: Volume, config: ConfigView)
   };
 }
 
-/** Whether the agent gives the volume's files to the group of the pod, or the driver has other plans. */
+/** Whether the driver's `fsGroupPolicy` lets the agent apply `fsGroup` to the volume. */
 export function isOwnable({ accessModes, driver, form, fsType, readOnly }: DriverMount, config: ConfigView): boolean {
   if (readOnly || form === 'block') return false;
   const policy = config.get('CSIDriver', '', driver)?.spec.fsGroupPolicy ?? 'ReadWriteOnceWithFSType';
@@ -82,19 +82,19 @@ export function isOwnable({ accessModes, driver, form, fsType, readOnly }: Drive
   return fsType !== '' && accessModes.some((mode) => mode === 'ReadWriteOnce' || mode === 'ReadWriteOncePod');
 }
 
-/** What the driver said when it attached the volume to this node; nothing where that is not needed. */
+/** The publish context from the VolumeAttachment. Empty if the driver needs no attachment. */
 function attachment(pod: Pod, { metadata }: PersistentVolume, driver: string, config: ConfigView): Texts {
   if (config.get('CSIDriver', '', driver)?.spec.attachRequired === false) return {};
   const name = attachmentName(metadata.name ?? '', pod.spec.nodeName ?? '');
   const order = config.get('VolumeAttachment', '', name);
   const { attached = false, attachError, attachmentMetadata = {} } = order?.status ?? {};
-  // One that is being deleted is of an earlier pod, and may be detached at any moment.
+  // An attachment that is being deleted belongs to an earlier pod and may be detached at any moment.
   if (attached && order?.metadata.deletionTimestamp === undefined) return attachmentMetadata;
   const why = attachError?.message === undefined ? '' : `: ${attachError.message}`;
   throw new Error(`volume ${metadata.name} is not attached to this node yet${why}`);
 }
 
-/** Who uses the volume, for drivers that ask for it. */
+/** Pod information for drivers that set `podInfoOnMount`. */
 function podContext(pod: Pod, driver: string, config: ConfigView, isEphemeral: boolean): Texts {
   if (config.get('CSIDriver', '', driver)?.spec.podInfoOnMount !== true) return {};
   const { name = '', namespace = '', uid = '' } = pod.metadata;

@@ -16,10 +16,10 @@ import { isInfeasible } from './driver-call.ts';
 import { claimedMount, inlineMount, isOwnable, secretTexts } from './driver-mount.ts';
 import type { DriverMount, DriverVolumes } from './driver-volumes.ts';
 
-/** Pause before a volume is published again, where its driver asks for that. */
+/** The interval for drivers that set `requiresRepublish`. */
 const republishMs = 60_000;
 const tokensKey = 'csi.storage.k8s.io/serviceAccount.tokens';
-/** A resizer puts it on claims for which nodes have nothing to do. */
+/** A resizer sets this on claims that need no node expansion. */
 const notOnNodeAnnotation = 'volume.kubernetes.io/node-expansion-not-required';
 
 /** A claim with its volume. */
@@ -28,7 +28,7 @@ export interface Claimed {
   readonly volume: PersistentVolume;
 }
 
-/** A volume of a pod, and what is behind it unless the pod describes it itself. */
+/** A pod's volume, with its claim and PersistentVolume unless it is inline. */
 export interface VolumeUse {
   readonly pod: Pod;
   readonly volume: Volume;
@@ -41,16 +41,16 @@ export interface DriverMounterOptions {
   readonly tokens: Pick<TokenBook, 'forDriver'>;
   readonly world: Pick<World, 'timers'>;
   readonly report: (report: agentV1.ExpansionReport) => void;
-  /** The volumes of this pod have to be prepared again. */
+  /** Called when the pod's volumes must be prepared again. */
   readonly onDue: (podUid: string) => void;
 }
 
-/** Decides what storage drivers are asked for the volumes of pods: at first, and while these run. */
+/** Decides which CSI calls the volumes of a pod need, at its start and while it runs. */
 export class DriverMounter implements Disposable {
   readonly #options: DriverMounterOptions;
-  /** Until the next publishing, by uid of the pod. */
+  /** Republish timers by pod UID. */
   readonly #timers = new Map<string, Disposable>();
-  /** What a volume is known to have on this node, by uid of the pod and its name for the volume. */
+  /** The known size of each volume on this node, by pod UID and volume name. */
   readonly #sizes = new Map<string, Map<string, string>>();
 
   constructor(options: DriverMounterOptions) {
@@ -61,7 +61,7 @@ export class DriverMounter implements Disposable {
     for (const timer of this.#timers.values()) timer[Symbol.dispose]();
   }
 
-  /** Answers where on the machine the volume is, and whether giving it to the pod's group is left to the agent. */
+  /** Returns the volume's host path, and whether the agent must apply `fsGroup`. */
   async mount(use: VolumeUse): Promise<{ readonly path: string; readonly isOwnable: boolean }> {
     const { config, volumes } = this.#options;
     const mount = await this.#withTokens(this.#mountOf(use));
@@ -70,7 +70,7 @@ export class DriverMounter implements Disposable {
     return { path, isOwnable: isOwnable(mount, config) && !volumes.setsGroup(mount) };
   }
 
-  /** Of a mounted volume; nothing unless its driver asks for it. */
+  /** Publishes a mounted volume again if its driver sets `requiresRepublish`. */
   async republish(use: VolumeUse): Promise<void> {
     if (!this.#republishes(use)) return;
     const mount = this.#mountOf(use);
@@ -78,7 +78,7 @@ export class DriverMounter implements Disposable {
     this.#comeBack(mount.podUid);
   }
 
-  /** Of a mounted volume; nothing unless it has grown. Answers the size that it was given. */
+  /** Expands a mounted volume if it has grown, and returns the new size. */
   async expand(use: VolumeUse): Promise<string | undefined> {
     if (use.claimed === undefined) return undefined;
     const { uid = '' } = use.pod.metadata;
@@ -143,7 +143,7 @@ export class DriverMounter implements Disposable {
   }
 }
 
-/** The first node that has expanded a shared volume ends the claim's wait; the others follow. */
+/** The first node to expand a shared volume updates the claim's capacity. The other nodes then expand to that size. */
 function sizeOnOtherNodes({ metadata, spec, status }: PersistentVolumeClaim): string | undefined {
   const isShared = spec?.accessModes?.includes('ReadWriteMany') === true;
   return isShared && metadata.annotations?.[notOnNodeAnnotation] === undefined

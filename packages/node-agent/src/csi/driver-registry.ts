@@ -8,13 +8,13 @@ import { unlessMissing } from '../host/whole-file.ts';
 import type { Log } from '../logging/log.ts';
 import { answerOf, clientAt } from './driver-call.ts';
 
-/** Pause before a driver that does not answer yet is asked again, or a folder that could not be read. */
+/** The retry delay for an unresponsive driver or an unreadable directory. */
 const retryMs = 1_000;
 const socketsFolder = 'plugins_registry';
-/** The pods of drivers mount these with the type `Directory`, and do not start without. */
+/** Driver pods mount these as hostPath volumes of type `Directory`, and do not start without them. */
 const expectedFolders = ['plugins', socketsFolder, 'pods'];
 
-/** A storage driver that has made itself known on this node. */
+/** A CSI driver that is registered on this node. */
 export interface StorageDriver {
   readonly name: string;
   readonly node: csiV1.NodeClient;
@@ -23,20 +23,20 @@ export interface StorageDriver {
 }
 
 export interface DriverRegistryOptions {
-  /** Drivers put their sockets below it: a path of the machine. */
+  /** The host path under which drivers put their sockets. */
   readonly kubeletDir: string;
-  /** The agent's own path of a path of the machine. */
+  /** Maps a host path to the path at which the agent reaches it. */
   readonly own: (path: string) => string;
   readonly world: Pick<World, 'timers'>;
   readonly log: Log;
-  /** Drivers have come or gone. */
+  /** Called when a driver is registered or deregistered. */
   readonly onChange: (drivers: readonly StorageDriver[]) => void;
 }
 
-/** The storage drivers of this node. They come and go as pods of their own; who has a socket in the folder is there. */
+/** The CSI drivers of this node. Drivers run as pods, and are discovered by their sockets in `plugins_registry`. */
 export class DriverRegistry implements Disposable {
   readonly #options: DriverRegistryOptions;
-  /** By the identity of the socket; undefined while it is being asked, or is no storage driver. */
+  /** By socket identity. Undefined while registration is in progress, or if the plugin is not a CSI driver. */
   readonly #known = new Map<string, StorageDriver | undefined>();
   readonly #closing = new AbortController();
   #looking: Promise<void> = Promise.resolve();
@@ -46,7 +46,7 @@ export class DriverRegistry implements Disposable {
     this.#options = options;
   }
 
-  /** A node that cannot have drivers is of use for all else. */
+  /** Never rejects: a node without CSI support can still run other pods. */
   async open(): Promise<void> {
     const { kubeletDir, log, own } = this.#options;
     const folder = join(kubeletDir, socketsFolder);
@@ -54,7 +54,7 @@ export class DriverRegistry implements Disposable {
       for (const name of expectedFolders) await mkdir(own(join(kubeletDir, name)), { recursive: true });
       this.#watcher = watch(own(folder), () => this.#lookInTurn());
     } catch (error) {
-      log.warn({ folder, error: messageOf(error) }, 'storage drivers cannot make themselves known on this node');
+      log.warn({ folder, error: messageOf(error) }, 'cannot watch the plugin registration directory; CSI drivers cannot register on this node');
       return;
     }
     this.#lookInTurn();
@@ -79,7 +79,7 @@ export class DriverRegistry implements Disposable {
     this.#looking = this.#looking.then(() => this.#lookUntilKnown());
   }
 
-  /** A look that fails says nothing of who is there, and no event may come that asks for another. */
+  /** Retries a failed scan, because no further event may arrive to trigger one. */
   async #lookUntilKnown(): Promise<void> {
     const { log, world } = this.#options;
     const { signal } = this.#closing;
@@ -87,7 +87,7 @@ export class DriverRegistry implements Disposable {
       try {
         return await this.#look();
       } catch (error) {
-        log.warn({ error: messageOf(error) }, 'the sockets of storage drivers could not be looked for');
+        log.warn({ error: messageOf(error) }, 'cannot scan for CSI driver sockets; retrying');
         await world.timers.sleep(retryMs, signal).catch(() => undefined);
       }
     }
@@ -106,7 +106,7 @@ export class DriverRegistry implements Disposable {
     for (const [socket, path] of sockets) if (!this.#known.has(socket)) void this.#meet(socket, path);
   }
 
-  /** Asks until there is an answer, or the socket is gone. */
+  /** Retries registration until it succeeds or the socket is gone. */
   async #meet(socket: string, path: string): Promise<void> {
     const { log, onChange, own, world } = this.#options;
     const { signal } = this.#closing;
@@ -117,18 +117,20 @@ export class DriverRegistry implements Disposable {
         if (driver === undefined) return;
         if (signal.aborted || !this.#known.has(socket)) return driver.node.close();
         this.#known.set(socket, driver);
-        log.info({ driver: driver.name }, 'a storage driver is registered');
+        log.info({ driver: driver.name }, 'registered a CSI driver');
         onChange(this.#drivers());
         return;
       } catch (error) {
-        log.debug({ path, error: messageOf(error) }, 'a storage driver does not answer yet');
+        log.debug({ path, error: messageOf(error) }, 'CSI driver is not responding yet');
         await world.timers.sleep(retryMs, signal).catch(() => undefined);
       }
     }
   }
 }
 
-/** Paths by identity: a registrar that starts again makes a new socket of the same name, and waits to be asked. */
+/**
+ * Socket paths by identity. A restarted registrar creates a new socket with the same name and must be registered again.
+ */
 async function socketsIn(folder: string): Promise<ReadonlyMap<string, string>> {
   const sockets = new Map<string, string>();
   for (const name of (await readdir(folder).catch(unlessMissing)) ?? []) {
@@ -139,7 +141,7 @@ async function socketsIn(folder: string): Promise<ReadonlyMap<string, string>> {
   return sockets;
 }
 
-/** Undefined for programs that are no storage drivers. */
+/** Returns undefined for plugins that are not CSI drivers. */
 async function introduce(socket: string, own: (path: string) => string): Promise<StorageDriver | undefined> {
   const registration = clientAt(registrationV1.RegistrationClient, socket);
   try {

@@ -13,32 +13,32 @@ const { RPC_Type: can } = csiV1;
 
 type Texts = Readonly<Record<string, string>>;
 
-/** What a driver is to mount for a pod. */
+/** The parameters for mounting a CSI volume for a pod. */
 export interface DriverMount {
   readonly podUid: string;
-  /** As the pod calls the volume. */
+  /** The volume's name in the pod spec. */
   readonly name: string;
-  /** In the path at which it is published, from which some drivers read it: the name of the PersistentVolume, if there is one. */
+  /** A segment of the publish path, which some drivers parse: the PersistentVolume's name, if there is one. */
   readonly folderName: string;
   readonly driver: string;
   readonly volumeHandle: string;
-  /** `inline`: a file system that is made for the pod alone, and never staged. */
+  /** `inline` is an ephemeral inline volume, which is never staged. */
   readonly form: 'filesystem' | 'block' | 'inline';
   readonly readOnly: boolean;
   readonly fsGroup: number | undefined;
   readonly fsType: string;
   readonly mountOptions: readonly string[];
   readonly accessModes: readonly string[];
-  /** What the driver said when the volume was made, and when it was attached. */
+  /** The contexts that the driver returned when it created and attached the volume. */
   readonly volumeContext: Texts;
   readonly publishContext: Texts;
-  /** Who uses the volume, and tokens that prove it: told when it is published only. */
+  /** Pod information and service account tokens. Sent only with NodePublishVolume. */
   readonly podContext: Texts;
   readonly stageSecrets: Texts;
   readonly publishSecrets: Texts;
 }
 
-/** What was mounted, so that it can be undone by another agent process too. */
+/** A record of a mount, stored on disk so that a restarted agent can unmount it. */
 interface MountNote {
   readonly driver: string;
   readonly volumeHandle: string;
@@ -51,11 +51,11 @@ export interface DriverVolumesOptions {
   readonly folders: PodFolders;
   readonly mounts: Pick<MountTool, 'isMounted'>;
   readonly drivers: Pick<DriverRegistry, 'find'>;
-  /** Where drivers expect the volumes of pods: the folder of Kubernetes' own agent. They see it at the same path. */
+  /** The kubelet directory, where drivers expect pod volumes. Drivers see it at the same path. */
   readonly kubeletDir: string;
 }
 
-/** Volumes that storage drivers mount. What they are told is what they were written for: paths and order are the kubelet's. */
+/** Mounts volumes through CSI drivers, with the paths and call order of the kubelet, which drivers rely on. */
 export class DriverVolumes {
   readonly #options: DriverVolumesOptions;
   readonly #turns = new Turns();
@@ -64,7 +64,7 @@ export class DriverVolumes {
     this.#options = options;
   }
 
-  /** Answers where on the machine the volume is mounted. May be repeated. */
+  /** Returns the host path at which the volume is mounted. Idempotent. */
   async mount(mount: DriverMount): Promise<string> {
     const { folders } = this.#options;
     const driver = this.#driver(mount.driver);
@@ -86,7 +86,7 @@ export class DriverVolumes {
     return note.target;
   }
 
-  /** The last step of mounting, which some drivers want repeated to renew what the volume holds. */
+  /** Calls NodePublishVolume, the last step of mounting. Some drivers need it repeated to refresh the contents. */
   async publish(mount: DriverMount): Promise<void> {
     const driver = this.#driver(mount.driver);
     const note = await this.#noteOf(mount, driver);
@@ -103,7 +103,7 @@ export class DriverVolumes {
     });
   }
 
-  /** Of a volume that is mounted. Drivers that have no part in it on the node are not asked. */
+  /** Expands a mounted volume. Does nothing if the driver lacks the EXPAND_VOLUME node capability. */
   async expand(mount: DriverMount, requiredBytes: number, secrets: Texts): Promise<void> {
     const driver = this.#driver(mount.driver);
     if (!driver.capabilities.has(can.EXPAND_VOLUME)) return;
@@ -117,12 +117,12 @@ export class DriverVolumes {
     await this.#inTurn(mount, () => answerOf(driver.node.nodeExpandVolume.bind(driver.node), request));
   }
 
-  /** Whether the driver itself gives the files to the group of the pod. */
+  /** Whether the driver applies `fsGroup` itself. */
   setsGroup({ driver }: DriverMount): boolean {
     return this.#driver(driver).capabilities.has(can.VOLUME_MOUNT_GROUP);
   }
 
-  /** Undoes all of a pod; a volume leaves the node with the last pod that uses it. Rejects while a driver is away. */
+  /** Unpublishes a pod's volumes, and unstages those that no other pod uses. Rejects while a driver is unavailable. */
   async release(podUid: string): Promise<void> {
     const notes = await this.#notesOf(podUid);
     if (notes.size === 0) return;
@@ -136,7 +136,7 @@ export class DriverVolumes {
     await this.#removeEmpty(volumes, dirname(volumes), dirname(dirname(volumes)));
   }
 
-  /** One thing at a time for a volume: drivers expect that, and of two pods that leave together one must be the last. */
+  /** Serializes operations per volume. Drivers expect that, and of two pods that stop together, one must unstage it. */
   async #inTurn({ driver, volumeHandle }: DriverMount | MountNote, work: () => Promise<unknown>): Promise<void> {
     await this.#turns.run(`${driver} ${volumeHandle}`, work);
   }
@@ -157,7 +157,10 @@ export class DriverVolumes {
     return { driver, volumeHandle, target, staging: isStaged ? join(shared, driver, place, 'globalmount') : '' };
   }
 
-  /** One for a pod and a volume, since drivers refuse a second for `ReadWriteOncePod`; and once noted it stays. */
+  /**
+   * One target per pod and volume, because drivers reject a second for `ReadWriteOncePod`. It never changes once
+   * recorded.
+   */
   async #targetOf({ driver, folderName, name, podUid, volumeHandle }: DriverMount): Promise<string> {
     const notes = await this.#notesOf(podUid);
     const all = [...notes.values()];
@@ -166,7 +169,7 @@ export class DriverVolumes {
       all.find((note) => note.driver === driver && note.volumeHandle === volumeHandle);
     if (noted !== undefined) return noted.target;
     const at = (folder: string): string => join(this.#volumesOf(podUid), folder, 'mount');
-    // A volume that the pod describes may have the name of a PersistentVolume. No name has a tilde.
+    // An inline volume may have the same name as a PersistentVolume. No valid name contains a tilde.
     return all.some(({ target }) => target === at(folderName)) ? at(`~${name}`) : at(folderName);
   }
 
@@ -175,7 +178,7 @@ export class DriverVolumes {
     return folders.own(join(folders.driverNotes(podUid), `${name}.json`));
   }
 
-  /** By their files. Rejects when one cannot be read: its volume may be mounted. */
+  /** The records by file path. Rejects if one cannot be read, because its volume may be mounted. */
   async #notesOf(podUid: string): Promise<ReadonlyMap<string, MountNote>> {
     const { folders } = this.#options;
     const folder = folders.own(folders.driverNotes(podUid));
@@ -212,7 +215,7 @@ export class DriverVolumes {
       );
   }
 
-  /** Only empty folders: whatever is still mounted belongs to somebody. */
+  /** Removes only empty directories, because anything still mounted is in use. */
   async #removeEmpty(...paths: readonly string[]): Promise<void> {
     for (const path of paths) await removeIfEmpty(this.#options.folders.own(path));
   }
@@ -238,12 +241,12 @@ async function readNote(file: string): Promise<MountNote | undefined> {
   try {
     return JSON.parse(text) as MountNote;
   } catch {
-    // Not on the disk yet when the machine stopped, and its mounts with it.
+    // The host crashed before the record reached the disk, so its mounts are gone too.
     return undefined;
   }
 }
 
-/** What every question about a volume says of it. */
+/** The fields that all CSI requests for a volume share. */
 function volumeOf(
   mount: DriverMount,
   driver: StorageDriver,

@@ -2,12 +2,12 @@ import { type Container, type Pod, podAmounts, wholeAmount } from '@berth/api';
 import { type DeviceReservation, type PodDevices, PodStepError } from '../pod/pod-ports.ts';
 import type { Device, DeviceInventory } from './device-inventory.ts';
 
-/** The annotation in which the scheduler says which devices it has chosen. */
+/** The annotation in which the scheduler records the devices that it chose. */
 const annotation = 'berth.dev/devices';
-/** Behind the name of a resource of which a part of one device is asked for. */
+/** The suffix of a resource name that requests a fraction of one device. */
 const shareSuffix = '-milli';
 
-/** By resource the numbers of the devices that a pod has. */
+/** The indexes of a pod's devices, by resource name. */
 type Numbers = Readonly<Record<string, readonly number[]>>;
 
 export interface DeviceHolder {
@@ -23,7 +23,9 @@ export interface DeviceBookOptions {
   readonly given: (exceptUid: string) => readonly DeviceHolder[];
 }
 
-/** Which pod has which devices of the node. The sandbox carries it in a label; until there is one, the reservation counts. */
+/**
+ * Allocates the node's devices to pods. A sandbox label stores the allocation; a reservation covers the time before.
+ */
 export class DeviceBook implements PodDevices {
   readonly #options: DeviceBookOptions;
   readonly #reserved = new Map<string, DeviceHolder>();
@@ -60,7 +62,7 @@ export class DeviceBook implements PodDevices {
       const numbers = named === undefined || named.some((number) => blocked.has(number)) ? free.slice(0, count) : named;
       if (numbers.length < count || numbers.some((number) => devices[number] === undefined)) {
         const figures = `requested: ${count}, available: ${free.length}`;
-        throw new PodStepError('FailedCreatePodSandBox', `the node lacks devices of ${resource}: ${figures}`);
+        throw new PodStepError('FailedCreatePodSandBox', `the node has too few free ${resource} devices: ${figures}`);
       }
       chosen[resource] = numbers;
     }
@@ -68,15 +70,15 @@ export class DeviceBook implements PodDevices {
   }
 }
 
-/** Whether the pod asks for a part of one device, and no whole one. */
+/** Whether the pod requests a fraction of one device and no whole device. */
 function shares(pod: Pod | undefined, resource: string): boolean {
   const wanted = pod === undefined ? undefined : podAmounts(pod.spec, 'requests');
   return wanted?.has(resource + shareSuffix) === true && (wanted.get(resource)?.nanos ?? 0n) === 0n;
 }
 
 /**
- * The devices of one container among those of its pod. Containers that run side by side share them out in the order of the specification; an init container that ends
- * before has those that come first.
+ * Selects a container's devices from those of its pod. Containers that run concurrently divide them in spec order. A
+ * regular init container gets the first ones.
  */
 export function containerDevices(
   pod: Pod,
@@ -101,7 +103,7 @@ function countOf({ resources }: Container, resource: string): number {
   return wholeAmount(amounts[resource] ?? '0') + (amounts[resource + shareSuffix] === undefined ? 0 : 1);
 }
 
-/** Nothing where the text makes no sense. */
+/** Ignores invalid input. */
 function parsedNumbers(text: string | undefined): Numbers {
   try {
     const value: unknown = JSON.parse(text ?? '{}');

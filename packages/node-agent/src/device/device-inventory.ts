@@ -1,18 +1,18 @@
 import { access, readdir, readFile } from 'node:fs/promises';
 import type { EngineInfo } from '../engine/engine.ts';
 
-/** One device that a container can have: files of the machine, or a GPU that a runtime of the engine hands over by its id. */
+/** A device that a container can use: device files on the host, or a GPU that an engine runtime exposes by ID. */
 export type Device =
   | { readonly kind: 'files'; readonly paths: readonly string[] }
   | { readonly kind: 'gpu'; readonly driver: string; readonly id: string };
 
-/** What the operator has named: a resource, e.g. `example.com/dongle`, and the files of one device of it. */
+/** A device that the operator configured: a resource name, e.g. `example.com/dongle`, and its device files. */
 export interface NamedDevice {
   readonly resource: string;
   readonly paths: readonly string[];
 }
 
-/** The devices of a node by resource; a device's place is its number. */
+/** The devices of a node by resource name. A device is identified by its index. */
 export type DeviceInventory = ReadonlyMap<string, readonly Device[]>;
 
 const nvidiaResource = 'nvidia.com/gpu';
@@ -21,13 +21,13 @@ const nvidiaGpus = '/proc/driver/nvidia/gpus';
 export interface InventoryRequest {
   readonly named: readonly NamedDevice[];
   readonly engine: Pick<EngineInfo, 'runtimes'>;
-  /** What stands before a path of the machine for this process. */
+  /** The prefix through which this process reaches host paths. */
   readonly filePrefix: string;
-  /** A named device is not there. */
+  /** Called when a file of a configured device does not exist. */
   readonly onMissing: (device: NamedDevice, path: string) => void;
 }
 
-/** Those that were named and are there, and the GPUs that the engine's `nvidia` runtime knows how to hand over. */
+/** The configured devices that exist, and the GPUs that the engine's `nvidia` runtime can expose. */
 export async function deviceInventory(request: InventoryRequest): Promise<DeviceInventory> {
   const { engine, filePrefix, named, onMissing } = request;
   const inventory = new Map<string, Device[]>();
@@ -56,7 +56,7 @@ export function deviceCapacity(inventory: DeviceInventory): Readonly<Record<stri
   return Object.fromEntries([...inventory].map(([resource, devices]) => [resource, String(devices.length)]));
 }
 
-/** In the order of their places on the bus, as the driver numbers them. */
+/** In PCI bus order, which is how the driver numbers them. */
 async function nvidiaIds(filePrefix: string): Promise<readonly string[]> {
   const folder = filePrefix + nvidiaGpus;
   const places = (await readdir(folder).catch(() => [])).sort();

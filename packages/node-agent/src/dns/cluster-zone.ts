@@ -1,7 +1,7 @@
 import type { agentV1 } from '@berth/wire';
 import { usableEndpoints } from '../network/service-targets.ts';
 
-/** What the name server says about one name. */
+/** The DNS records of one name. */
 export interface ZoneEntry {
   readonly addresses: readonly string[];
   readonly services: readonly ServiceRecord[];
@@ -22,14 +22,14 @@ interface OpenEntry {
 
 const addressName = /^(\d{1,3}-\d{1,3}-\d{1,3}-\d{1,3})\.[^.]+\.pod\.$/;
 
-/** What containers of Docker call the machine that they run on. */
+/** The name by which Docker containers reach their host. */
 const nodeName = 'host.docker.internal.';
-/** Services of Compose files are called `my_db`, objects cannot be: they are `my-db`. At the beginning of a label it means a port or protocol. */
+/** A Compose service `my_db` becomes the Service `my-db`. A leading underscore marks a port or protocol and is kept. */
 const innerUnderscore = /(?<=[^.])_/g;
 
 /**
- * The names of a cluster, after Kubernetes' "DNS-based service discovery" (schema 1.1.0), made from one network table. All names inside are in
- * lower case and end in a point.
+ * The cluster's DNS zone, built from one network table according to Kubernetes' "DNS-based service discovery" (schema
+ * 1.1.0). All names are lowercase and have a trailing dot.
  */
 export class ClusterZone {
   /** e.g. `cluster.local.`. */
@@ -59,7 +59,7 @@ export class ClusterZone {
     return undefined;
   }
 
-  /** The name of an address of the cluster, for `10.0.96.10.in-addr.arpa.`; undefined when it is none of ours. */
+  /** The name for a PTR query such as `10.0.96.10.in-addr.arpa.`. Undefined if the address is not in the cluster. */
   nameOf(address: string): string | undefined {
     return this.#reverse.get(address);
   }
@@ -99,7 +99,7 @@ export class ClusterZone {
     for (const [alias, entry] of merged) this.#entries.set(alias, entry);
   }
 
-  /** Its endpoints answer for it; each has a name of its own below. */
+  /** A headless service resolves to its endpoints, and each endpoint gets its own subdomain. */
   #addHeadless(name: string, service: agentV1.ServiceEntry): void {
     const entry = this.#entry(name);
     for (const port of service.ports) {
@@ -129,7 +129,7 @@ export class ClusterZone {
     this.#entry(`_${port.name}._${port.protocol}.${name}`.toLowerCase()).services.push(...records);
   }
 
-  /** The entry of a name, with all the names above it up to the domain. */
+  /** Returns the entry for a name, creating it and its ancestors up to the cluster domain. */
   #entry(name: string): OpenEntry {
     const known = this.#entries.get(name);
     if (known !== undefined) return known;

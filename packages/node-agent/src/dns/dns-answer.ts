@@ -1,7 +1,7 @@
 import type { Answer, Question } from 'dns-packet';
 import type { ClusterZone, ZoneEntry } from './cluster-zone.ts';
 
-/** Seconds a client may keep an answer. Short: endpoints move. */
+/** In seconds. Short, because endpoints change. */
 const ttl = 5;
 
 export type DnsAnswer =
@@ -13,7 +13,7 @@ export type DnsAnswer =
     }
   /** Not a name of the cluster. */
   | { readonly kind: 'ask-others' }
-  /** A name of the cluster that stands for `target` outside; `answers` begin with the alias. */
+  /** A cluster name that is a CNAME for the external `target`. `answers` begins with that CNAME record. */
   | { readonly kind: 'follow'; readonly answers: readonly Answer[]; readonly target: string };
 
 /** As dns-packet writes them into the flags. */
@@ -61,7 +61,7 @@ function aliasAnswer(
   const link: Answer = { type: 'CNAME', name: question.name, ttl, data: withoutPoint(alias) };
   if (question.type === 'CNAME') return own([link]);
   if (!zone.owns(alias)) return { kind: 'follow', answers: [link], target: alias };
-  // Within the cluster one step is followed; aliases of aliases are nothing that Kubernetes promises.
+  // Follow one CNAME within the cluster. Kubernetes does not guarantee chains of aliases.
   const target = zone.find(alias);
   return own([link, ...(target === undefined ? [] : recordsOf(target, question.type, withoutPoint(alias), shuffle))]);
 }
@@ -81,7 +81,7 @@ function own(answers: readonly Answer[]): DnsAnswer {
   return { kind: 'own', rcode: dnsRcode.noError, answers, authorities: [] };
 }
 
-/** With the start of authority, so that resolvers may remember the absence, but not for long (RFC 2308). */
+/** Includes the SOA record, so that resolvers cache the negative answer briefly (RFC 2308). */
 function noRecords(zone: ClusterZone, rcode: DnsRcode): DnsAnswer {
   const domain = withoutPoint(zone.domain);
   const authority: Answer = {
@@ -105,7 +105,7 @@ function withPoint(name: string): string {
   return name.endsWith('.') ? name : `${name}.`;
 }
 
-/** dns-packet writes names without the last point. */
+/** dns-packet writes names without the trailing dot. */
 function withoutPoint(name: string): string {
   return name.replace(/\.$/, '');
 }

@@ -6,31 +6,31 @@ import { framed, readFramed } from './dns-framing.ts';
 import { type NameServer, parseNameServer } from './upstream-servers.ts';
 
 const attemptMs = 2000;
-/** Questions under way at once; more are refused, so that a flood of them cannot take all sockets. */
+/** The limit of concurrent queries. Further queries fail, so that a flood cannot exhaust the sockets. */
 const underWayMax = 512;
 /** A client gets this many even when other clients have reached the limit. */
 const underWayPerClient = 16;
 
 export interface ForwardedQuery {
-  /** The name that is asked for: it selects the servers. */
+  /** The queried name, which selects the upstream servers. */
   readonly name: string;
   /** Address of the client. */
   readonly client: string;
 }
 
-/** Asks the name servers for a name, one after the other, and hands their answers on as they are. */
+/** Forwards a query to the upstream servers in order, and returns the first response unchanged. */
 export class DnsForwarder {
   readonly #world: World;
   readonly #upstreams: (name: string) => Promise<readonly string[]>;
   readonly #slots = new SharedSlots({ shared: underWayMax, guaranteed: underWayPerClient });
 
-  /** `upstreams` answers addresses as `parseNameServer` reads them. */
+  /** `upstreams` returns addresses in the format of `parseNameServer`. */
   constructor(world: World, upstreams: (name: string) => Promise<readonly string[]>) {
     this.#world = world;
     this.#upstreams = upstreams;
   }
 
-  /** Undefined when nobody answers. `overTcp`: as the client asked, so that long answers come through whole. */
+  /** Returns undefined if no server responds. Uses the client's transport, so that long responses are not truncated. */
   async ask(message: Uint8Array, overTcp: boolean, query?: ForwardedQuery): Promise<Uint8Array | undefined> {
     using slot = this.#slots.take(query?.client ?? '');
     if (slot === undefined) return undefined;
@@ -50,7 +50,7 @@ export class DnsForwarder {
   }
 }
 
-/** A socket for every question: its random port is half of the protection against forged answers. */
+/** Uses a new socket per query: a random source port is part of the protection against spoofed responses. */
 function askOverUdp(upstream: NameServer, message: Uint8Array, signal: AbortSignal): Promise<Uint8Array | undefined> {
   const { promise, resolve, reject } = Promise.withResolvers<Uint8Array | undefined>();
   const socket = createSocket(upstream.host.includes(':') ? 'udp6' : 'udp4');
@@ -59,8 +59,8 @@ function askOverUdp(upstream: NameServer, message: Uint8Array, signal: AbortSign
   socket.on('message', (answer) => {
     if (answer.length >= 12 && answer[0] === message[0] && answer[1] === message[1]) resolve(answer);
   });
-  // A connected socket takes answers from this server only, and learns at once when nobody listens there.
-  // Not by the callback of `connect`: that is also called when there is no way to the server, and to send then would end the process.
+  // A connected socket accepts responses from this server only, and fails at once if the port is closed. Do not send
+  // from the `connect` callback: it also runs if the server is unreachable, and sending would crash the process.
   socket.once('connect', () => socket.send(message));
   socket.connect(upstream.port, upstream.host);
   return promise.finally(() => socket.close());

@@ -5,7 +5,7 @@ import { type DnsRcode, dnsAnswer, dnsRcode } from './dns-answer.ts';
 import type { DnsForwarder, ForwardedQuery } from './dns-forwarder.ts';
 import { encodeResponse } from './response-encoding.ts';
 
-/** What a client without EDNS can take (RFC 1035), and what we send at most, to stay clear of fragments. */
+/** The size limit for clients without EDNS (RFC 1035), and our own limit, which avoids fragmentation. */
 const plainBytesMax = 512;
 const udpBytesMax = 1232;
 
@@ -15,7 +15,7 @@ export interface DnsResponderOptions {
   readonly world: World;
 }
 
-/** Turns one message of a client into the answer, over whatever it came. */
+/** Produces the response to a DNS message, independent of the transport. */
 export class DnsResponder {
   readonly #options: DnsResponderOptions;
 
@@ -23,7 +23,7 @@ export class DnsResponder {
     this.#options = options;
   }
 
-  /** Undefined when the message deserves no answer: it is no question. */
+  /** Returns undefined if the message is not a query. */
   async respond(message: Uint8Array, overTcp: boolean, client = ''): Promise<Uint8Array | undefined> {
     const query = decodeQuery(message);
     const question = query?.questions?.[0];

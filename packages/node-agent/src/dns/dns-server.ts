@@ -13,7 +13,7 @@ const connectionsPerClient = 4;
 
 export interface DnsServerOptions {
   readonly address: string;
-  /** 53 in production; 0 lets the kernel choose, over TCP the same as over UDP. */
+  /** 53 in production. With 0 the kernel chooses a UDP port, and TCP uses the same one. */
   readonly port: number;
   readonly responder: DnsResponder;
   readonly world: World;
@@ -33,7 +33,7 @@ export class DnsServer implements AsyncDisposable {
     this.#tcp = createServer((socket) => this.#serve(socket));
   }
 
-  /** Rejects when the address is not there or taken. */
+  /** Rejects if the address does not exist or is in use. */
   static async open(options: DnsServerOptions): Promise<DnsServer> {
     const server = new DnsServer(options);
     try {
@@ -69,14 +69,14 @@ export class DnsServer implements AsyncDisposable {
       this.#udp.bind(port, address, () => resolve());
     });
     this.#udp.removeAllListeners('error');
-    this.#udp.on('error', (error) => log.warn({ error }, 'name server socket failed'));
+    this.#udp.on('error', (error) => log.warn({ error }, 'DNS server socket failed'));
     this.#udp.on('message', (message, { address: client, port: from }) => {
       this.#options.responder
         .respond(message, false, client)
         .then((answer) => {
           if (answer !== undefined) this.#udp.send(answer, from, client, () => undefined);
         })
-        .catch((error: unknown) => log.warn({ error }, 'a DNS question could not be answered'));
+        .catch((error: unknown) => log.warn({ error }, 'cannot answer a DNS query'));
     });
     await new Promise<void>((resolve, reject) => {
       this.#tcp.once('error', reject);

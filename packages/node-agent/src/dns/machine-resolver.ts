@@ -5,8 +5,8 @@ import { isLoopback, parseResolverSettings, type ResolverSettings } from './reso
 const behindStub = '/run/systemd/resolve/resolv.conf';
 
 /**
- * The machine's own resolver settings. Servers on a loopback address are named only where there are no others: pods of a network of their own cannot
- * reach them, though the node's name server can.
+ * The host's resolver settings. Loopback servers are included only if there are no others: pods with their own network
+ * namespace cannot reach them, although the node's DNS server can.
  */
 export async function machineResolver(filePrefix: string): Promise<ResolverSettings> {
   const found = await Promise.all(

@@ -14,7 +14,7 @@ export interface ClusterResolver {
   readonly clusterDomain: string;
 }
 
-/** Kubernetes' limits; what is beyond is cut off. */
+/** Kubernetes' limits. Further entries are dropped. */
 const nameserversMax = 3;
 const searchesMax = 32;
 const searchCharactersMax = 2048;
@@ -46,7 +46,7 @@ export function formatResolverSettings({ nameservers, searches, options }: Resol
   ].join('\n');
 }
 
-/** What a pod's containers find in /etc/resolv.conf, by its `dnsPolicy` and `dnsConfig`. */
+/** The contents of a pod's /etc/resolv.conf, according to its `dnsPolicy` and `dnsConfig`. */
 export function podResolverSettings(pod: Pod, cluster: ClusterResolver, machine: ResolverSettings): ResolverSettings {
   const base = basicSettings(pod, cluster, machine);
   const { nameservers = [], searches = [], options = [] } = pod.spec.dnsConfig ?? {};
@@ -68,7 +68,7 @@ function basicSettings(
   const reachable =
     hostNetwork === true ? machine.nameservers : machine.nameservers.filter((each) => !isLoopback(each));
   if (!asksCluster || address === '') {
-    // What listens on the machine's loopback address is out of reach of a pod; our own server asks there for it.
+    // A pod cannot reach a resolver on the host's loopback address, so the node's DNS server forwards for it.
     const nameservers = reachable.length === 0 && address !== '' ? [address] : reachable;
     return { ...machine, nameservers };
   }
@@ -90,7 +90,7 @@ function mergedOptions(base: readonly string[], own: readonly PodDNSConfigOption
   ];
 }
 
-/** systemd-resolved writes `search .` for none; musl before 1.2.4 takes names with a second point at the end for an error. */
+/** systemd-resolved writes `search .` for an empty list, and musl before 1.2.4 rejects names with two trailing dots. */
 function plainDomain(search: string): string {
   return search.replace(/\.+$/, '');
 }

@@ -1,21 +1,21 @@
 import { type Answer, encode, type Packet, TRUNCATED_RESPONSE } from 'dns-packet';
 
 const headerBytes = 12;
-/** Places in the header: flags, then how many records each section has. */
+/** Offsets in the header: the flags, then the record count of each section. */
 const header = { flags: 2, answers: 6, authorities: 8, additionals: 10 } as const;
-/** The two highest bits mark a pointer; the others are the place that it leads to. */
+/** The two highest bits mark a compression pointer. The other bits are its offset. */
 const pointerMark = 0xc000;
 const pointerMax = 0x3fff;
 
 /**
- * A response of at most `bytesMax`. The owner of a record is written once and referred to afterwards (RFC 1035, 4.1.4), which dns-packet
- * does not do. What does not fit is left out, with a sign to ask over TCP: clients that never do, such as musl before 1.2.4, still get what
- * fits.
+ * Encodes a response of at most `bytesMax`, with name compression (RFC 1035, 4.1.4), which dns-packet lacks. Records
+ * that do not fit are omitted and the TC flag is set. Clients that never retry over TCP, such as musl before 1.2.4,
+ * still get the records that fit.
  */
 export function encodeResponse(response: Packet, bytesMax: number): Uint8Array {
   const { questions = [], answers = [], authorities = [], additionals = [] } = response;
   const head = encode({ ...response, answers: [], authorities: [], additionals: [] });
-  // The additional records say how large answers may be: there is always room for them.
+  // Always reserve space for the additional records, which carry the EDNS size limit.
   const tail = Buffer.concat(additionals.map(encodeRecord));
   const places = new Map(questions.slice(0, 1).map(({ name }) => [name, headerBytes]));
   const parts: Uint8Array[] = [head];

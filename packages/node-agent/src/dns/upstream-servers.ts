@@ -15,7 +15,9 @@ export function parseNameServer(text: string): NameServer {
   return { host: ipv6 ?? ipv4 ?? text, port: Number(port ?? dnsPort) };
 }
 
-/** The servers of the longest stub domain that contains a name, else the configured upstream servers; undefined when the machine's own apply. */
+/**
+ * The servers of the longest matching stub domain, else the configured upstream servers. Undefined means the host's.
+ */
 export function configuredServers(
   settings: agentV1.DnsSettings | undefined,
   name: string,

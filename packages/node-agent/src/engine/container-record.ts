@@ -1,6 +1,6 @@
 import type { ContainerLimits } from './container-spec.ts';
 
-/** What the engine knows of one container at one moment. */
+/** A snapshot of a container's state in the engine. */
 export interface ContainerRecord {
   /** The engine's full id. */
   readonly id: string;
@@ -13,7 +13,7 @@ export interface ContainerRecord {
   /** `REPOSITORY@sha256:…`; absent for an image that came from no registry. */
   readonly imageDigest?: string;
   readonly createdAtMs: number;
-  /** Signal that asks the program to end; the image or the pod may name another than SIGTERM. */
+  /** The signal that stops the container. The image or the pod may override SIGTERM. */
   readonly stopSignal: string;
   readonly limits: ContainerLimits;
   readonly state: ContainerRunState;

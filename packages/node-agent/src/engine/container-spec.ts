@@ -1,4 +1,4 @@
-/** Everything the engine is told when it makes a container; free of any engine's own vocabulary. */
+/** The engine-independent parameters for creating a container. */
 export interface ContainerSpec {
   readonly name: string;
   readonly image: string;
@@ -10,9 +10,9 @@ export interface ContainerSpec {
   /** `NAME=value`. */
   readonly environment: readonly string[];
   readonly workingDir?: string;
-  /** Only a container that makes its own namespaces may name itself. */
+  /** Only a container with its own namespaces can set a hostname. */
   readonly hostname?: string;
-  /** Whose network namespace is used: the machine's, or another container's. */
+  /** The network namespace to join: the host's or another container's. */
   readonly network: NamespaceChoice;
   readonly ipc: NamespaceChoice | { readonly kind: 'shareable' };
   readonly pid: NamespaceChoice | { readonly kind: 'own' };
@@ -21,23 +21,23 @@ export interface ContainerSpec {
   readonly resources: ContainerResources;
   readonly terminal: { readonly tty: boolean; readonly stdin: boolean; readonly stdinOnce: boolean };
   readonly stopSignal?: string;
-  /** How long the program may take to end when the engine stops itself. */
+  /** The grace period when the engine itself shuts down. */
   readonly stopTimeoutSeconds?: number;
-  /** Namespaced kernel settings of IPC, e.g. `kernel.shmmax`. */
+  /** Namespaced IPC sysctls, e.g. `kernel.shmmax`. */
   readonly sysctls: Readonly<Record<string, string>>;
-  /** Control group in which that of the container is made, in the engine's own form; absent = the engine's choice. */
+  /** The parent cgroup, in the format of the engine's cgroup driver. If absent, the engine chooses. */
   readonly parentGroup?: string;
   /** One of the engine's runtimes; absent = its default. */
   readonly runtime?: string;
-  /** An init process in front of the program. */
+  /** Runs an init process as PID 1. */
   readonly init?: boolean;
-  /** Limits of the processes by name, e.g. `nofile`; -1 is none. */
+  /** Resource limits by name, e.g. `nofile`. -1 means unlimited. */
   readonly ulimits?: Readonly<Record<string, { readonly soft: number; readonly hard: number }>>;
-  /** The most processes and threads; absent or 0 = no limit. */
+  /** The limit of processes and threads. Absent or 0 means no limit. */
   readonly pidsMax?: number;
-  /** Devices of the machine that the container may use. */
+  /** Host devices that the container may use. */
   readonly devices?: readonly DeviceMapping[];
-  /** GPUs that a runtime of the engine hands over, by their ids. */
+  /** The IDs of GPUs that an engine runtime exposes to the container. */
   readonly gpus?: { readonly driver: string; readonly ids: readonly string[] };
   readonly log:
     | { readonly kind: 'none' }
@@ -47,7 +47,7 @@ export interface ContainerSpec {
 export type NamespaceChoice = { readonly kind: 'host' } | { readonly kind: 'container'; readonly containerId: string };
 
 export interface BindMount {
-  /** Path on the machine. */
+  /** The path on the host. */
   readonly source: string;
   /** Absolute path inside the container. */
   readonly target: string;
@@ -68,13 +68,13 @@ export interface ContainerSecurity {
   readonly noNewPrivileges: boolean;
   /** `json`: the content of a profile. */
   readonly seccomp: 'default' | 'unconfined' | { readonly json: string };
-  /** `name`: of a profile that is loaded on the machine. */
+  /** `name` refers to a profile that is loaded on the host. */
   readonly appArmor: 'default' | 'unconfined' | { readonly name: string };
-  /** Parts of the SELinux label, e.g. `level:s0:c100,c200`; an engine without SELinux passes over them. */
+  /** Parts of the SELinux label, e.g. `level:s0:c100,c200`. An engine without SELinux ignores them. */
   readonly seLinux: readonly string[];
 }
 
-/** What can change while a container runs. */
+/** The limits that can change while a container runs. */
 export interface ContainerLimits {
   /** Relative weight; 1024 is one CPU's worth. */
   readonly cpuShares: number;
@@ -85,11 +85,11 @@ export interface ContainerLimits {
 }
 
 export interface ContainerResources extends ContainerLimits {
-  /** 0 to 1000: the higher, the sooner the kernel ends it when memory runs out. */
+  /** 0 to 1000. The OOM killer picks higher values first. */
   readonly oomScoreAdjust: number;
 }
 
 export interface DeviceMapping extends Pick<BindMount, 'source' | 'target'> {
-  /** What the container may do: read, write, make the node. Absent: all. */
+  /** The cgroup device permissions (read, write, mknod). Defaults to all. */
   readonly permissions?: 'r' | 'rwm';
 }

@@ -1,24 +1,24 @@
 import Docker from 'dockerode';
 
-/** Newest version of Docker's API that is known here: what a later one means by a request may be something else. */
+/** The newest Docker API version that this code supports. Later versions may change the meaning of requests. */
 const newestVersion = '1.50';
 
-/** A question is answered from memory; after this long without a word the engine counts as gone. */
+/** Docker answers queries from memory. After this long without a response it counts as unreachable. */
 const answerLimitMs = 60_000;
-/** Making, starting and removing wait for the disk. */
+/** Creating, starting and removing containers wait for the disk. */
 const workLimitMs = 300_000;
 
-/** The ways to one engine; they differ in how long it may be silent. */
+/** Clients for one engine that differ in their timeouts. */
 export interface DockerConnection {
   readonly questions: Docker;
   readonly work: Docker;
-  /** For answers that go on: events, logs, commands, pulls. */
+  /** For streaming responses, without a timeout: events, logs, exec and pulls. */
   readonly streams: Docker;
 }
 
-/** `limitMs` stands in for both limits. */
+/** `limitMs` overrides both timeouts. */
 export function connectDocker(socketPath: string, limitMs?: number): DockerConnection {
-  // Without a host of its own dockerode takes the one of DOCKER_HOST, whatever the socket.
+  // Unless `host` is given explicitly, dockerode uses DOCKER_HOST and ignores the socket.
   const options = { socketPath, host: undefined, protocol: 'http', pathPrefix: '/' } as const;
   return {
     questions: new Docker({ ...options, timeout: limitMs ?? answerLimitMs }),
@@ -27,18 +27,18 @@ export function connectDocker(socketPath: string, limitMs?: number): DockerConne
   };
 }
 
-/** Agrees with the engine on a version of its API. It may have been replaced by a newer one whenever it was away. */
+/** Negotiates the API version. Call it after every reconnection, because the engine may have been upgraded. */
 export async function agreeOnVersion({ questions, work, streams }: DockerConnection): Promise<void> {
   const speak = (version: string | undefined) => {
     for (const { modem } of [questions, work, streams]) Object.assign(modem, { version });
   };
-  // Without one the engine answers in whatever version it likes best.
+  // Without a version in the path, the engine uses its default.
   speak(undefined);
   const { ApiVersion: newest, MinAPIVersion: oldest } = await questions.version();
   speak(`v${commonVersion(newest, oldest)}`);
 }
 
-/** The engine's newest, as long as it is known here; else the one we know, unless the engine has given that up. */
+/** The newest version that both sides support, or the engine's oldest if it has dropped ours. */
 export function commonVersion(newest: string, oldest: string = newest): string {
   if (minorOf(newest) <= minorOf(newestVersion)) return newest;
   return minorOf(oldest) > minorOf(newestVersion) ? oldest : newestVersion;

@@ -19,7 +19,7 @@ export function dockerContainerBody(spec: ContainerSpec): Docker.ContainerCreate
     ...(spec.entrypoint === undefined ? {} : { Entrypoint: [...spec.entrypoint] }),
     ...(spec.arguments === undefined ? {} : { Cmd: [...spec.arguments] }),
     ...(spec.stopSignal === undefined ? {} : { StopSignal: spec.stopSignal }),
-    // For when the engine itself stops: else it grants 10 s.
+    // Applies when the engine itself shuts down. The default would be 10 s.
     ...(spec.stopTimeoutSeconds === undefined ? {} : { StopTimeout: spec.stopTimeoutSeconds }),
     HostConfig: hostConfig(spec),
   };
@@ -71,7 +71,7 @@ function hostConfig(spec: ContainerSpec): Docker.HostConfig {
   };
 }
 
-/** Swap equal to memory means: no swap, so that the limit means what it says. */
+/** Setting MemorySwap equal to Memory disables swap, so that the memory limit is strict. */
 export function dockerLimits({ cpuQuotaMicros, cpuShares, memoryBytes }: ContainerLimits): Docker.HostConfig {
   return {
     CpuShares: cpuShares,
@@ -99,14 +99,14 @@ function bindText({ propagation, readOnly, source, target }: BindMount): string 
 }
 
 function mountBody(mount: BindMount): Docker.MountSettings {
-  // Private is the engine's default. Named, it is refused for a path within or around the engine's own folder, such as `/`.
+  // Private is the default. Docker rejects it if given explicitly for a path inside or above its root, such as `/`.
   const propagation = (mount.propagation === 'rprivate' ? '' : mount.propagation) as Docker.MountPropagation;
   return {
     Type: 'bind',
     Source: mount.source,
     Target: mount.target,
     ReadOnly: mount.readOnly,
-    // Kubernetes' meaning: what is mounted below keeps its own.
+    // As in Kubernetes, submounts keep their own read-only setting.
     BindOptions: { Propagation: propagation, ...(mount.readOnly ? { ReadOnlyNonRecursive: true } : {}) },
   };
 }

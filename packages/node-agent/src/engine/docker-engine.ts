@@ -37,9 +37,9 @@ import { registryHost } from './registry-host.ts';
 export interface DockerEngineOptions {
   /** Path of the engine's socket, e.g. `/var/run/docker.sock`. */
   readonly socketPath: string;
-  /** What stands before a path of the engine's for this process; absent when both see the same files. */
+  /** The prefix through which this process reaches the engine's paths. Absent if both see the same files. */
   readonly filePrefix?: string;
-  /** After so long without a word the engine counts as gone; absent = a minute, and five for what takes time. */
+  /** The request timeout. Defaults to one minute for queries and five minutes for slow operations. */
   readonly answerLimitMs?: number;
   readonly world: World;
 }
@@ -51,7 +51,7 @@ export class DockerEngine implements Engine {
   readonly #filePrefix: string;
   readonly #imageFiles: DockerImageFiles;
   readonly #digests = new ImageDigests(this);
-  /** As it last told. */
+  /** From the last call of `info`. */
   #rootDirectory: string | undefined;
 
   constructor(options: DockerEngineOptions) {
@@ -62,7 +62,7 @@ export class DockerEngine implements Engine {
   }
 
   async info(): Promise<EngineInfo> {
-    const info = await this.#call('asking the engine about itself', async () => {
+    const info = await this.#call('reading the engine info', async () => {
       await agreeOnVersion(this.#docker);
       return this.#docker.questions.info();
     });
@@ -122,7 +122,7 @@ export class DockerEngine implements Engine {
       await this.#docker.work.getContainer(containerId).start();
     } catch (thrown) {
       const error = engineErrorOf(thrown, 'starting a container');
-      // 304: it runs already. Docker has no code of its own for a program that cannot be run: all that is left is that.
+      // 304 means already running. Docker has no status code for a failed start, so all other errors count as one.
       if ((thrown as { statusCode?: unknown }).statusCode === 304) return;
       if (error.code === 'unreachable' || (error.code === 'not-found' && /no such container/i.test(error.message))) {
         throw error;
@@ -138,7 +138,7 @@ export class DockerEngine implements Engine {
   }
 
   async writtenBytes(containerId: string): Promise<number> {
-    // The types know neither the question nor the answer. Docker counts files for it: that may take long.
+    // The typings lack this option and its result. Docker walks the files to compute it, which can be slow.
     const question: object = { size: true };
     const answer: object = await this.#call('measuring a container', () =>
       this.#docker.work.getContainer(containerId).inspect(question),
@@ -238,13 +238,13 @@ export class DockerEngine implements Engine {
   async removeImage(imageId: string): Promise<'removed' | 'in-use' | 'missing'> {
     const image = await this.inspectImage(imageId);
     if (image === undefined) return 'missing';
-    // Docker would take all names but the last from an image in use.
+    // Docker would remove all tags but the last from an image that is in use.
     const filters = { ancestor: [imageId] };
     const users = await this.#call(`looking for containers of image ${imageId}`, () =>
       this.#docker.questions.listContainers({ all: true, filters }),
     );
     if (users.length > 0) return 'in-use';
-    // An image of several names cannot be removed by its id without force, and with force not even a container would keep it.
+    // Removing an image with several tags by ID needs `force`, which would also remove an image that is in use.
     const names = image.names.filter((name) => !name.includes('<none>'));
     try {
       for (const name of [...names, imageId])
@@ -317,26 +317,26 @@ function ignoreNotFound(error: unknown): void {
   if (!isNotFound(error)) throw error;
 }
 
-/** What answers at a socket, for who wants to know before there is an agent. Rejects when nothing does. */
+/** Inspects the engine at a socket without starting an agent. Rejects if the engine does not respond. */
 export async function inspectEngine(socketPath: string): Promise<Pick<EngineInfo, 'version' | 'hindrances'>> {
   return await new DockerEngine({ socketPath, world: realWorld }).info();
 }
 
-/** Pods share the machine's namespaces, files and network rules with the agent: both must mean the same users by the same numbers. */
+/** Engine configurations that cannot run pods. The agent and the engine must share the host's user ID space. */
 export function hindrancesOf(securityOptions: readonly string[]): readonly string[] {
   const names = securityFeaturesOf(securityOptions);
   return [
     ...(names.includes('userns')
-      ? ['it maps user ids (userns-remap): remove "userns-remap" from its daemon.json']
+      ? ['it uses user namespace remapping: remove "userns-remap" from its daemon.json']
       : []),
     ...(names.includes('rootless')
-      ? ['it runs without root (rootless mode): install Docker Engine for the whole machine']
+      ? ['it runs in rootless mode: install Docker Engine system-wide']
       : []),
   ];
 }
 
 export const snapHindrance =
-  "it is the snap of Docker, which cannot see the files of pods below /var/lib: install Docker Engine from your distribution's or Docker's packages";
+  "it is the Docker snap, which cannot access pod files under /var/lib: install Docker Engine from your distribution's or Docker's packages";
 
 interface StoreInfo {
   readonly DriverStatus?: readonly (readonly string[])[];

@@ -10,7 +10,9 @@ interface DockerFailure {
 const byStatus: Readonly<Record<number, EngineErrorCode>> = { 400: 'invalid', 404: 'not-found', 409: 'conflict' };
 const unreachableCodes: ReadonlySet<string> = new Set(['ECONNREFUSED', 'ENOENT', 'ECONNRESET', 'EPIPE', 'EACCES']);
 
-/** Turns what dockerode threw (a plain Error with loose properties) into an `EngineError`; `during` says what was tried. */
+/**
+ * Converts a dockerode error (a plain Error with untyped properties) to an `EngineError`. `during` names the operation.
+ */
 export function engineErrorOf(thrown: unknown, during: string): EngineError {
   if (thrown instanceof EngineError) return thrown;
   const failure = describe(thrown);
@@ -19,7 +21,7 @@ export function engineErrorOf(thrown: unknown, during: string): EngineError {
     return new EngineError(code, wordsOf(failure), { cause: thrown });
   }
   if (failure.code !== undefined && unreachableCodes.has(failure.code)) {
-    return new EngineError('unreachable', `the container engine does not answer (${failure.code}): ${during}`, {
+    return new EngineError('unreachable', `the container engine is not responding (${failure.code}): ${during}`, {
       cause: thrown,
     });
   }
@@ -37,7 +39,7 @@ function describe(thrown: unknown): DockerFailure {
   };
 }
 
-/** The engine's own sentence, without the "(HTTP code 404) no such container - " that dockerode puts before it. */
+/** The engine's message, without dockerode's prefix, such as "(HTTP code 404) no such container - ". */
 function wordsOf(failure: DockerFailure): string {
   const json = failure.json;
   if (typeof json === 'object' && json !== null && 'message' in json && typeof json.message === 'string') {

@@ -7,13 +7,13 @@ import type { ExecRequest, ExecResult } from './engine.ts';
 
 const lookAgainMs = 200;
 const endLimitMs = 30_000;
-/** What an engine with much to do may need to begin a command. */
+/** The time that a busy engine may need to start a command. */
 const beginLimitMs = 60_000;
 
 /**
- * Runs a command in a container; its time is counted from when it has begun, so that a probe says nothing worse of a program than that its
- * machine is busy. Docker cannot end an exec: past the time limit its process is killed by its id, which the agent can do since it shares the
- * machine's process namespace.
+ * Runs a command in a container. The timeout counts from the start of the process, so that a busy host does not fail
+ * probes. Docker cannot stop an exec, so after the timeout the agent kills the process by its PID. That works because
+ * the agent shares the host's PID namespace.
  */
 export async function runDockerExec(
   docker: Docker,
@@ -35,7 +35,7 @@ export async function runDockerExec(
     () => {
       timedOut = true;
       const ended = endExec(exec, world, containerId);
-      // The next one should not begin beside it; but whoever waits is told in the end.
+      // Wait for the kill, so that the next command does not overlap this one, but not indefinitely.
       void Promise.race([ended, world.timers.sleep(endLimitMs)]).finally(() => stream.destroy());
     },
     () => undefined,
@@ -46,7 +46,7 @@ export async function runDockerExec(
   return { kind: 'exited', exitCode: exitCode ?? -1, output };
 }
 
-/** Resolves when a command has had its time; rejects when it is over before. */
+/** Resolves when the command times out. Rejects if it finishes first. */
 async function timeOf(exec: Docker.Exec, world: World, timeoutMs: number, over: AbortSignal): Promise<void> {
   await world.timers.sleep(timeoutMs, over);
   if (await hasBegun(exec)) return;
@@ -56,7 +56,7 @@ async function timeOf(exec: Docker.Exec, world: World, timeoutMs: number, over: 
   await world.timers.sleep(timeoutMs, over);
 }
 
-/** True also when nobody knows. */
+/** Also true if the engine cannot be queried. */
 function hasBegun(exec: Docker.Exec): Promise<boolean> {
   return exec.inspect().then(
     ({ ExitCode: exitCode, Pid: pid }) => pid > 0 || exitCode !== null,
@@ -64,7 +64,7 @@ function hasBegun(exec: Docker.Exec): Promise<boolean> {
   );
 }
 
-/** Ends a command with all that it has started. In a container without CPU it may not have begun yet: then as soon as it has. */
+/** Kills a command and its children. In a CPU-starved container it may not have started yet, so wait until it has. */
 async function endExec(exec: Docker.Exec, world: World, containerId: string): Promise<void> {
   try {
     for (;;) {
@@ -77,11 +77,11 @@ async function endExec(exec: Docker.Exec, world: World, containerId: string): Pr
       await world.timers.sleep(lookAgainMs);
     }
   } catch {
-    // It ended by itself, or the container or the engine is gone: nothing is left to kill.
+    // The command exited, or the container or the engine is gone, so there is nothing to kill.
   }
 }
 
-/** Each command is begun as the leader of a group of its own. */
+/** Each command is the leader of its own process group. */
 function killGroup(pid: number): void {
   try {
     process.kill(-pid, 'SIGKILL');
@@ -102,7 +102,7 @@ async function readOutput(stream: Duplex, bytesMax: number): Promise<string> {
       bytesKept += part.length;
     }
   } catch (error) {
-    // Destroyed by the time limit: what came until then is the output.
+    // The timeout destroyed the stream. Return the output received so far.
     if (!stream.destroyed) throw error;
   }
   return Buffer.concat(kept).toString('utf8');

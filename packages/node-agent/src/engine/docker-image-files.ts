@@ -7,14 +7,14 @@ import { isNotFound } from './engine-error.ts';
 
 type Labels = Readonly<Record<string, string>>;
 
-/** On a container that was made to read the files of its image: which reading it is for. */
+/** Marks a temporary container that was created to read an image's files. The value identifies the read. */
 const readingLabel = 'berth.dev/reading';
 
 /** Reads files of images, each time through a container that never runs. */
 export class DockerImageFiles {
   readonly #docker: DockerConnection;
   readonly #world: Pick<World, 'random'>;
-  /** Those under way. */
+  /** The IDs of the reads in progress. */
   readonly #readings = new Set<string>();
 
   constructor(docker: DockerConnection, world: Pick<World, 'random'>) {
@@ -34,7 +34,7 @@ export class DockerImageFiles {
     try {
       container = await this.#docker.work.createContainer({
         Image: reference,
-        // Some images name no program.
+        // Some images define no command.
         Cmd: ['-'],
         Labels: { ...labels, [readingLabel]: reading },
         HostConfig: { NetworkMode: 'none' },
@@ -50,11 +50,11 @@ export class DockerImageFiles {
     }
   }
 
-  /** Of a call whose answer was lost, or an agent that was killed. Such a container keeps its image from ever being removed. */
+  /** Removes containers left by a lost response or a killed agent. They would prevent the removal of their images. */
   async #removeLeftovers(labels: Labels): Promise<void> {
     const label = [readingLabel, ...Object.entries(labels).map(([key, value]) => `${key}=${value}`)];
     for (const { Id, Labels } of await this.#docker.questions.listContainers({ all: true, filters: { label } })) {
-      // One that cannot be removed holds up no pod: the next reading tries again.
+      // A failed removal must not block a pod. The next read tries again.
       if (!this.#readings.has(Labels[readingLabel] ?? ''))
         await remove(this.#docker.work.getContainer(Id)).catch(() => undefined);
     }

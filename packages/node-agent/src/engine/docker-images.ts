@@ -5,7 +5,7 @@ import type { ImageContent, ImageRecord, PullWatcher, RegistryCredentials } from
 import { EngineError } from './engine-error.ts';
 import { jsonLines } from './json-lines.ts';
 
-/** Fetches an image; rejects with the registry's own words. */
+/** Pulls an image. Rejects with the registry's error message. */
 export async function pullDockerImage(
   docker: Docker,
   reference: string,
@@ -26,7 +26,9 @@ export async function pullDockerImage(
   }
 }
 
-/** Says of an image that Berth has made it, and what for: whoever removes a cluster finds them by it, tagged or not. */
+/**
+ * Marks an image that Berth built, and its purpose. Cluster teardown finds such images by this label, even untagged.
+ */
 const purposeLabel = 'berth.dev/image';
 
 export async function importDockerImage(
@@ -44,7 +46,7 @@ export async function importDockerImage(
   await drainProgress(answer);
 }
 
-/** Reads the archive to its end, also when the engine refuses it. */
+/** Reads the archive to its end, even if the engine rejects it. */
 export async function loadDockerImages(docker: Docker, archive: Readable): Promise<void> {
   await drainProgress((await docker.loadImage(archive)) as Readable);
 }
@@ -60,14 +62,14 @@ export async function listDockerImages(docker: Docker): Promise<readonly ImageRe
 }
 
 interface ProgressLine {
-  /** Of a layer. */
+  /** The layer ID. */
   readonly id?: string;
   readonly errorDetail?: { readonly message?: string };
-  /** The same sentence; newer engines leave it out. */
+  /** The same message. Newer engines omit it. */
   readonly error?: string;
 }
 
-/** The status code of these calls is sent before the work is done: an error comes as a line of the answer. */
+/** These calls send their status code before the work is done, so errors arrive as lines of the response. */
 export async function drainProgress(progress: AsyncIterable<Uint8Array>, onProgress?: () => void): Promise<void> {
   // The containerd image store repeats the last line of every layer while nothing happens.
   const lastLines = new Map<string | undefined, string>();
@@ -77,7 +79,7 @@ export async function drainProgress(progress: AsyncIterable<Uint8Array>, onProgr
     if (lastLines.get(id) !== text) onProgress?.();
     lastLines.set(id, text);
     if (errorDetail !== undefined || error !== undefined)
-      throw new EngineError('registry', errorDetail?.message ?? error ?? 'the engine does not say why');
+      throw new EngineError('registry', errorDetail?.message ?? error ?? 'the engine gave no reason');
   }
 }
 

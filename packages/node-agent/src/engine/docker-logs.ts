@@ -10,23 +10,23 @@ import { LogLines } from './log-lines.ts';
 import { placeOfTail } from './log-tail.ts';
 import { recordLog } from './record-log.ts';
 
-/** How long a follower waits before it looks for new lines. */
+/** The polling interval for new lines when following a log. */
 const pauseMs = 50;
-/** The engine is away: its containers may go on without it. */
+/** The retry delay while the engine is unreachable. Its containers may keep running. */
 const askAgainMs = 1000;
 
 export interface DockerLogPlace {
   readonly docker: Docker;
-  /** What stands before a path of the engine's for this process; empty when both see the same files. */
+  /** The prefix through which this process reaches the engine's paths. Empty if both see the same files. */
   readonly filePrefix: string;
-  /** Where the engine keeps everything. */
+  /** The engine's data root. */
   rootDirectory(): Promise<string>;
   readonly world: World;
 }
 
 /**
- * Reads a container's log from the files in which Docker keeps it. Docker's own answer counts the pieces of long lines as lines, and while it
- * waits for a slow reader, files are rotated away unread.
+ * Reads a container's log from Docker's files. Docker's logs API counts each fragment of a long line as a line, and
+ * loses files that are rotated while it waits for a slow reader.
  */
 export async function* dockerLogs(
   place: DockerLogPlace,
@@ -50,7 +50,7 @@ export async function* dockerLogs(
       });
     }
     while (!signal.aborted) {
-      // Asked before reading: whatever the program wrote is there by then.
+      // Check before reading: once the container has exited, all of its output is in the files.
       const isLast = ended;
       if (isLast && follow) await files.look();
       const bytes = await files.read();
@@ -66,7 +66,7 @@ export async function* dockerLogs(
   }
 }
 
-/** Docker tells where the log is only of the driver that earlier versions of the agent chose. */
+/** Docker reports `LogPath` only for the `json-file` driver, which earlier versions of the agent used. */
 export async function dockerLogFile(
   { docker, filePrefix, rootDirectory }: DockerLogPlace,
   containerId: string,

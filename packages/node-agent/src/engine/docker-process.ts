@@ -5,20 +5,22 @@ import type Docker from 'dockerode';
 import { belongsToContainer } from '../host/process-owner.ts';
 import type { AttachRequest, LiveProcess, LogChunk, OpenExecRequest, TerminalSize } from './engine.ts';
 
-/** Between two looks at whether a command has ended whose output has. */
+/** The bounds of the polling interval for a command's exit, after its output has closed. */
 const lookMsMin = 5;
 const lookMsMax = 500;
-/** The same for one whose client has left before it had a process: on a busy machine that may take minutes, and there may be many. */
+/**
+ * The longest polling interval for an abandoned command that has not started. A busy host can have many for minutes.
+ */
 const beginMsMax = 5_000;
-/** From the request until the engine says that it has a command at all. */
+/** How long to wait for the engine to report the command as running. */
 const startMs = 60_000;
-/** What a command that was hung up gets to tidy up. */
+/** The grace period between SIGHUP and SIGKILL. */
 const hangUpMs = 5_000;
 /** A terminal exists a moment after its program was started. */
 const resizeAttempts = 20;
 const resizeRetryMs = 50;
 
-/** Starts a command; its process group is our own, so that nothing of it stays when it is abandoned. */
+/** Starts a command in its own process group, so that all of its processes can be killed when it is abandoned. */
 export async function openDockerExec(
   docker: Docker,
   world: World,
@@ -58,7 +60,7 @@ export async function attachDocker(
   const stream = (await container.attach({ stream: true, hijack: true, stdin, stdout, stderr })) as Duplex;
   return {
     ...streamsOf(stream, Config.Tty),
-    // Docker ends the attachment itself once it has passed on all input.
+    // Docker closes the attachment itself once it has forwarded all input.
     outlivesClient: stdin,
     resize: (size) => resize(world, (wanted) => container.resize(wanted), size),
     exitCode: async () => undefined,
@@ -69,7 +71,7 @@ export async function attachDocker(
 }
 
 function streamsOf(stream: Duplex, tty: boolean): Pick<LiveProcess, 'output' | 'write' | 'endInput'> {
-  // Whoever reads is told.
+  // The reader of the stream gets the error.
   stream.on('error', () => undefined);
   return {
     output: tty ? terminalOutput(stream) : separateOutputs(stream),
@@ -85,8 +87,8 @@ async function* terminalOutput(stream: Duplex): AsyncGenerator<LogChunk> {
 const headerBytes = 8;
 
 /**
- * Docker's frames (see `demultiplex`) without their headers. Nothing is gathered, however long a frame is; but what came of one stream at once goes on
- * at once: every message costs the server and the client more than moving its bytes together does here.
+ * Strips the headers from Docker's frames (see `demultiplex`) without buffering. Adjacent frames of one stream that
+ * arrive together are merged, because a message costs the server and the client more than the copy costs here.
  */
 async function* separateOutputs(stream: Duplex): AsyncGenerator<LogChunk> {
   let header: Buffer = Buffer.alloc(0);
@@ -142,7 +144,7 @@ async function resize(
   }
 }
 
-/** A command may close its output and go on; only its end has a code. */
+/** A command may close its output and keep running, so poll until it exits. */
 async function exitCodeOf(exec: Docker.Exec, world: World): Promise<number> {
   for (let pauseMs = lookMsMin; ; pauseMs = Math.min(pauseMs * 2, lookMsMax)) {
     const { Running: running, ExitCode: exitCode } = await exec.inspect();
@@ -152,8 +154,8 @@ async function exitCodeOf(exec: Docker.Exec, world: World): Promise<number> {
 }
 
 /**
- * What a terminal does whose user has left: SIGHUP to the group of the command, and SIGKILL to what does not mind. Docker itself would let it
- * run for ever. What the command has left behind on purpose after its own end is not touched.
+ * Acts like a terminal hangup: sends SIGHUP to the command's process group, then SIGKILL. Docker would let the command
+ * run forever. Background processes of a command that has already exited are left alone.
  */
 async function hangUp(exec: Docker.Exec, world: World, containerId: string): Promise<void> {
   const startedMs = world.clock.monotonicMs();
@@ -164,7 +166,7 @@ async function hangUp(exec: Docker.Exec, world: World, containerId: string): Pro
       const nowMs = world.clock.monotonicMs();
       if (exitCode !== null && !running) return;
       if (hungUpMs === undefined) {
-        // What runs without a process is on its way, however long that takes.
+        // A command that is running without a PID is still starting, however long that takes.
         if (!running && nowMs > startedMs + startMs) return;
         if (pid > 0 && (await signalGroup(pid, containerId, 'SIGHUP'))) hungUpMs = nowMs;
       } else if (nowMs > hungUpMs + hangUpMs) {
@@ -174,11 +176,11 @@ async function hangUp(exec: Docker.Exec, world: World, containerId: string): Pro
       await world.timers.sleep(pauseMs);
     }
   } catch {
-    // It ended by itself, or the engine is gone: nothing is left to end.
+    // The command exited or the engine is gone, so there is nothing to kill.
   }
 }
 
-/** False when it cannot be reached from here. */
+/** Returns false if the PID does not belong to the container in this PID namespace. */
 async function signalGroup(pid: number, containerId: string, signal: NodeJS.Signals): Promise<boolean> {
   if (!(await belongsToContainer(pid, containerId))) return false;
   // The engine makes every command the leader of a session of its own.

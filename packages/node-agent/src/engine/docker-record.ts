@@ -2,7 +2,7 @@ import type Docker from 'dockerode';
 import type { ContainerRecord, ContainerRunState } from './container-record.ts';
 import type { ContainerLimits } from './container-spec.ts';
 
-/** What `GET /containers/ID/json` says, in our words. */
+/** Converts the response of `GET /containers/ID/json`. */
 export function containerRecord(inspected: Docker.ContainerInspectInfo): ContainerRecord {
   const createdAtMs = timeMs(inspected.Created) ?? 0;
   return {
@@ -27,7 +27,7 @@ function runState(state: Docker.ContainerInspectInfo['State'], createdAtMs: numb
   if (state.Running || state.Paused || state.Restarting) {
     return { kind: 'running', pid: state.Pid, startedAtMs: startedAtMs ?? createdAtMs };
   }
-  // Docker leaves a container whose program could not be run in `created`, with the reason beside it.
+  // Docker leaves a container that failed to start in `created`, and sets `Error`.
   if (state.Status === 'created' && state.Error === '') return { kind: 'created' };
   return {
     kind: 'exited',

@@ -6,7 +6,7 @@ import { jsonLines } from './json-lines.ts';
 export interface DockerWatchRange {
   /** `key=value` each. */
   readonly labels: readonly string[];
-  /** Docker answers before it listens; asking for the last second closes that gap. Events may thus come twice. */
+  /** Docker responds before it subscribes. Replaying the last second closes that gap, so events may arrive twice. */
   readonly sinceSeconds: number;
 }
 

@@ -1,16 +1,16 @@
 export { messageOf } from '@berth/world';
 /**
- * How an engine call can fail. Whoever calls decides by the code, never by the words.
+  * How an engine call can fail. Callers branch on the code, never on the message.
  *
  * | code | meaning | can a retry help |
  * |---|---|---|
- * | `not-found` | no such container or image | no: look again what there is |
- * | `conflict` | the name is taken, or the state forbids it | no: look again |
- * | `invalid` | the engine refuses the request as it is | no: the pod must change |
+ * | `not-found` | no such container or image | no: list again |
+ * | `conflict` | the name is taken, or the state forbids it | no: list again |
+ * | `invalid` | the engine rejects the request | no: the pod must change |
  * | `start-failed` | the program cannot be run | after a back-off |
- * | `registry` | an image could not be fetched; the message has the registry's words | after a back-off |
- * | `unreachable` | the engine does not answer | yes, once it is back |
- * | `failed` | anything else the engine complains of | after a back-off |
+ * | `registry` | an image could not be pulled; the message is the registry's | after a back-off |
+ * | `unreachable` | the engine does not respond | yes, once it is back |
+ * | `failed` | any other engine error | after a back-off |
  */
 export type EngineErrorCode =
   | 'not-found'
@@ -36,7 +36,7 @@ export function isNotFound(error: unknown): boolean {
   return error instanceof EngineError && error.code === 'not-found';
 }
 
-/** True when the engine does not answer at all: nothing is known of what became of the call. */
+/** True if the engine did not respond, so that the outcome of the call is unknown. */
 export function isUnreachable(error: unknown): boolean {
   return error instanceof EngineError && error.code === 'unreachable';
 }

@@ -5,8 +5,8 @@ import type { ContainerLimits, ContainerSpec } from './container-spec.ts';
 import type { EngineLogFile } from './log-format.ts';
 
 /**
- * The container engine as the agent needs it. Every method rejects with an `EngineError`. Docker stands behind it in production, a
- * deterministic fake in tests and in the simulation.
+ * The agent's interface to the container engine. Every method rejects with an `EngineError`. Production uses Docker;
+ * tests and the simulation use a deterministic fake.
  */
 export interface Engine {
   info(): Promise<EngineInfo>;
@@ -14,44 +14,49 @@ export interface Engine {
   /** All containers that carry these labels, whatever their state, as they are now. */
   list(labels: Readonly<Record<string, string>>): Promise<readonly ContainerRecord[]>;
   inspect(containerId: string): Promise<ContainerRecord>;
-  /** Answers the new container's id. `conflict` when the name is taken, `not-found` when the image is missing. */
+  /**
+   * Returns the container ID. Rejects with `conflict` if the name is taken, and `not-found` if the image is missing.
+   */
   create(spec: ContainerSpec): Promise<string>;
   start(containerId: string): Promise<void>;
-  /** Limits a container that runs otherwise, without a restart. Rejects when the kernel refuses. */
+  /** Changes the limits of a running container without a restart. Rejects if the kernel does not accept them. */
   resize(containerId: string, limits: ContainerLimits): Promise<void>;
-  /** What its program has written beside its volumes, as it lies on the disk now. */
+  /** The current size of the container's writable layer. */
   writtenBytes(containerId: string): Promise<number>;
   /** Sends a signal, e.g. `SIGTERM`; nothing happens when the container does not run (any more). */
   signal(containerId: string, signal: string): Promise<void>;
-  /** Ends and removes; nothing happens when it does not exist (any more). */
+  /** Kills and removes a container. Does nothing if it does not exist. */
   remove(containerId: string): Promise<void>;
-  /** Runs a command inside and waits for its end, or kills it after `timeoutMs`. */
+  /** Runs a command in the container and waits for it to exit, or kills it after `timeoutMs`. */
   exec(containerId: string, request: ExecRequest): Promise<ExecResult>;
-  /** Starts a command inside whose streams are open to us. */
+  /** Starts a command in the container with its streams attached. */
   openExec(containerId: string, request: OpenExecRequest): Promise<LiveProcess>;
-  /** Opens the streams of a running container's own program; that is not ours to end. */
+  /** Attaches to the main process of a running container. Detaching never kills that process. */
   attach(containerId: string, request: AttachRequest): Promise<LiveProcess>;
   /** Output of a container, in the order the engine recorded it. Ends with the container when `follow` is set. */
   logs(containerId: string, request: LogRequest, signal: AbortSignal): AsyncIterable<LogChunk>;
   /** Undefined when the engine keeps the container's output in no file. */
   logFile(containerId: string): Promise<EngineLogFile | undefined>;
 
-  /** Answers undefined when the image is not on this machine. */
+  /** Returns undefined if the image is not on this host. */
   inspectImage(reference: string): Promise<ImageRecord | undefined>;
   pullImage(reference: string, credentials: RegistryCredentials | undefined, watcher?: PullWatcher): Promise<void>;
   listImages(): Promise<readonly ImageRecord[]>;
-  /** Removes an image with all its names, unless a container uses it, whoever made that and whether it runs or not. */
+  /**
+   * Removes an image with all its tags, unless any container uses it, including stopped ones and those of other tools.
+   */
   removeImage(imageId: string): Promise<'removed' | 'in-use' | 'missing'>;
   /**
-   * The folder that an image has at a path, as a tar archive; undefined when it has none. The archive of `/` has no top directory. `labels` are those of a container that is made for it, and
-   * removed when the archive was read; one that is left over goes with the next call for the same labels.
+   * A directory of an image as a tar archive, or undefined if it does not exist. The archive of `/` has no top-level
+   * directory. `labels` are set on a temporary container, which is removed once the archive has been read. A leftover
+   * container is removed by the next call with the same labels.
    */
   imageFiles(
     reference: string,
     path: string,
     labels: Readonly<Record<string, string>>,
   ): Promise<AsyncIterable<Uint8Array> | undefined>;
-  /** Takes images with their names from an archive as `docker save` writes it. */
+  /** Loads images and their tags from a `docker save` archive. */
   loadImages(archive: Readable): Promise<void>;
   /** Makes an image of one layer out of a tar archive. */
   importImage(archive: Uint8Array | Readable, reference: string, content: ImageContent): Promise<void>;
@@ -61,8 +66,8 @@ export interface Engine {
   containerFiles(containerId: string, path: string): Promise<AsyncIterable<Uint8Array> | undefined>;
 
   /**
-   * Tells of containers with these labels until `signal` fires or the stream breaks, then resolves. What happened before the call
-   * or between two calls is not told: list afterwards.
+   * Emits events for containers with these labels, and resolves when `signal` fires or the stream breaks. Earlier
+   * events are not replayed, so list the containers after the watch has opened.
    */
   watch(labels: Readonly<Record<string, string>>, watcher: EngineWatcher, signal: AbortSignal): Promise<void>;
 }
@@ -74,26 +79,26 @@ export interface PullWatcher {
   readonly onProgress: () => void;
 }
 
-/** What an imported image is besides its files. */
+/** The metadata of an imported image. */
 export interface ImageContent {
   readonly entrypoint: readonly string[];
-  /** Its label `berth.dev/image`, by which whoever cleans up finds it. */
+  /** The value of the label `berth.dev/image`, by which cleanup finds the image. */
   readonly purpose: string;
 }
 
 export interface EngineWatcher {
-  /** From now on nothing is missed. */
+  /** Called once the watch is established. No later event is missed. */
   opened(): void;
   event(event: EngineEvent): void;
 }
 
-/** A hint that a container has changed. What it is like now is asked with `inspect`. */
+/** A hint that a container has changed. Call `inspect` for its current state. */
 export interface EngineEvent {
-  /** `stopped` follows `died` when somebody asked the engine for it, perhaps only to start the container again. */
+  /** `stopped` follows `died` if a client stopped the container, possibly as part of a restart. */
   readonly kind: 'started' | 'died' | 'stopped' | 'removed';
   readonly containerId: string;
   readonly labels: Readonly<Record<string, string>>;
-  /** Of `died`. */
+  /** Set for `died`. */
   readonly exitCode?: number;
   readonly atMs: number;
 }
@@ -102,24 +107,24 @@ export interface EngineInfo {
   /** e.g. `docker`. */
   readonly name: string;
   readonly version: string;
-  /** Tells two engines on one machine apart. */
+  /** Distinguishes engines on one host. */
   readonly engineId: string;
   readonly architecture: 'amd64' | 'arm64';
   readonly operatingSystem: string;
   readonly kernelVersion: string;
   readonly cpus: number;
   readonly memoryBytes: number;
-  /** Where images and writable layers lie. */
+  /** Where images and writable layers are stored. */
   readonly rootDirectory: string;
-  /** Images lie in the machine's containerd instead. */
+  /** Images are stored in the host's containerd instead. */
   readonly hasSystemContainerdStore: boolean;
-  /** `host[:port]` of the registry of images that name none. */
+  /** The `host[:port]` of the registry for image references without one. */
   readonly defaultRegistry: string;
-  /** Who keeps its control groups: `cgroupfs` (itself) or `systemd`. */
+  /** The cgroup driver: `cgroupfs` or `systemd`. */
   readonly groupKeeper: string;
-  /** Names of the ways in which it can run containers, e.g. `runc`. */
+  /** The names of the configured runtimes, e.g. `runc`. */
   readonly runtimes: readonly string[];
-  /** The enabled ones of `seccomp`, `apparmor`, `selinux` and others. */
+  /** The enabled security features, such as `seccomp`, `apparmor` and `selinux`. */
   readonly securityFeatures: readonly string[];
   /** Why it cannot run pods, and what to do about it; empty when it can. */
   readonly hindrances: readonly string[];
@@ -128,7 +133,7 @@ export interface EngineInfo {
 export interface ExecRequest {
   readonly command: readonly string[];
   readonly timeoutMs: number;
-  /** What is beyond is thrown away. */
+  /** Further output is discarded. */
   readonly outputBytesMax: number;
 }
 
@@ -136,7 +141,7 @@ export type ExecResult =
   | { readonly kind: 'exited'; readonly exitCode: number; readonly output: string }
   | { readonly kind: 'timed-out'; readonly output: string };
 
-/** Which streams of a program are wanted. */
+/** The streams to attach. */
 export interface AttachRequest {
   readonly stdin: boolean;
   readonly stdout: boolean;
@@ -153,19 +158,19 @@ export interface TerminalSize {
   readonly rows: number;
 }
 
-/** A program that runs, seen from outside. */
+/** A handle to a running process in a container. */
 export interface LiveProcess {
-  /** To be read once; whoever does not read holds the program back. Ends with the program. */
+  /** Can be read once, and applies backpressure to the process. Ends when the process exits. */
   readonly output: AsyncIterable<LogChunk>;
-  /** Whether it is left to finish after its client has closed in order. Otherwise it is abandoned then. */
+  /** Whether the process may keep running after its client closes cleanly. If false, it is abandoned. */
   readonly outlivesClient: boolean;
-  /** Undefined when it takes more at once; otherwise a promise of when. */
+  /** Returns undefined if more input can be written at once, otherwise a promise that resolves on drain. */
   write(bytes: Uint8Array): Promise<void> | undefined;
   endInput(): void;
   resize(size: TerminalSize): Promise<void>;
-  /** After the output has ended. Undefined for a program that is not ours. */
+  /** Call after the output has ended. Undefined for an attached main process. */
   exitCode(): Promise<number | undefined>;
-  /** Nobody is there any more: its input ends, and a program of ours is hung up, then killed. Resolves when it is over; never rejects. */
+  /** Call when the client is gone. Closes the input; an exec process also gets SIGHUP, then SIGKILL. Never rejects. */
   abandon(): Promise<void>;
 }
 
@@ -191,7 +196,7 @@ export interface ImageRecord {
   readonly sizeBytes: number;
   /** `uid[:gid]`, a user's name, or empty. Only known from `inspectImage`. */
   readonly user: string;
-  /** What a container of it runs that does not say; only known from `inspectImage`. */
+  /** The image's default command. Set only by `inspectImage`. */
   readonly entrypoint?: readonly string[];
   readonly arguments?: readonly string[];
   /** `NAME=value`; only known from `inspectImage`. */

@@ -23,12 +23,12 @@ import { EngineError } from './engine-error.ts';
 
 /** How the program of an image behaves. */
 export interface FakeProgram {
-  /** Ends by itself so long after its start; absent = runs until it is ended. */
+  /** Exits this long after its start. If absent, it runs until it is stopped. */
   readonly endsAfterMs?: number;
   readonly exitCode?: number;
   /** Cannot be started at all. */
   readonly startError?: string;
-  /** Like a shell's `sleep` as process 1. */
+  /** Ignores all signals but SIGKILL, like `sleep` as PID 1. */
   readonly ignoresSignals?: boolean;
   readonly output?: string;
   exec?(command: readonly string[]): ExecResult;
@@ -36,9 +36,9 @@ export interface FakeProgram {
 
 export interface FakeEngineOptions {
   readonly world: World;
-  /** Images that are there from the start. */
+  /** Images that are present from the start. */
   readonly images?: Readonly<Record<string, FakeProgram>>;
-  /** Images that a registry would give out. */
+  /** Images that can be pulled. */
   readonly registry?: Readonly<Record<string, FakeProgram>>;
   /** How long each call takes; 0 = it is done before its promise resolves. */
   readonly latencyMs?: number;
@@ -50,7 +50,7 @@ interface FakeContainer {
   timer: Disposable | undefined;
 }
 
-/** An engine without containers: deterministic under a deterministic world, so tests and the simulation can run on it. */
+/** An in-memory engine for tests and the simulation. It is deterministic if its `World` is. */
 export class FakeEngine implements Engine {
   readonly #world: World;
   readonly #latencyMs: number;
@@ -60,7 +60,7 @@ export class FakeEngine implements Engine {
   readonly #watchers = new Set<(event: EngineEvent) => void>();
   readonly #failures = new Map<string, EngineError>();
   #made = 0;
-  /** Every changing call in order, e.g. `create web/0`, `start web/0`. */
+  /** Every mutating call in order, e.g. `create web/0`, `start web/0`. */
   readonly calls: string[] = [];
 
   constructor(options: FakeEngineOptions) {
@@ -79,7 +79,7 @@ export class FakeEngine implements Engine {
     this.#images.set(reference, program);
   }
 
-  /** The program ends, as if by itself or by the kernel. */
+  /** Simulates that the container exits or is killed by the kernel. */
   end(containerId: string, exitCode: number, options: { readonly oomKilled?: boolean } = {}): void {
     const container = this.#containers.get(containerId);
     if (container?.record.state.kind !== 'running') return;
@@ -97,7 +97,7 @@ export class FakeEngine implements Engine {
     this.#tell(container, 'died', exitCode);
   }
 
-  /** Somebody removes it behind the agent's back (`docker rm -f`). */
+  /** Simulates an external `docker rm -f`. */
   vanish(containerId: string): void {
     const container = this.#containers.get(containerId);
     if (container === undefined) return;
@@ -106,7 +106,7 @@ export class FakeEngine implements Engine {
     this.#tell(container, 'removed');
   }
 
-  /** Somebody stops it behind the agent's back, and starts it again so much later (`docker restart`). */
+  /** Simulates an external `docker restart` that takes `pauseMs`. */
   restart(containerId: string, pauseMs: number): void {
     const container = this.#containers.get(containerId);
     if (container?.record.state.kind !== 'running') return;
@@ -115,7 +115,7 @@ export class FakeEngine implements Engine {
     container.timer = this.#world.timers.after(pauseMs, () => this.startAgain(containerId));
   }
 
-  /** Somebody starts it behind the agent's back, though it has ended or runs already: whoever asks never sees it stand still. */
+  /** Simulates an external start or restart that is too fast for the agent to see the container stopped. */
   startAgain(containerId: string): void {
     const container = this.#containers.get(containerId);
     if (container === undefined || container.record.state.kind === 'created') return;
@@ -124,7 +124,7 @@ export class FakeEngine implements Engine {
     this.#tell(container, 'started');
   }
 
-  /** Somebody removes an image that no container uses (`docker image prune -a`). */
+  /** Simulates an external `docker image prune -a`. */
   pruneImage(reference: string): void {
     const isUsed = [...this.#containers.values()].some(({ record }) => record.image === reference);
     if (!isUsed) this.#images.delete(reference);
@@ -305,7 +305,7 @@ export class FakeEngine implements Engine {
     return undefined;
   }
 
-  /** The archive is a list of names, a line each. */
+  /** The fake archive has one image name per line. */
   async loadImages(archive: Readable): Promise<void> {
     await this.#begin('loadImages');
     for (const name of (await text(archive)).split('\n')) if (name !== '') this.#images.set(name, {});
@@ -381,7 +381,7 @@ function imageIdOf(reference: string): string {
   return `sha256:${Buffer.from(reference).toString('hex').padEnd(64, '0').slice(0, 64)}`;
 }
 
-/** A program that has said everything before anybody could speak to it. */
+/** A process that has already written all of its output and exited. */
 function finishedProcess(output: string, exitCode: number | undefined): LiveProcess {
   return {
     output: (async function* () {

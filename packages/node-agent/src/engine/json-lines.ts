@@ -1,4 +1,4 @@
-/** Lines of JSON out of a byte stream; a last line without its end is dropped. */
+/** Parses newline-delimited JSON. An unterminated last line is dropped. */
 export async function* jsonLines(source: AsyncIterable<Uint8Array>): AsyncGenerator<unknown> {
   const decoder = new TextDecoder();
   let pending = '';

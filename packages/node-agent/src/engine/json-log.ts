@@ -6,11 +6,13 @@ const lineFeed = 0x0a;
 interface JsonEntry {
   readonly log: string;
   readonly stream: string;
-  /** RFC 3339, up to nine digits after the point. */
+  /** RFC 3339 with up to nine fractional digits. */
   readonly time: string;
 }
 
-/** The driver `json-file`: lines of JSON. Containers of earlier versions have it; bytes that are no text are lost in it. */
+/**
+ * The format of the `json-file` log driver, used by containers of earlier versions. It loses bytes that are not UTF-8.
+ */
 export const jsonLog: LogFormat = {
   endOf(bytes, start) {
     const end = bytes.indexOf(lineFeed, start);
@@ -37,7 +39,7 @@ export const jsonLog: LogFormat = {
   },
 };
 
-/** Always nine digits after the point, so that columns stay in line. */
+/** Pads to nine fractional digits, so that columns line up. */
 function fixedTime(time: string): string {
   const [, seconds = time, digits = '', zone = ''] = /^([^.Z+]+)(?:\.(\d+))?(.*)$/.exec(time) ?? [];
   return `${seconds}.${digits.padEnd(9, '0')}${zone}`;

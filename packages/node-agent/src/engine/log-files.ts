@@ -3,21 +3,21 @@ import type { World } from '@berth/world';
 import { EngineError } from './engine-error.ts';
 
 const chunkBytes = 256 * 1024;
-/** A file of 10 MiB may be filled in half a second, and four of them are kept: this often nothing is missed. */
+/** A file of 10 MiB can fill in half a second, and four are kept. At this interval no file is missed. */
 const lookEveryMs = 100;
-/** So many files are kept from vanishing for a reader who is behind: 500 MiB of disk at 10 MiB each. */
+/** The limit of files held open for a slow reader: 500 MiB of disk at 10 MiB each. */
 const filesHeldMax = 50;
-/** Looks in a row that did not find the newest known file again, before it counts as lost. */
+/** After this many consecutive scans that miss the newest known file, the file counts as lost. */
 const looksInVainMax = 20;
 
 interface HeldFile {
   readonly handle: FileHandle;
   readonly inode: bigint;
-  /** How far it is read; beyond it is what came after the reader did. Undefined while it may grow. */
+  /** The size when the log was opened, where reading stops. Undefined when following. */
   readonly endOffset: number | undefined;
 }
 
-/** A place in a log: one of its files, the oldest being 0, and an offset there. */
+/** A position in a log: a file index (0 is the oldest) and an offset in that file. */
 export interface LogPlace {
   readonly file: number;
   readonly offset: number;
@@ -42,7 +42,7 @@ export class LogFiles implements AsyncDisposable {
     this.#follow = follow;
   }
 
-  /** With `follow` what is written from now on is read as well. Without a `world`, the caller has to `look` for new files itself. */
+  /** With `follow`, later output is read too. Without a `world`, the caller must call `scan` to find new files. */
   static async open(path: string, { follow, world }: { follow: boolean; world?: World }): Promise<LogFiles> {
     const log = new LogFiles(path, follow);
     await log.#hold();
@@ -68,12 +68,12 @@ export class LogFiles implements AsyncDisposable {
     return this.#place;
   }
 
-  /** True when the last look did not find the newest known file again: files may be missing between it and the present ones. */
+  /** True if the last scan missed the newest known file, so that there may be a gap before the current files. */
   get hasGap(): boolean {
     return this.#looksInVain > 0;
   }
 
-  /** The files before that place are closed, so that the disk can free them. */
+  /** Closes the files before that position, so that their disk space can be freed. */
   async goTo(place: LogPlace): Promise<void> {
     const skipped = this.#files.slice(this.#place.file, place.file);
     this.#place = place;
@@ -86,22 +86,22 @@ export class LogFiles implements AsyncDisposable {
     return read?.buffer.subarray(0, read.bytesRead);
   }
 
-  /** Looks for files that are new. Rejects when some were gone before they were seen, or the reader is too far behind. */
+  /** Scans for new files. Rejects if some were deleted before they were seen, or the reader is too far behind. */
   look(): Promise<void> {
     this.#looking = this.#looking.then(() => this.#hold());
-    // Whoever reads next is told.
+    // The next read reports the error.
     this.#looking.catch(() => undefined);
     return this.#looking;
   }
 
-  /** The next bytes, good until the next call; undefined when there are none yet, or any more. */
+  /** The next bytes, valid until the next call. Undefined if none are available. */
   async read(): Promise<Buffer | undefined> {
     for (;;) {
       await this.#looking;
       const { file, offset } = this.#place;
       const held = this.#files[file];
       if (held === undefined) return undefined;
-      // Asked before reading: what was written until it was replaced is then sure to be read.
+      // Check before reading, so that everything written before the rotation is read.
       const isReplaced = file + 1 < this.#files.length;
       const most = Math.min(chunkBytes, (held.endOffset ?? Number.POSITIVE_INFINITY) - offset);
       const { bytesRead } = await held.handle.read(this.#buffer, 0, most, offset);
@@ -115,7 +115,7 @@ export class LogFiles implements AsyncDisposable {
     }
   }
 
-  /** From the newest towards the oldest: a file that is renamed meanwhile is then met twice, never missed. */
+  /** Scans from newest to oldest, so that a file renamed during the scan is seen twice and never missed. */
   async #hold(): Promise<void> {
     const newest = this.#files.at(-1);
     const found: HeldFile[] = [];
@@ -134,9 +134,9 @@ export class LogFiles implements AsyncDisposable {
     this.#looksInVain = isJoined ? 0 : this.#looksInVain + 1;
     if (isJoined) this.#files.push(...found);
     else for (const { handle } of found) await handle.close();
-    if (this.#looksInVain > looksInVainMax) throw behind('the log was rotated faster than it could be looked at');
+    if (this.#looksInVain > looksInVainMax) throw behind('the log was rotated faster than it could be read');
     if (this.#files.length - this.#place.file > filesHeldMax)
-      throw behind(`the reader is ${filesHeldMax} files behind the program that writes`);
+      throw behind(`the reader is ${filesHeldMax} files behind the container's output`);
   }
 }
 

@@ -1,23 +1,23 @@
 import type { LogChunk } from './engine.ts';
 
-/** What Docker writes at once: a line, or 16 KiB of one that is longer. */
+/** One write by Docker: a line, or a 16 KiB fragment of a longer line. */
 export interface LogEntry {
   readonly stream: LogChunk['stream'];
   /** Without the line feed. */
   readonly bytes: Uint8Array;
-  /** False when the line goes on in a later entry of the stream, or its program has ended within it. */
+  /** False if the line continues in a later entry of the stream, or the container exited in the middle of it. */
   readonly isLineEnd: boolean;
-  /** RFC 3339 with nine digits after the point. */
+  /** RFC 3339 with nine fractional digits. */
   time(): string;
 }
 
-/** How entries stand in the files of a log. A full disk may have left a part of one, between whole ones or at the end. */
+/** The framing of entries in log files. A full disk can leave a partial entry in the middle or at the end. */
 export interface LogFormat {
-  /** Where the entry ends that begins at `start`; undefined when its end is still to come. */
+  /** The end of the entry that begins at `start`. Undefined if the entry is not complete yet. */
   endOf(bytes: Buffer, start: number): number | undefined;
-  /** Where the entry begins that ends at `end`; undefined when that lies before `bytes`, which `isAll` denies. */
+  /** The start of the entry that ends at `end`. Undefined if it may begin before `bytes`; `isAll` rules that out. */
   startOf(bytes: Buffer, end: number, isAll: boolean): number | undefined;
-  /** Undefined for a part of an entry. */
+  /** Returns undefined for a partial entry. */
   parse(bytes: Buffer, start: number, end: number): LogEntry | undefined;
 }
 

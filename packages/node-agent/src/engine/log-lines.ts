@@ -1,12 +1,12 @@
 import type { LogChunk } from './engine.ts';
 import type { LogEntry, LogFormat } from './log-format.ts';
 
-/** What is held of a line until its end comes; a longer one is passed on in pieces. */
+/** The buffer limit for an incomplete line. A longer line is emitted in pieces. */
 const lineBytesMax = 2 ** 20;
 
 export interface LineOptions {
   readonly format: LogFormat;
-  /** Puts the time at which it began before each line. */
+  /** Prefixes each line with the time at which it began. */
   readonly timestamps: boolean;
   /** Milliseconds since the Unix epoch: lines that began before are left out. */
   readonly sinceMs: number | undefined;
@@ -25,7 +25,7 @@ interface Run {
 
 const lineFeed = Buffer.from('\n');
 
-/** Makes a program's lines of the bytes of its log. The pieces of one line stay together, whatever the other stream says meanwhile. */
+/** Reassembles lines from log entries. The fragments of a line stay together even if the other stream interleaves. */
 export class LogLines {
   readonly #options: LineOptions;
   readonly #open = new Map<LogChunk['stream'], OpenLine>();
@@ -35,7 +35,7 @@ export class LogLines {
     this.#options = options;
   }
 
-  /** The lines that these bytes complete; neighbours of one stream come as one chunk. */
+  /** Returns the lines that these bytes complete. Consecutive lines of one stream form one chunk. */
   take(added: Uint8Array): readonly LogChunk[] {
     const { format } = this.#options;
     const bytes = Buffer.concat([this.#unread, added]);
@@ -50,7 +50,7 @@ export class LogLines {
     return runs.map(chunkOf);
   }
 
-  /** Last words that lack their line feed. */
+  /** The unterminated last lines. */
   rest(): readonly LogChunk[] {
     return [...this.#open].map(([stream, { pieces }]) => chunkOf({ stream, pieces }));
   }

@@ -12,7 +12,7 @@ export async function placeOfTail(files: LogFiles, format: LogFormat, lines: num
   for await (const { file, handle, bytes } of files.backwards()) {
     if (isLast) place = { file, offset: bytes };
     for await (const { entry, offset } of entriesBackwards(handle, format, bytes)) {
-      // A piece without a line feed belongs to the line after it; at the end of the log it is a line that goes on.
+      // A fragment without a line feed belongs to the next entry. At the end of the log it counts as a line.
       if (entry !== undefined && (isLast || entry.isLineEnd)) {
         if (left === 0) return place;
         left -= 1;
@@ -29,7 +29,7 @@ async function* entriesBackwards(
   format: LogFormat,
   bytes: number,
 ): AsyncGenerator<{ readonly entry: LogEntry | undefined; readonly offset: number }> {
-  /** Of the entry whose beginning is not read yet. */
+  /** The tail of an entry whose start has not been read yet. */
   let pending: Buffer = Buffer.alloc(0);
   for (let start = bytes; start > 0; ) {
     const length = Math.min(chunkBytes, start);

@@ -1,19 +1,19 @@
 import type { LogEntry, LogFormat } from './log-format.ts';
 
-/** Before and after each entry its length, as 32 bits big-endian. */
+/** Each entry is preceded and followed by its length, as a 32-bit big-endian integer. */
 const lengthBytes = 4;
-/** Docker itself takes no longer ones for entries. */
+/** Docker's own limit for an entry. */
 const entryBytesMax = 1_000_000;
-/** With these every entry begins: its first field is `stdout` or `stderr`. */
+/** Every entry begins with these bytes, because its first field is `stdout` or `stderr`. */
 const beginning = Buffer.from('\n\x06st');
 const beginningNumber = beginning.readUInt32BE();
 
-/** Numbers and types of the fields of `LogEntry` in Docker's entry.proto, as they are written. */
+/** The wire tags of the fields of `LogEntry` in Docker's entry.proto. */
 const field = { source: 0x0a, time: 0x10, line: 0x1a, partial: 0x20, piece: 0x2a } as const;
 /** The first field of `PartialLogEntryMetadata`, which is there only when it is true. */
 const isLastPiece = 0x08;
 
-/** The driver `local`: protobuf messages between their lengths. It keeps every byte. */
+/** The format of the `local` log driver: length-delimited protobuf messages. It preserves every byte. */
 export const recordLog: LogFormat = {
   endOf(bytes, start) {
     if (bytes.length - start < lengthBytes + beginning.length) return undefined;

@@ -2,10 +2,10 @@ import { access, readlink } from 'node:fs/promises';
 import type { ProcessView } from '../pod/pod-ports.ts';
 import type { HostCommands } from './host-commands.ts';
 
-/** Version 2 of control groups has one tree, and says so with this file at its root. */
+/** This file exists only with the unified hierarchy of cgroup v2. */
 const unifiedMark = '/sys/fs/cgroup/cgroup.controllers';
 
-/** Processes of containers on a real machine. */
+/** Inspects and configures container processes through `/proc` and cgroups. */
 export class ContainerProcesses implements ProcessView {
   readonly #commands: HostCommands;
   #isUnified: Promise<boolean> | undefined;
@@ -20,7 +20,7 @@ export class ContainerProcesses implements ProcessView {
     return one === undefined || other === undefined || one === other;
   }
 
-  /** Docker has no setting for it; version 1 of control groups cannot do it. */
+  /** Sets `memory.oom.group`, for which Docker has no option. cgroup v1 does not support it. */
   async endTogether(pid: number): Promise<void> {
     this.#isUnified ??= access(this.#commands.filePrefix + unifiedMark).then(
       () => true,
@@ -28,7 +28,7 @@ export class ContainerProcesses implements ProcessView {
     );
     if (!(await this.#isUnified)) return;
     const script = `group=$(sed -n 's/^0:://p' /proc/${pid}/cgroup) && echo 1 > "/sys/fs/cgroup$group/memory.oom.group"`;
-    // It may have ended already.
+    // The process may have exited already.
     await this.#commands.runOnMachine('sh', ['-c', script]).catch(() => undefined);
   }
 }

@@ -2,7 +2,7 @@ import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { access, constants, readFile, readlink } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** A program of the machine ended with an error; the message has its last words. */
+/** A host command failed. The message contains its output. */
 export class CommandError extends Error {
   readonly exitCode: number | undefined;
 
@@ -15,23 +15,23 @@ export class CommandError extends Error {
 
 const outputBytesMax = 64 * 2 ** 20;
 const timeoutMs = 30_000;
-/** The programs of system administration are not on everybody's path. */
+/** The sbin directories are not on every user's PATH. */
 const searchPath = [process.env['PATH'] ?? '/usr/bin:/bin', '/usr/sbin', '/sbin'].join(':');
 const environment = { ...process.env, PATH: searchPath, LC_ALL: 'C' };
 
 /**
- * Programs of the machine (ip, nft, mount). An agent that runs in a container shares the machine's network, but sees other files than
- * the container engine does: what concerns those is done by way of one of the machine's processes.
+ * Runs host commands such as ip, nft and mount. An agent in a container shares the host's network but not its mount
+ * namespace, so it reaches host files through a host process.
  */
 export class HostCommands {
   readonly #machinePid: number | undefined;
 
-  /** `machinePid`: a process that sees the same files as the engine; undefined = we do ourselves. */
+  /** `machinePid` is a process in the engine's mount namespace. Undefined if this process is in it. */
   constructor(machinePid: number | undefined) {
     this.#machinePid = machinePid;
   }
 
-  /** What stands before a path of the machine for this process. */
+  /** The prefix through which this process reaches host paths. */
   get filePrefix(): string {
     return this.#machinePid === undefined ? '' : `/proc/${this.#machinePid}/root`;
   }
@@ -44,12 +44,15 @@ export class HostCommands {
     return readFile(this.mountTable, 'utf8');
   }
 
-  /** A file below `/proc` that names control groups: where they lie depends on who reads it, and this is what the machine's own processes read. */
+  /**
+   * Reads a `/proc` file with cgroup paths as a host process sees it. The paths depend on the reader's cgroup
+   * namespace.
+   */
   readGroups(path: string): Promise<string> {
     return this.#machinePid === undefined ? readFile(path, 'utf8') : this.runOnMachine('cat', [path]);
   }
 
-  /** Rejects when one of the programs is missing; `packages` says where they come from. */
+  /** Rejects if one of the programs is missing. `packages` names the packages that provide them. */
   async require(programs: readonly string[], packages: string): Promise<void> {
     const missing: string[] = [];
     for (const program of programs) {
@@ -68,7 +71,7 @@ export class HostCommands {
     throw new Error(`the agent needs the programs ${missing.join(', ')} (packages ${packages})`);
   }
 
-  /** Resolves with what the program printed. */
+  /** Resolves with the program's standard output. */
   run(program: string, args: readonly string[], input?: string): Promise<string> {
     return new Promise((resolve, reject) => {
       const options = {
@@ -93,21 +96,21 @@ export class HostCommands {
     });
   }
 
-  /** Starts a program of ours (a source file) in the network of the process `pid`, with a channel for messages. */
+  /** Runs one of our source files in the network namespace of process `pid`, with an IPC channel. */
   startInNetwork(pid: number, sourceFile: string): ChildProcess {
     const args = ['--target', String(pid), '--net', '--', process.execPath, sourceFile];
     return spawn('nsenter', args, { env: environment, stdio: ['ignore', 'ignore', 'ignore', 'ipc'] });
   }
 
-  /** As `run`, among the machine's files. */
+  /** Like `run`, but in the host's mount namespace. */
   async runOnMachine(program: string, args: readonly string[]): Promise<string> {
     if (this.#machinePid === undefined) return this.run(program, args);
-    // BusyBox has an nsenter that cannot change it, and a container may have the machine's.
+    // BusyBox's nsenter lacks --cgroup, so pass it only if the cgroup namespaces differ.
     const [own, wanted] = await Promise.all(
       ['self', this.#machinePid].map((pid) => readlink(`/proc/${pid}/ns/cgroup`)),
     );
     const groups = own === wanted ? [] : ['--cgroup'];
-    // Nor would it run any `mount` but its own, without a shell of the machine.
+    // Go through the host's shell. Otherwise BusyBox would run its own `mount` applet.
     const command = ['/bin/sh', '-c', 'exec "$0" "$@"', program, ...args];
     return this.run('nsenter', ['--target', String(this.#machinePid), '--mount', ...groups, '--', ...command]);
   }

@@ -8,12 +8,12 @@ import type { HostCommands } from './host-commands.ts';
 
 const periodMicros = 100_000;
 
-/** The group of a pod, as an engine names it that keeps groups itself (`cgroupfs`) or leaves them to systemd. */
+/** The name of a pod's cgroup for the cgroup driver `cgroupfs` or `systemd`. */
 export function groupName(uid: string, keeper: string): string {
   return keeper === 'systemd' ? `berth-pod${uid.replaceAll('-', '_')}.slice` : `/berth/pod${uid}`;
 }
 
-/** Control groups of pods on a real machine, of either version. The engine makes them, with the first container in them. */
+/** Manages pod cgroups (v1 or v2). The engine creates a pod's cgroup together with its first container. */
 export class MachineGroups implements PodGroups {
   readonly #commands: HostCommands;
   readonly #keeper: string;
@@ -48,7 +48,7 @@ export class MachineGroups implements PodGroups {
     return folder === undefined ? undefined : await groupMemoryBytes(this.#commands.filePrefix, folder);
   }
 
-  /** Nothing happens when there is none. */
+  /** Does nothing if the cgroup does not exist. */
   async remove(uid: string): Promise<void> {
     const name = groupName(uid, this.#keeper);
     const [program, args]: [string, string[]] =
@@ -58,7 +58,7 @@ export class MachineGroups implements PodGroups {
     await this.#commands.runOnMachine(program, args).catch(() => undefined);
   }
 
-  /** Otherwise systemd would put back what it knows when its own configuration is read again. */
+  /** Without this, systemd would restore its own values on the next daemon reload. */
   async #tellSystemd(slice: string, { cpuQuotaMicros, cpuShares, memoryBytes }: ContainerLimits): Promise<void> {
     const settings = [
       `CPUWeight=${weightOf(cpuShares)}`,
@@ -79,11 +79,11 @@ export class MachineGroups implements PodGroups {
       [mountTable, `/proc/${pid}/cgroup`].map((path) => this.#commands.readGroups(path)),
     );
     const folder = groupFolder(groupMounts(mounts ?? ''), groups ?? '', counted);
-    if (folder === undefined) throw new Error(`the machine has no control groups that limit ${counted}`);
+    if (folder === undefined) throw new Error(`the host has no ${counted} cgroup controller`);
     return folder;
   }
 
-  /** What is there already is not written: the kernel refuses some values that it has itself. */
+  /** Skips unchanged values, because the kernel rejects some values that it reports itself. */
   async #write({ path }: GroupFolder, file: string, value: string | number): Promise<void> {
     const place = join(this.#commands.filePrefix, path, file);
     const before = await readFile(place, 'utf8');
@@ -91,7 +91,7 @@ export class MachineGroups implements PodGroups {
   }
 }
 
-/** The scale of version 2, as container engines convert it. */
+/** Converts v1 CPU shares to a v2 weight, as container engines do. */
 function weightOf(shares: number): number {
   return 1 + Math.floor(((shares - 2) * 9999) / 262_142);
 }

@@ -5,7 +5,7 @@ import type { PodFolders } from '../volume/pod-folders.ts';
 const tmpfsMagic = 0x01021994;
 const ramfsMagic = 0x858458f6;
 
-/** Makes sure that what is written below `path` stays in memory: secrets must not reach a disk, and concern nobody else on the machine. */
+/** Ensures that `path` is a private tmpfs. Secrets must not reach a disk or be readable by other users. */
 export async function ensureRuntimeFolder(folders: PodFolders, mounts: MountTool, path: string): Promise<void> {
   const own = folders.own(path);
   await mkdir(own, { recursive: true });

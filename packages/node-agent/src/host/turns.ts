@@ -1,4 +1,4 @@
-/** Runs the work for one key one piece at a time, in the order of arrival. It covers this process only. */
+/** Runs tasks with the same key one at a time, in FIFO order, within this process. */
 export class Turns {
   readonly #last = new Map<string, Promise<unknown>>();
 

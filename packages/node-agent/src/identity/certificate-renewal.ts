@@ -10,20 +10,20 @@ import { serverFault } from './server-proof.ts';
 
 const retryMsMin = 60_000;
 const retryMsMax = 3_600_000;
-/** A clock that was set is noticed within this time. */
+/** A clock change is noticed within this time. */
 const napMsMax = 60_000;
-/** Nodes that renew because of their authority do so over this time. */
+/** Renewals caused by a CA rotation are spread over this time. */
 const spreadMs = 2_000;
 
 export interface RenewalOptions {
   readonly identity: () => NodeIdentity;
-  /** New sessions use it from now on; those that run go on. */
+  /** New sessions use the renewed identity. Existing sessions continue. */
   readonly onRenewed: (identity: NodeIdentity) => void;
-  /** Who may be asked: `https://host:port` each, in this order. */
+  /** The servers to try, in order, as `https://host:port`. */
   readonly servers: () => readonly string[];
-  /** The answer names every server of the cluster. */
+  /** Called with the complete server list from the response. */
   readonly onServers: (servers: readonly KnownServer[]) => void;
-  /** Resolves when other authorities are trusted than when it was called. */
+  /** Resolves when the set of trusted CAs next changes. */
   readonly authoritiesChanged: () => Promise<void>;
   /** The join token that the agent was started with. */
   readonly token?: string | undefined;
@@ -33,7 +33,7 @@ export interface RenewalOptions {
   readonly signal: AbortSignal;
 }
 
-/** Renews the certificate at two thirds of its life, and when its authority is about to end, again and again, until aborted. */
+/** Renews the certificate at two thirds of its lifetime, and when its CA is being retired. Runs until aborted. */
 export async function keepCertificateFresh(options: RenewalOptions): Promise<void> {
   const { world, log, signal } = options;
   let pauseMs = 0;
@@ -58,7 +58,7 @@ export async function keepCertificateFresh(options: RenewalOptions): Promise<voi
       if (pauseMs > 0)
         log.warn(
           { againInMs: pauseMs },
-          "the new certificate is due already: this node's clock differs from the server's",
+          "the new certificate is already due for renewal: this node's clock differs from the server's",
         );
     } catch (error) {
       pauseMs = longerPauseMs;
@@ -96,8 +96,8 @@ function isInFirstPart({ certificate }: NodeIdentity, world: World): boolean {
 }
 
 /**
- * Two thirds of the life, plus up to a twentieth at random, so that nodes made together do not all come at once. Within seconds for a certificate that
- * the first of the trusted authorities has not signed: its own is about to end.
+ * Two thirds of the lifetime, plus up to 5% jitter so that nodes created together do not renew together. Within seconds
+ * if the first trusted CA did not sign the certificate, because its own CA is then being retired.
  */
 export function renewalTimeMs(
   { caCertificate, certificate }: Pick<NodeIdentity, 'caCertificate' | 'certificate'>,
@@ -114,7 +114,7 @@ export function renewalTimeMs(
 
 type RenewalMeans = Pick<RenewalOptions, 'identity' | 'files' | 'onRenewed' | 'onServers' | 'signal'>;
 
-/** With a new key, at the first of `servers` that answers. */
+/** Renews with a new key, at the first of `servers` that responds. */
 export async function renew(means: RenewalMeans, servers: readonly string[]): Promise<void> {
   const { signal } = means;
   const current = means.identity();
@@ -135,7 +135,7 @@ export async function renew(means: RenewalMeans, servers: readonly string[]): Pr
     });
     const { certificate, caCertificate } = answer;
     if (typeof certificate !== 'string' || typeof caCertificate !== 'string')
-      throw new Error('the answer has no certificate');
+      throw new Error('the renewal response contains no certificate');
     return { ...current, privateKey, certificate, caCertificate, servers: parseServers(answer['servers']) };
   });
   await adopt(means, renewed);
@@ -147,7 +147,7 @@ async function adopt({ files, onRenewed, onServers }: RenewalMeans, identity: No
   onServers(identity.servers);
 }
 
-/** When all servers fail, a refusal is reported rather than a server that could not be reached. */
+/** If all servers fail, a rejection is reported in preference to a connection error. */
 async function atFirstServer<T>(
   servers: readonly string[],
   signal: AbortSignal,

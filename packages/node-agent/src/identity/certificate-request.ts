@@ -12,7 +12,7 @@ export function newPrivateKey(): string {
   }) as string;
 }
 
-/** How a key signs requests: the hash, and how certificates call it (RFC 5758, 8410). */
+/** The hash and the signature algorithm identifier for a key type (RFC 5758, 8410). */
 interface Signing {
   readonly hash: string | null;
   readonly algorithm: Uint8Array;
@@ -33,13 +33,13 @@ function signingOf({ asymmetricKeyDetails, asymmetricKeyType }: KeyObject): Sign
   if (asymmetricKeyType === 'rsa') return rsaSigning;
   if (asymmetricKeyType === 'ed25519') return edwardsSigning;
   const signing = ecSigning[asymmetricKeyDetails?.namedCurve ?? ''];
-  if (signing === undefined) throw new Error(`keys of the type ${asymmetricKeyType} sign no requests here`);
+  if (signing === undefined) throw new Error(`cannot sign a certificate request with a key of type ${asymmetricKeyType}`);
   return signing;
 }
 
 /**
- * A certificate request (PKCS #10, RFC 2986) in DER. Servers take only the key from it and the proof that we hold its private half; the name
- * in the subject is for people who look at it.
+ * A certificate request (PKCS #10, RFC 2986) in DER. Servers use only the public key and the proof of possession. The
+ * subject name is informational.
  */
 export function signedRequest(privateKey: KeyObject, name?: string): Buffer {
   const publicKey = createPublicKey(privateKey).export({ type: 'spki', format: 'der' });
@@ -49,7 +49,7 @@ export function signedRequest(privateKey: KeyObject, name?: string): Buffer {
   return Buffer.from(der.sequence(info, algorithm, der.bits(sign(hash, info, privateKey))));
 }
 
-/** The same in PEM. */
+/** Like `signedRequest`, but in PEM. */
 export function certificateRequest(privateKeyPem: string, name: string): string {
   const request = signedRequest(createPrivateKey(privateKeyPem), name);
   return pemText('CERTIFICATE REQUEST', request.toString('base64'));

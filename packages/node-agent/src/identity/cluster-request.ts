@@ -1,11 +1,11 @@
 import { request } from 'node:https';
 import type { PeerCertificate } from 'node:tls';
 
-/** Joining or renewing failed; the message is a sentence for the user. */
+/** Joining or renewing failed. The message is meant for the user. */
 export class JoinError extends Error {
-  /** True when the same request may succeed later: nobody answered, no quorum, too many attempts. */
+  /** True if a retry may succeed: the server was unreachable, had no quorum, or rate-limited the request. */
   readonly retry: boolean;
-  /** The HTTP status, when a server has answered. */
+  /** The HTTP status, if a server responded. */
   readonly status: number | undefined;
 
   constructor(
@@ -26,7 +26,7 @@ export interface ClusterRequest {
   readonly method: 'GET' | 'POST';
   readonly body?: object;
   readonly trust: ClusterTrust;
-  /** Gives up early. */
+  /** Cancels the request. */
   readonly signal?: AbortSignal;
 }
 
@@ -42,14 +42,14 @@ export type ClusterTrust =
 const timeoutMs = 10_000;
 const answerBytesMax = 2 ** 20;
 
-/** One request on a connection of its own: what was verified for another one does not count. Rejects with a `JoinError`. */
+/** Sends one request on a new connection, so that its trust settings always apply. Rejects with a `JoinError`. */
 export async function clusterRequest(asked: ClusterRequest): Promise<Readonly<Record<string, unknown>>> {
   const url = serverUrl(asked.server);
   const { status, text } = await exchange(new URL(asked.path, url), asked);
   const body = parseObject(text);
   if (status === 200 && body !== undefined) return body;
   const message =
-    typeof body?.['message'] === 'string' ? body['message'] : `${url.host} answered with status ${status}`;
+    typeof body?.['message'] === 'string' ? body['message'] : `${url.host} responded with status ${status}`;
   throw new JoinError(message, { retry: status === 429 || status >= 500, status });
 }
 
@@ -78,7 +78,7 @@ function exchange(
     answer.on('data', (chunk: Buffer) => {
       size += chunk.length;
       if (size <= answerBytesMax) chunks.push(chunk);
-      else answer.destroy(new Error(`the answer is larger than ${answerBytesMax} bytes`));
+      else answer.destroy(new Error(`the response is larger than ${answerBytesMax} bytes`));
     });
     answer.on('error', fail);
     answer.on('end', () => resolve({ status: answer.statusCode ?? 0, text: Buffer.concat(chunks).toString('utf8') }));

@@ -2,7 +2,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { lockFile } from '../host/file-lock.ts';
 
-/** Keeps other agents out of a data directory until it is disposed of or this process ends. Rejects when another agent has it. */
+/** Locks a data directory until disposal or process exit. Rejects if another agent holds the lock. */
 export async function lockDataDirectory(dataDir: string): Promise<Disposable> {
   await mkdir(dataDir, { recursive: true, mode: 0o700 });
   const lock = await lockFile(join(dataDir, 'agent.lock'));

@@ -4,8 +4,8 @@ import { parseJoinToken } from './join-token.ts';
 import type { NodeIdentity, Removal } from './node-identity.ts';
 
 /**
- * The identity of before, or a new one by joining. A node that was removed from its cluster joins anew, when it is given another token than it
- * had then: whoever removed it does not want it back because its agent was started again with an old command line.
+ * Loads the node's identity, or joins the cluster to get one. A removed node rejoins only with a different token than
+ * it had at removal, so that restarting the agent with its old command line does not undo the removal.
  */
 export async function findIdentity(
   { name: nodeName, dataDir, servers, token }: Pick<AgentOptions, 'name' | 'dataDir' | 'servers' | 'token'>,
@@ -18,7 +18,7 @@ export async function findIdentity(
   if (known !== undefined && !joinsAnew) return known;
   if (token === undefined) {
     throw new Error(
-      `node ${nodeName} has not joined a cluster yet: give --server and --token (made by \`berth token create\`)`,
+      `node ${nodeName} has not joined a cluster yet: pass --server and --token (from \`berth token create\`)`,
     );
   }
   const former = known?.servers.map(({ apiAddress }) => `https://${apiAddress}`) ?? [];
@@ -36,7 +36,7 @@ export async function loadOwnIdentity(
   return known;
 }
 
-/** What is written down when the node is removed while its agent runs with this token. */
+/** The record to store when the node is removed while its agent runs with this token. */
 export function removalWith(token: string | undefined): Removal {
   const id = token === undefined ? undefined : parseJoinToken(token)?.id;
   return id === undefined ? {} : { token: id };

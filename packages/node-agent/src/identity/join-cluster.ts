@@ -22,14 +22,14 @@ export interface JoinOptions {
 }
 
 /**
- * Makes this machine a node of the cluster, as proto/join-protocol.md says; goes on trying while nobody answers, rejects with a `JoinError` when
- * trying again cannot help.
+ * Joins the cluster as described in proto/join-protocol.md. Retries while no server responds, and rejects with a
+ * `JoinError` if a retry cannot help.
  */
 export async function joinCluster(options: JoinOptions): Promise<NodeIdentity> {
   const { nodeName, servers, files, world, log, signal } = options;
   const { token } = options;
   caHashOf(token);
-  if (servers.length === 0) throw refusal('the address of a server is missing: --server https://HOST:6443');
+  if (servers.length === 0) throw refusal('no server address was given: pass --server https://HOST:6443');
   const privateKey = (await files.loadJoiningKey()) ?? newPrivateKey();
   await files.saveJoiningKey(privateKey);
   for (let attempt = 0, pauseMs = retryMsMin; ; attempt += 1) {
@@ -48,12 +48,12 @@ export async function joinCluster(options: JoinOptions): Promise<NodeIdentity> {
   }
 }
 
-/** Throws when the text is no join token for a node. */
+/** Throws if the text is not an agent join token. */
 function caHashOf(text: string): string {
   const token = parseJoinToken(text);
   if (token === undefined) throw refusal('the join token must look like "berth1.agent.<id>.<secret>.<ca-hash>"');
   if (token.role !== 'agent')
-    throw refusal('this token is for servers; a node joins with one made by `berth token create --role agent`');
+    throw refusal('this token is for servers; create one for a node with `berth token create --role agent`');
   return token.caHash;
 }
 
@@ -62,7 +62,7 @@ export async function joinAt(
   server: string,
   { nodeName, token, privateKey }: { nodeName: string; token: string; privateKey: string },
 ): Promise<NodeIdentity> {
-  // Nothing is trusted and nothing secret is sent yet: what comes back counts only if it has the token's hash.
+  // This request is unauthenticated and carries no secret. The CA is trusted only if it matches the token's hash.
   const first = await clusterRequest({
     server,
     path: '/berth/v1/ca',
@@ -83,12 +83,12 @@ export async function joinAt(
 function verifiedCa(server: string, pem: unknown, wanted: string): string {
   const found = typeof pem === 'string' ? hashOf(pem) : undefined;
   if (typeof pem !== 'string' || found === undefined) {
-    throw refusal(`${server} did not answer with a CA certificate: is it a Berth server?`);
+    throw refusal(`${server} did not return a CA certificate: is it a Berth server?`);
   }
   if (found !== wanted) {
     const host = new URL(server).host;
     throw refusal(
-      `the server at ${host} belongs to another cluster: its CA certificate has hash ${found}, the token wants ${wanted}`,
+      `the server at ${host} belongs to another cluster: its CA certificate has hash ${found}, but the token expects ${wanted}`,
     );
   }
   return pem;
@@ -105,7 +105,7 @@ function hashOf(pem: string): string | undefined {
 function joinAnswer(answer: Readonly<Record<string, unknown>>): Omit<NodeIdentity, 'nodeName' | 'privateKey'> {
   const { certificate, caCertificate, clusterId, servers, settings } = answer;
   if (typeof certificate !== 'string' || typeof caCertificate !== 'string' || typeof clusterId !== 'string') {
-    throw new JoinError('the answer to the join request has no certificate', { retry: true });
+    throw new JoinError('the join response contains no certificate', { retry: true });
   }
   return {
     certificate,

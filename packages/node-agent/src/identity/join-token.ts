@@ -1,7 +1,7 @@
 /** `berth1.<role>.<id>.<secret>.<ca-hash>`, see proto/join-protocol.md. */
 export interface JoinToken {
   readonly role: 'server' | 'agent';
-  /** Its public name. */
+  /** The token's public ID. */
   readonly id: string;
   /** SHA-256 of the cluster's CA certificate in DER, 64 hexadecimal digits. */
   readonly caHash: string;
@@ -9,7 +9,7 @@ export interface JoinToken {
 
 const shape = /^berth1\.(server|agent)\.([a-z0-9]{10})\.[0-9a-f]{32}\.([0-9a-f]{64})$/;
 
-/** Undefined when the text is no join token. */
+/** Returns undefined if the text is not a join token. */
 export function parseJoinToken(text: string): JoinToken | undefined {
   const parts = shape.exec(text.trim());
   if (parts === null) return undefined;

@@ -11,11 +11,11 @@ export interface KnownServer {
   readonly gatewayAddress: string;
 }
 
-/** What is kept on disk of the servers. */
+/** The server list as stored on disk. */
 export interface ServerList {
-  /** As a server told it last. */
+  /** The list that a server sent last. */
   readonly current: readonly KnownServer[];
-  /** Heard of before, latest first: tried when none of the others answers. */
+  /** Previously known servers, newest first. They are tried if no current server responds. */
   readonly former: readonly KnownServer[];
 }
 
@@ -25,7 +25,7 @@ export interface ClusterSettings {
   readonly clusterDomain: string;
 }
 
-/** What a node keeps of having joined: who it is, whom it trusts, where the servers are. */
+/** What a node stores after joining: its credentials, the CA and the server addresses. */
 export interface NodeIdentity {
   readonly nodeName: string;
   readonly clusterId: string;
@@ -36,9 +36,9 @@ export interface NodeIdentity {
   readonly settings: ClusterSettings;
 }
 
-/** What is kept of having been removed from the cluster. */
+/** The record that the node was removed from the cluster. */
 export interface Removal {
-  /** Id of the join token that the agent had when it was removed: the same one does not bring it back. */
+  /** The ID of the join token that the agent had at removal. The node cannot rejoin with that token. */
   readonly token?: string;
 }
 
@@ -53,8 +53,8 @@ export function isMember(dataDir: string): boolean {
 }
 
 /**
- * The files of a node's identity in its data directory. Each is written whole or not at all: to a temporary file, synced, renamed; only
- * their owner may read them.
+ * The identity files in a node's data directory. Each is written atomically (temporary file, fsync, rename) with mode
+ * 0600.
  */
 export class IdentityFiles {
   readonly #folder: string;
@@ -90,12 +90,14 @@ export class IdentityFiles {
     await rm(join(this.#folder, removalFile), { force: true });
   }
 
-  /** This identity will never be taken again. `token`: id of the join token that the agent was started with. */
+  /**
+   * Marks this identity as permanently revoked. `token` is the ID of the join token that the agent was started with.
+   */
   async saveRemoval(removal: Removal): Promise<void> {
     await this.#write(removalFile, `${JSON.stringify(removal)}\n`);
   }
 
-  /** Undefined as long as the identity is good, for all that is known. */
+  /** Undefined unless the node is known to have been removed. */
   async loadRemoval(): Promise<Removal | undefined> {
     const text = await this.#read(removalFile);
     try {
@@ -106,7 +108,7 @@ export class IdentityFiles {
     }
   }
 
-  /** Undefined before the first; a damaged one counts as none, for joining has left another in the identity. */
+  /** Undefined if the file is missing or damaged. The identity still holds the list from joining. */
   async loadServers(): Promise<ServerList | undefined> {
     const text = await this.#read('servers.json');
     if (text === undefined) return undefined;
@@ -122,7 +124,7 @@ export class IdentityFiles {
     await this.#write('servers.json', `${JSON.stringify(list, undefined, 2)}\n`);
   }
 
-  /** Kept before joining: an answer of the server that was lost can be asked for again with the same key. */
+  /** Saved before joining, so that the request can be repeated with the same key if the response is lost. */
   async saveJoiningKey(privateKey: string): Promise<void> {
     await this.#write('joining.key', privateKey);
   }
@@ -169,7 +171,7 @@ export class IdentityFiles {
   }
 }
 
-/** Those entries of a list that are servers. */
+/** Returns the valid entries of a server list. */
 export function parseServers(value: unknown): readonly KnownServer[] {
   if (!Array.isArray(value)) return [];
   return value.flatMap((entry: Partial<KnownServer> | null) => {

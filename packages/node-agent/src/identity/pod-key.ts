@@ -13,14 +13,14 @@ const makers: Readonly<Record<string, () => Promise<{ readonly privateKey: KeyOb
   ED25519: () => generate('ed25519'),
 };
 
-/** `type` as a volume names it, e.g. `ECDSAP256`. */
+/** `type` is the `keyType` of a volume, e.g. `ECDSAP256`. */
 export async function newPodKey(type: string): Promise<KeyObject> {
   const make = makers[type];
-  if (make === undefined) throw new Error(`no key of the type ${JSON.stringify(type)} can be made here`);
+  if (make === undefined) throw new Error(`unsupported key type ${JSON.stringify(type)}`);
   return (await make()).privateKey;
 }
 
-/** A request for a certificate (PKCS #10, DER) that names nobody: it shows that we have the key. */
+/** A certificate request (PKCS #10, DER) with an empty subject, as proof of possession of the key. */
 export function podKeyProof(privateKey: KeyObject): Buffer {
   return signedRequest(privateKey);
 }

@@ -8,7 +8,7 @@ import { extract, type Pack, pack } from 'tar-stream';
 /** An archive that is not what `docker save` writes for one image. */
 export class ArchiveError extends Error {}
 
-/** Of one upload, and of its layers after decompression. Beyond that it is refused. */
+/** The size limit of an upload, and of its decompressed layers. */
 const archiveBytesMax = 20 * 1024 * 1024 * 1024;
 const entriesMax = 2_000;
 /** Manifests and configurations are kept in memory. */
@@ -24,7 +24,7 @@ interface Blob {
 
 /**
  * Rewrites the output of `docker save` so that loading it can create one image with one name and nothing else. Every file is renamed, so that no
- * `index.json` or `repositories` reaches the engine, and the manifest is written anew at the end, once everything has been checked. The result fails with an
+ * `index.json` or `repositories` reaches the engine, and the manifest is generated at the end, once everything has been checked. The result fails with an
  * `ArchiveError` otherwise.
  */
 export function confinedArchive(upload: AsyncIterable<Buffer>, name: string): Readable {
@@ -82,7 +82,9 @@ async function rewrite(upload: AsyncIterable<Buffer>, output: Pack, name: string
   output.entry({ name: 'manifest.json' }, JSON.stringify([{ ...checkedImage(blobAt), RepoTags: [name] }]));
 }
 
-/** The engine skips a layer whose digest it knows, so without this check an archive could name the layers of somebody else's image without having them. */
+/**
+ * The engine skips layers whose digests it knows. Without this check an archive could claim another tenant's layers.
+ */
 function checkedImage(blobAt: (path: unknown) => Blob): {
   readonly Config: string;
   readonly Layers: readonly string[];
@@ -119,7 +121,7 @@ function parsed({ document }: Blob): unknown {
   }
 }
 
-/** Enough to tell the format of a file. */
+/** Enough to detect the format of a file. */
 const headBytes = 4;
 
 async function copy(

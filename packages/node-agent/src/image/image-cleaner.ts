@@ -9,13 +9,13 @@ import type { ImageUse } from './image-use.ts';
 /** As often as the kubelet. */
 const lookEveryMs = 300_000;
 
-/** When images that nothing uses are removed; the defaults are the kubelet's. */
+/** The image garbage collection policy. The defaults are the kubelet's. */
 export interface ImageCleaningOptions {
-  /** Removing begins when more of the disk is in use; 100 = never. */
+  /** Collection starts when disk usage reaches this percentage. 100 disables it. */
   readonly highPercent: number;
-  /** And ends when no more is. */
+  /** Collection stops at this percentage. */
   readonly lowPercent: number;
-  /** An image that was used since is kept. */
+  /** An image that was used within this time is kept. */
   readonly minimumAgeMs: number;
 }
 
@@ -26,14 +26,14 @@ export interface ImageCleanerOptions extends ImageCleaningOptions {
   readonly usedNow: () => readonly string[];
   /** References of the images that the pods of this node name, whether they have containers yet or not. */
   readonly wanted: () => readonly string[];
-  /** Of the file system that images lie on. */
+  /** The space of the image file system. */
   readonly disk: () => Promise<DiskSpace>;
   readonly world: World;
   readonly log: Log;
   readonly onRemoved: () => void;
 }
 
-/** Makes room on the disk: removes images that pods of this node have used and nothing uses any more, oldest first. */
+/** Image garbage collection. Removes unused images that this node's pods once used, least recently used first. */
 export class ImageCleaner implements AsyncDisposable {
   readonly #options: ImageCleanerOptions;
   readonly #timer: Disposable;
@@ -51,11 +51,11 @@ export class ImageCleaner implements AsyncDisposable {
     await this.#looking;
   }
 
-  /** Resolves when there is room enough, or nothing is left to remove. */
+  /** Resolves when enough space is free or no more images can be removed. */
   look(): Promise<void> {
     this.#looking = this.#looking.then(() =>
       this.#clean().catch((error: unknown) => {
-        this.#options.log.warn({ error: messageOf(error) }, 'unused images could not be looked for');
+        this.#options.log.warn({ error: messageOf(error) }, 'image garbage collection failed');
       }),
     );
     return this.#looking;
@@ -73,7 +73,7 @@ export class ImageCleaner implements AsyncDisposable {
     }
     const percent = await this.#percentUsed();
     if (percent > lowPercent)
-      log.warn({ percent, lowPercent }, 'the disk is full beyond the threshold, and no more images can be removed');
+      log.warn({ percent, lowPercent }, 'disk usage is above the threshold, and no more images can be removed');
   }
 
   /** An image without a digest did not come from a registry and cannot be pulled again, so those are removed last. */
@@ -110,11 +110,11 @@ export class ImageCleaner implements AsyncDisposable {
     try {
       if (await this.#isWanted(imageId)) return;
       const outcome = await engine.removeImage(imageId);
-      // Containers of others have it: it is looked at again when they may have gone.
+      // A container that is not ours uses the image. The next collection tries again.
       if (outcome === 'in-use') return;
       use.forget(imageId);
       if (outcome === 'missing') return;
-      log.info({ image: imageId }, 'removed an image that nothing uses');
+      log.info({ image: imageId }, 'removed an unused image');
       onRemoved();
     } catch (error) {
       log.warn({ error: messageOf(error), image: imageId }, 'an unused image could not be removed');

@@ -2,10 +2,10 @@ import { imageNamespace, ownerTagPrefix, type Pod } from '@berth/api';
 import type { ConfigView } from '../container/config-store.ts';
 import type { Engine, ImageRecord } from '../engine/engine.ts';
 
-/** A namespace, told apart from an earlier one of the same name. */
+/** A namespace, with the UID that distinguishes it from an earlier one of the same name. */
 export interface ImageOwner {
   readonly namespace: string;
-  /** Undefined when the server has not said it. */
+  /** Undefined if the server has not sent it. */
   readonly uid: string | undefined;
 }
 

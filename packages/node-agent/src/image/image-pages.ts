@@ -32,7 +32,7 @@ const inspectionBytesMax = 1024 * 1024;
 /**
  * The images of this node, for the servers.
  *
- * - `/images` is for administrators. GET lists all images, or with `name` tells whether there is one; POST loads any archive.
+ * - `/images` is for administrators. GET lists all images, or with `name` checks whether one exists; POST loads any archive.
  * - `/images/NAMESPACE?uid=UID` lists the images of a namespace. POST to `…/load` stores one, and POST to `…/inspect` describes one.
  */
 export async function serveImages(
@@ -42,7 +42,7 @@ export async function serveImages(
 ): Promise<void> {
   const url = new URL(request.url ?? '', 'http://agent');
   const [namespace, action = ''] = url.pathname.split('/').slice(2);
-  // The request stays open when a reader gives up, so that the answer can still be sent.
+  // Keep the request open when a reader stops early, so that the response can still be sent.
   const upload: AsyncIterable<Buffer> = { [Symbol.asyncIterator]: () => request.iterator({ destroyOnReturn: false }) };
   const left = new AbortController();
   response.once('close', () => left.abort());
@@ -55,7 +55,7 @@ export async function serveImages(
   response
     .writeHead(code, { 'content-type': isText ? 'text/plain; charset=utf-8' : 'application/json' })
     .end(`${isText ? body : JSON.stringify(body)}\n`);
-  // What is not read any more would hold up the connection.
+  // Drain the rest of the upload, which would otherwise block the connection.
   request.resume();
 }
 
@@ -68,7 +68,7 @@ interface Call {
   readonly method: string;
   readonly query: URLSearchParams;
   readonly upload: AsyncIterable<Buffer>;
-  /** Aborted when the client has left. */
+  /** Aborted when the client disconnects. */
   readonly signal: AbortSignal;
 }
 
@@ -78,7 +78,7 @@ async function clusterAnswer({ engine }: ImagePagesOptions, { method, query, upl
     await engine.loadImages(Readable.from(upload));
     return [200, 'loaded'];
   }
-  if (method !== 'GET') return [405, 'images are asked for with GET and sent with POST'];
+  if (method !== 'GET') return [405, 'method not allowed: use GET to list images and POST to load them'];
   if (name === '') return [200, listOf(await engine.listImages(), (each) => !/@|^berth\.local\/[^/]*$/.test(each))];
   return (await engine.inspectImage(name)) === undefined ? [204, ''] : [200, name];
 }
@@ -132,7 +132,7 @@ async function load({ engine }: ImagePagesOptions, { query, upload }: Call, owne
   try {
     await (content === 'image' ? engine.loadImages(archive) : engine.importImage(archive, name, filesImage));
   } catch (error) {
-    // The engine only sees that the archive breaks off.
+    // The engine only sees a truncated archive, so prefer the archive's own error.
     throw archive.errored ?? error;
   } finally {
     archive.destroy();

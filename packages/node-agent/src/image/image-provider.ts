@@ -15,7 +15,7 @@ const pullsAtOnce = 3;
 
 export interface EngineImageProviderOptions {
   readonly engine: Engine;
-  /** Of images that name none. */
+  /** The registry for image references without one. */
   readonly defaultRegistry: string;
   readonly config: ConfigView;
   readonly events: EventSink;
@@ -32,7 +32,7 @@ interface WantedImage {
   readonly pullPolicy: string | undefined;
 }
 
-/** Gets images as the pull policy says: an image that is on the machine counts, wherever it came from. */
+/** Provides images according to the pull policy. Any image on the host counts as present, regardless of its origin. */
 export class EngineImageProvider implements ImageProvider {
   readonly #options: EngineImageProviderOptions;
   readonly #pulls: ImagePulls;
@@ -50,7 +50,7 @@ export class EngineImageProvider implements ImageProvider {
     const { config, events } = this.#options;
     const missing = missingPullSecrets(pod, config);
     if (missing.length > 0) {
-      // The kubelet's words.
+      // The kubelet's message.
       const message = `Unable to retrieve some image pull secrets (${missing.join(', ')}); attempting to pull the image may not succeed.`;
       events.tell(pod, {
         type: 'Warning',

@@ -11,7 +11,7 @@ export interface ImagePullsOptions {
   readonly engine: Engine;
   readonly pullsAtOnce: number;
   readonly world: Pick<World, 'timers'>;
-  /** Absent: it is not recorded which credentials an image needs. */
+  /** If absent, the credentials that an image needs are not recorded. */
   readonly privateImages?: Pick<PrivateImages, 'recording'>;
 }
 
@@ -32,7 +32,7 @@ export class ImagePulls {
     this.#limiter = new StartLimiter(options.pullsAtOnce);
   }
 
-  /** Rejects as soon as `signal` is aborted. The pull itself is cancelled when nobody waits for it any more. */
+  /** Rejects as soon as `signal` is aborted. The pull itself is cancelled when its last waiter is gone. */
   async pull(image: string, credentials: readonly RegistryCredentials[], signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
     const key = JSON.stringify([image, credentials]);

@@ -4,7 +4,7 @@ import { messageOf } from '../engine/engine-error.ts';
 import { writeWhole } from '../host/whole-file.ts';
 import type { Log } from '../logging/log.ts';
 
-/** Which images pods of this node have used, and when last: nobody else's images are ours to remove. Outlives the agent in a file. */
+/** Records in a file when this node's pods last used each image. Only these images may be garbage-collected. */
 export class ImageUse {
   readonly #path: string;
   readonly #world: World;
@@ -28,13 +28,13 @@ export class ImageUse {
     } catch (error) {
       log.warn(
         { error: messageOf(error), path },
-        'it is not known which images pods have used: none of them will be removed',
+        'cannot read the image usage file; previously used images will not be garbage-collected',
       );
       return new ImageUse(path, world, log, {});
     }
   }
 
-  /** A container of ours has this image now. */
+  /** Records that a container of this node uses the image now. */
   note(imageId: string): void {
     if (imageId === '') return;
     const isNew = !this.#lastUsedMs.has(imageId);
@@ -46,20 +46,20 @@ export class ImageUse {
     this.#lastUsedMs.delete(imageId);
   }
 
-  /** Images that were used last before this time, the one unused for longest first. */
+  /** The images last used before this time, least recently used first. */
   before(wallMs: number): readonly string[] {
     const found = [...this.#lastUsedMs].filter(([, lastUsedMs]) => lastUsedMs <= wallMs);
     return found.sort(([, a], [, b]) => a - b).map(([imageId]) => imageId);
   }
 
-  /** Resolves when what is known now is on the disk, or could not be written. */
+  /** Resolves when the current state is on disk or the write has failed. */
   save(): Promise<void> {
     this.#saving = this.#saving.then(async () => {
       const text = `${JSON.stringify(Object.fromEntries(this.#lastUsedMs))}\n`;
       await writeWhole(this.#path, text);
     });
     this.#saving = this.#saving.catch((error: unknown) => {
-      this.#log.warn({ error: messageOf(error) }, 'the use of images could not be noted');
+      this.#log.warn({ error: messageOf(error) }, 'cannot save the image usage file');
     });
     return this.#saving;
   }

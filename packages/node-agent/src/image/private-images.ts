@@ -9,7 +9,7 @@ import { readText } from '../volume/files/agent-files.ts';
 /** Credentials that are remembered for one image. A pod with older ones makes the agent ask the registry again. */
 const credentialsMax = 100;
 
-/** A pull with credentials that has begun. Whatever it has brought is private until its end is recorded. */
+/** A pull with credentials that is in progress. Its image counts as private until the outcome is recorded. */
 interface OpenPull {
   readonly reference: string;
   /** The id that the reference had before, if any. */
@@ -91,7 +91,7 @@ export class PrivateImages {
     }
   }
 
-  /** When the engine does not answer, the pull stays open, so its image stays private. */
+  /** If the engine does not respond, the pull stays open, so its image stays private. */
   async #close(pull: OpenPull, accepted: RegistryCredentials | undefined): Promise<void> {
     const id = await this.#idOf(pull.reference);
     // An image that was open to all stays so. Otherwise one pod could lock the others out of it.
@@ -117,7 +117,7 @@ export class PrivateImages {
     return this.#writes.run('', async () => {
       const record: StoredRecord = { images: Object.fromEntries(this.#images), pulls: [...this.#pulls] };
       await writeWhole(this.#path, JSON.stringify(record)).catch((error: unknown) =>
-        this.#log.warn({ path: this.#path, error: messageOf(error) }, 'the record of private images was not written'),
+        this.#log.warn({ path: this.#path, error: messageOf(error) }, 'cannot save the record of private images'),
       );
     });
   }

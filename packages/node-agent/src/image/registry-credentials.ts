@@ -10,8 +10,8 @@ interface RegistryEntry {
 }
 
 /**
- * All credentials that may open an image's registry, out of the pull secrets of the pod and of its service account. In the order to try them:
- * within a secret the entry with the longest address first, as it says most about the image.
+ * The credentials for an image's registry from the pull secrets of the pod and its service account, in the order to try
+ * them. Within a secret, the longest and therefore most specific address comes first.
  */
 export function registryCredentials(
   pod: Pod,
@@ -24,7 +24,7 @@ export function registryCredentials(
   return credentialsIn(secrets, image, defaultRegistry);
 }
 
-/** The same from the `data` of pull secrets. */
+/** Like `registryCredentials`, given the `data` of the pull secrets. */
 export function credentialsIn(
   secrets: readonly Readonly<Record<string, string>>[],
   image: string,
@@ -69,14 +69,14 @@ function canonicalHost(host: string, defaultRegistry: string): string {
     : host;
 }
 
-/** `host[:port][/path]` of an entry's address: a URL or not, perhaps with the version of the API behind it. */
+/** Normalizes an entry's address, which may be a URL with an API version, to `host[:port][/path]`. */
 function placeOf(address: string, defaultRegistry: string): string {
   const [host = '', ...path] = address.replace(/^https?:\/\//, '').split('/');
   const names = path.filter((part, index) => part !== '' && !(index === 0 && /^v[12]$/.test(part)));
   return [canonicalHost(host, defaultRegistry), ...names].join('/');
 }
 
-/** `*` stands for any part of a host's name between two points; a path covers all that is below it. */
+/** `*` matches within one label of the host name. A path matches as a prefix. */
 function isAbout(place: string, repository: string): boolean {
   const [host = '', ...path] = place.split('/');
   const [wantedHost = '', ...wantedPath] = repository.split('/');
@@ -86,7 +86,7 @@ function isAbout(place: string, repository: string): boolean {
   return isSameHost && wantedPath.join('/').startsWith(path.join('/'));
 }
 
-/** Of a secret of either type, `kubernetes.io/dockerconfigjson` or the older `kubernetes.io/dockercfg`. */
+/** Reads a Secret of type `kubernetes.io/dockerconfigjson` or the older `kubernetes.io/dockercfg`. */
 function entriesOf(data: Readonly<Record<string, string>>): readonly [string, RegistryEntry][] {
   const auths = parseJson(data['.dockerconfigjson'])?.['auths'] ?? parseJson(data['.dockercfg']);
   if (typeof auths !== 'object' || auths === null) return [];

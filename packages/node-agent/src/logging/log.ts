@@ -1,4 +1,4 @@
-/** Structured logging as the agent's parts use it; pino has this shape. */
+/** The agent's structured logger interface, a subset of pino's. */
 export interface Log {
   debug(fields: object, message: string): void;
   info(fields: object, message: string): void;
@@ -6,7 +6,7 @@ export interface Log {
   error(fields: object, message: string): void;
 }
 
-/** Says nothing; for tests and for the simulation. */
+/** Discards everything. For tests and the simulation. */
 export const silentLog: Log = {
   debug: () => undefined,
   info: () => undefined,

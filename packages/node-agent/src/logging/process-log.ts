@@ -2,7 +2,7 @@ import { type DestinationStream, pino } from 'pino';
 import type { LogLevel } from '../agent-options.ts';
 import type { Log } from './log.ts';
 
-/** Places where a credential could slip into a line. */
+/** Fields that could leak a credential into the log. */
 const secretPaths = ['token', 'authorization', 'privateKey', '*.token', '*.authorization', '*.privateKey'];
 
 export interface ProcessLogOptions {

@@ -1,7 +1,7 @@
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
 import { ProbeMetrics } from './probe-metrics.ts';
 
-/** What is read at the moment of a scrape. */
+/** Values that are read at scrape time. */
 export interface AgentGauges {
   readonly pods: () => number;
   readonly containers: () => number;
@@ -37,16 +37,16 @@ export function agentMetrics(gauges: AgentGauges): AgentMetrics {
         this.set(value());
       },
     });
-  read('berth_agent_pods', 'Pods assigned to the node or not yet cleaned away.', gauges.pods);
+  read('berth_agent_pods', 'Pods assigned to the node or not yet cleaned up.', gauges.pods);
   read('berth_agent_containers', 'Containers of the node in the engine, sandboxes included.', gauges.containers);
-  read('berth_agent_connected', '1 while a session with a server stands.', () => Number(gauges.connected()));
-  read('berth_agent_reports_waiting', 'Reports that no server has taken yet.', gauges.reportsWaiting);
-  read('berth_agent_engine_up', '1 while the container engine answers.', () => Number(gauges.engineAnswers()));
+  read('berth_agent_connected', '1 while the agent has a session with a server.', () => Number(gauges.connected()));
+  read('berth_agent_reports_waiting', 'Reports that no server has acknowledged yet.', gauges.reportsWaiting);
+  read('berth_agent_engine_up', '1 while the container engine responds.', () => Number(gauges.engineAnswers()));
   return {
     registry,
     podStartSeconds: new Histogram({
       name: 'berth_agent_pod_start_seconds',
-      help: 'From the first word of a pod until all its containers run.',
+      help: 'Time from when the agent first sees a pod until all its containers run.',
       buckets: [0.05, 0.1, 0.15, 0.2, 0.3, 0.5, 1, 2, 5, 10, 30, 120],
       registers,
     }),
@@ -64,23 +64,23 @@ export function agentMetrics(gauges: AgentGauges): AgentMetrics {
     probesOfPods: new ProbeMetrics(),
     containerRestarts: new Counter({
       name: 'berth_agent_container_restarts_total',
-      help: 'Containers started again.',
+      help: 'Container restarts.',
       registers,
     }),
     probes: new Counter({
       name: 'berth_agent_probes_total',
-      help: 'Probes made: startup, readiness, liveness; success, failure.',
+      help: 'Probes run, by kind (startup, readiness, liveness) and outcome (success, failure).',
       labelNames: ['kind', 'outcome'],
       registers,
     }),
     imagesRemoved: new Counter({
       name: 'berth_agent_images_removed_total',
-      help: 'Images removed to make room on the disk.',
+      help: 'Images removed by garbage collection.',
       registers,
     }),
     networkVersion: new Gauge({
       name: 'berth_agent_network_version',
-      help: 'Version of the network table in the kernel: the revision of the store it was made from.',
+      help: 'Version of the network table applied to the kernel: the store revision that it was built from.',
       registers,
     }),
   };

@@ -3,16 +3,16 @@ import type { agentV1 } from '@berth/wire';
 import type { Clock } from '@berth/world';
 import { SharedSlots } from '../usage/shared-slots.ts';
 
-/** A permission that is taken away, or a credential that is revoked, still works for this long. */
+/** A revoked permission or credential keeps working for this long. */
 const allowedLifeMs = 30_000;
 const refusedLifeMs = 5_000;
 const reviewsKeptMax = 1_024;
-/** Reviews under way, in total and for each client address: anybody who reaches the port can cause one. */
+/** Limits on concurrent reviews, in total and per client address. Any client that reaches the port can trigger one. */
 const reviewSlots = { shared: 16, guaranteed: 4 };
 
 export type AskReview = (request: agentV1.KubeletRequest) => Promise<agentV1.KubeletRequestReview>;
 
-/** Asks a server who a client of the kubelet port is and what it may read, and remembers the answers briefly. */
+/** Has a server authenticate and authorize clients of the kubelet port, and caches the results briefly. */
 export class KubeletAccess {
   readonly #ask: AskReview;
   readonly #clock: Clock;
@@ -25,7 +25,7 @@ export class KubeletAccess {
     this.#clock = clock;
   }
 
-  /** Undefined when too many reviews are under way. Rejects when no server answers. */
+  /** Returns undefined if too many reviews are in progress. Rejects if no server responds. */
   async review(
     request: agentV1.KubeletRequest,
     clientAddress: string,

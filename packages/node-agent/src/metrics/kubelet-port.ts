@@ -145,8 +145,8 @@ export class KubeletPort implements AsyncDisposable {
         answerText(response, 404, `this port serves ${[...this.#options.pages.keys()].join(', ')}`);
       else await servePage(page, request, response);
     } catch (error) {
-      this.#options.log.debug({ error: messageOf(error) }, 'a request to the kubelet port could not be reviewed');
-      answerText(response, 503, 'the request cannot be authorized, because no server answers');
+      this.#options.log.debug({ error: messageOf(error) }, 'cannot authorize a request to the kubelet port');
+      answerText(response, 503, 'the request cannot be authorized, because no server is reachable');
     }
   }
 }

@@ -6,11 +6,11 @@ import { type KubeletPages, pageOf, servePage } from './kubelet-pages.ts';
 
 export interface AgentPagesOptions {
   readonly registry: Registry;
-  /** What keeps the agent from being ready, one sentence each; empty when it is. */
+  /** The reasons why the agent is not ready. Empty if it is ready. */
   readonly notReady: () => readonly string[];
-  /** Absent where others than the cluster may ask. */
+  /** Absent on listeners that clients outside the cluster can reach. */
   readonly images?: ImagePagesOptions;
-  /** Absent there too: they describe the pods of the node. */
+  /** Also absent on those listeners, because these endpoints describe the node's pods. */
   readonly kubelet?: KubeletPages;
 }
 
@@ -19,7 +19,7 @@ export interface MetricsServerOptions extends AgentPagesOptions {
   readonly listen: string;
 }
 
-/** What an agent tells of itself, not listening anywhere yet. */
+/** Creates the HTTP server for the agent's own endpoints. It is not listening yet. */
 export function agentPages({ images, kubelet, notReady, registry }: AgentPagesOptions): Server {
   return createServer((request, response) => {
     if (images !== undefined && /^\/images(?:[/?]|$)/.test(request.url ?? '')) {
@@ -48,12 +48,12 @@ export function agentPages({ images, kubelet, notReady, registry }: AgentPagesOp
         return;
       }
       default:
-        answer(404, 'there are /metrics, /livez and /readyz\n');
+        answer(404, 'not found; the endpoints are /metrics, /livez and /readyz\n');
     }
   });
 }
 
-/** Metrics and health for this machine only: `/metrics`, `/livez`, `/readyz`. */
+/** Serves `/metrics`, `/livez` and `/readyz` on a loopback address. */
 export class MetricsServer implements AsyncDisposable {
   readonly #server: Server;
 

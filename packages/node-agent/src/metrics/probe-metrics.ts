@@ -17,7 +17,7 @@ const probeTypes: Readonly<Record<ProbeKind, string>> = {
 };
 const labelNames = ['container', 'namespace', 'pod', 'probe_type'] as const;
 
-/** `/metrics/probes`, with the kubelet's names. The series of a pod go with it. */
+/** `/metrics/probes`, with the kubelet's names. A pod's series are removed with the pod. */
 export class ProbeMetrics {
   readonly registry: Registry = new Registry();
   readonly #total = new Counter({

@@ -137,7 +137,7 @@ function networkOf(time: string, stats: readonly InterfaceStats[]): object | und
   return main && { time, ...main, interfaces };
 }
 
-/** What one user of a shared file system has on it. */
+/** The stats of a shared file system, with the usage of one consumer. */
 function partOf(time: string, whole: FileSystemStats | undefined, usedBytes: number) {
   return whole && { time, ...whole, usedBytes, inodesUsed: undefined };
 }

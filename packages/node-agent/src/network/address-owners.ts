@@ -2,14 +2,14 @@ import type { agentV1 } from '@berth/wire';
 import { contains, parseCidr, parseIpv4 } from './ipv4.ts';
 import type { LocalNode, Protocol, ServiceTarget } from './service-targets.ts';
 
-/** Asked of an address and port of this machine; `0.0.0.0` stands for all addresses at once. */
+/** A predicate on a local address and port. `0.0.0.0` means all addresses. */
 export type PlaceTest = (protocol: Protocol, ip: string, port: number) => boolean;
 
 export interface OwnersInput {
   readonly services: readonly agentV1.ServiceEntry[];
-  /** Every block of pod addresses of the cluster. */
+  /** All pod CIDRs of the cluster. */
   readonly podCidrs: readonly string[];
-  /** Where services have their addresses; undefined when unknown. */
+  /** The service CIDR, if known. */
   readonly serviceCidr: string | undefined;
   /** Nodes whose pods are on this machine. */
   readonly localNodes: readonly LocalNode[];
@@ -119,8 +119,8 @@ class OwnerTable {
   }
 
   #refuse({ name, protocol }: ServiceTarget, ip: string, port: number, owner: string): void {
-    this.conflicts.push(`service ${name} does not get ${ip}:${port}/${protocol}: it belongs to ${owner}`);
+    this.conflicts.push(`service ${name} cannot use ${ip}:${port}/${protocol}: it belongs to ${owner}`);
   }
 }
 
-const aProgram = 'a program of this machine';
+const aProgram = 'a process on this host';

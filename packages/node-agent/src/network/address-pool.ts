@@ -1,13 +1,13 @@
 import { type Cidr, formatIpv4, parseIpv4, sizeOf } from './ipv4.ts';
 
-/** The first address of a node's range is its bridge's: gateway and DNS server of its pods. */
+/** The first address of a node's range belongs to its bridge, which is the pods' gateway and DNS server. */
 export function gatewayOf(range: Cidr): string {
   return formatIpv4(range.base + 1);
 }
 
 /**
- * The pods' addresses of one node. What is in use is not kept here but read from the sandboxes' labels, so nothing can leak; only
- * reservations that no sandbox carries yet are remembered.
+ * Allocates a node's pod addresses. Addresses in use are read from sandbox labels, so they cannot leak. Only
+ * reservations without a sandbox are kept in memory.
  */
 export class AddressPool {
   readonly #range: Cidr;
@@ -22,8 +22,8 @@ export class AddressPool {
   }
 
   /**
-   * The next free address after the one given last: a freed address rests as long as possible before it is used again. Undefined when all
-   * are taken. The first address (network), the second (gateway) and the last (broadcast) are never given.
+   * Allocates round-robin, so that a released address is reused as late as possible. Returns undefined if the range is
+   * exhausted. The network, gateway and broadcast addresses are never allocated.
    */
   reserve(): string | undefined {
     const taken = new Set([...this.#inUse()].filter((text) => text !== '').map(parseIpv4));

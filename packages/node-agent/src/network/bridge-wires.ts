@@ -11,24 +11,24 @@ async function linksOf(commands: HostCommands, ...which: readonly string[]): Pro
 }
 
 /**
- * Wires that are complete. One whose far end was never set up has no carrier; an agent that died in between left it, and it is
- * made anew.
+ * The fully configured veth pairs. A pair without carrier was left by an agent that crashed before it set up the pod's
+ * end, and is recreated.
  */
 export async function wiresInPlace(commands: HostCommands, bridge: string): Promise<Set<string>> {
   const links = await linksOf(commands, 'master', bridge);
   return new Set(links.filter(({ flags }) => flags.includes('LOWER_UP')).map(({ ifname }) => ifname));
 }
 
-/** Puts the machine's end of a wire into the bridge, as `ip` takes it from a file. */
+/** The `ip -batch` lines that attach the host end of a veth pair to the bridge. */
 export function joinBridge(wire: string, bridge: string): readonly string[] {
   return [
     `link set dev ${wire} master ${bridge} up`,
-    // Where bridged frames pass the packet filter, a pod that calls itself through a service comes back by the port it left.
+    // Hairpin mode lets a pod reach itself through a service when bridged frames pass through netfilter.
     `link set dev ${wire} type bridge_slave hairpin on`,
   ];
 }
 
-/** Brings wires back that somebody has taken out of their bridge; their pods reach nobody until then. Resolves with their names. */
+/** Reattaches veths that another program detached from the bridge, which cuts off their pods. Returns their names. */
 export async function returnWires(
   commands: HostCommands,
   bridge: string,
@@ -37,9 +37,9 @@ export async function returnWires(
   const links = await linksOf(commands, 'type', 'veth');
   const lost = links.filter(({ ifname, master }) => wires.has(ifname) && master !== bridge).map(({ ifname }) => ifname);
   if (lost.length === 0) return lost;
-  // Whoever took them has given them addresses too.
+  // That program may also have assigned addresses to them.
   const lines = lost.flatMap((wire) => [`address flush dev ${wire} scope global`, ...joinBridge(wire, bridge)]);
-  // The pod of one may just have ended: the others come back all the same.
+  // A pod may just have been deleted. With -force, the other veths are still reattached.
   await commands.run('ip', ['-force', '-batch', '-'], `${lines.join('\n')}\n`).catch(() => undefined);
   return lost;
 }

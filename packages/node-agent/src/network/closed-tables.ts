@@ -11,8 +11,9 @@ interface ListedChain {
 }
 
 /**
- * Tables of nftables that somebody has written to keep out whatever they do not allow, as `inet filter input`. An accept elsewhere does not overrule them, and only
- * their owner can change them for good. The table that iptables keeps is not among them: it takes rules of ours.
+ * Foreign nftables chains with a drop policy, e.g. `inet filter input`. An accept in another table does not override
+ * them, and only their owner can change them permanently. The iptables filter table is excluded, because the agent adds
+ * its own rules there.
  */
 export async function closedTables(commands: HostCommands): Promise<readonly string[]> {
   const listing = JSON.parse(await commands.run('nft', ['-j', 'list', 'chains'])) as {

@@ -20,7 +20,7 @@ import { type Protocol, serviceTargets } from './service-targets.ts';
 import { SharedFolder } from './shared-folder.ts';
 
 const retryMs = 1000;
-/** The owner gets this long to hear of a table by itself before a neighbour hands it over. */
+/** A follower waits this long for the owner to receive a table itself before it forwards its own copy. */
 const handOverMs = 1500;
 const faultsShownMax = 10;
 
@@ -35,9 +35,9 @@ export interface ClusterNetworkOptions {
   readonly reservedAddresses?: () => readonly { readonly ip: string; readonly port: number }[];
   readonly world: World;
   readonly log: Log;
-  /** The kernel of this node routes as this version says. */
+  /** Called when the kernel has this version of the network table. */
   readonly onApplied: (version: number) => void;
-  /** Other agents have come to share this network, or none does any more. */
+  /** Called when the set of agents that share this network namespace changes. */
   readonly onSharing: () => void;
 }
 
@@ -55,8 +55,8 @@ interface AppliedNetwork {
 }
 
 /**
- * Services and routes of the cluster in the kernel. Agents that share a network namespace share the tables too: one of them writes,
- * the others wait for its word.
+ * Programs the cluster's services and routes into the kernel. Agents in one network namespace share the nftables
+ * tables: the owner writes them, and the followers wait for its confirmation.
  */
 export class ClusterNetwork implements Disposable {
   readonly #options: ClusterNetworkOptions;
@@ -64,11 +64,13 @@ export class ClusterNetwork implements Disposable {
   readonly #ownership: NetworkOwnership;
   #wanted: agentV1.NetworkTable | undefined;
   #nodes: readonly string[] = [];
-  /** What the kernel has, if we put it there. */
+  /** The state that this process last applied to the kernel. */
   #applied: AppliedNetwork | undefined;
-  /** Those by which flows were dropped last: flows outlive a table that is put in anew. */
+  /**
+   * The services at the last conntrack cleanup. Kept apart from `#applied`, because flows survive a table replacement.
+   */
   #flowsFollow: readonly agentV1.ServiceEntry[] = [];
-  /** Addresses that the kernel gives new connections to, whoever told it so. */
+  /** Endpoint addresses that receive new connections, regardless of which agent applied the table. */
   #served: ReadonlySet<string> = new Set();
   #faults: ReadonlySet<string> = new Set();
   #conflicts: ReadonlySet<string> = new Set();
@@ -95,7 +97,7 @@ export class ClusterNetwork implements Disposable {
     });
   }
 
-  /** Leaves the kernel as it is: pods and services go on without us. */
+  /** Leaves the kernel state in place, so that pods and services keep working without the agent. */
   [Symbol.dispose](): void {
     this.#closed = true;
     this.#handOver?.[Symbol.dispose]();
@@ -120,7 +122,7 @@ export class ClusterNetwork implements Disposable {
     return this.#served.has(podIp);
   }
 
-  /** A table from a server. An older one than is known already is ignored: that server is behind. */
+  /** Accepts a table from a server. A table older than the current one is ignored, because that server is behind. */
   offer(table: agentV1.NetworkTable): void {
     this.#take(table);
     if (this.#ownership.isOwner) return;
@@ -131,7 +133,10 @@ export class ClusterNetwork implements Disposable {
     });
   }
 
-  /** Puts back what others have thrown out of the kernel, and gives way to programs that have started to listen; `tables`: what stands there now. */
+  /**
+   * Restores rules and routes that other programs removed, and yields ports on which host processes have started to
+   * listen. `tables` lists the kernel's current tables.
+   */
   async verify(tables: KernelTables): Promise<void> {
     const applied = this.#applied;
     if (!this.#ownership.isOwner || applied === undefined) return;
@@ -140,7 +145,7 @@ export class ClusterNetwork implements Disposable {
       this.#apply();
   }
 
-  /** As `verify`, and follows changes of the machine's addresses and of the servers. */
+  /** Like `verify`, but also picks up changes of the host's and the servers' addresses. */
   async verifyWhole(): Promise<void> {
     if (!this.#ownership.isOwner || this.#applied === undefined) return;
     const isOurs = await this.#options.nft.hasChain(this.#table, dropInvalidChain);
@@ -161,17 +166,17 @@ export class ClusterNetwork implements Disposable {
     this.#apply();
   }
 
-  /** Each fault once, as long as it lasts. */
+  /** Logs each error once, for as long as it lasts. */
   #tellFaults(faults: readonly string[]): void {
     const news = faults.filter((fault) => !this.#faults.has(fault));
     this.#faults = new Set(faults);
     if (news.length === 0) return;
     const shown = news.slice(0, faultsShownMax);
-    this.#options.log.warn({ count: news.length, faults: shown }, 'left out what cannot be in a table of services');
+    this.#options.log.warn({ count: news.length, faults: shown }, 'ignored invalid entries of the network table');
   }
 
   #becomeOwner(): void {
-    this.#options.log.info({ table: this.#table }, 'keeping the service table of this machine');
+    this.#options.log.info({ table: this.#table }, "this agent now manages the host's service table");
     this.#renew();
   }
 
@@ -202,13 +207,13 @@ export class ClusterNetwork implements Disposable {
   }
 
   async #work(): Promise<void> {
-    // Whatever comes in while the kernel is busy is one change afterwards.
+    // Updates that arrive during an apply are coalesced into one.
     while (this.#dirty && this.#wanted !== undefined && this.#ownership?.isOwner && !this.#closed) {
       this.#dirty = false;
       try {
         await this.#bring(this.#wanted);
       } catch (error) {
-        this.#options.log.error({ error }, 'the kernel refused the service table; trying again as a whole');
+        this.#options.log.error({ error }, 'cannot apply the service table; retrying with a full replacement');
         this.#applied = undefined;
         this.#dirty = true;
         await this.#options.world.timers.sleep(retryMs);
@@ -255,7 +260,7 @@ export class ClusterNetwork implements Disposable {
     await dropMissedFlows(commands, before?.udpPlaces ?? [], udpPlaces);
   }
 
-  /** Keeps the ports of programs, and those of servers and agents even while they are not listening. */
+  /** Protects the ports of host processes, and those of servers and agents even while they are not listening. */
   async #takenPlaces({ services }: agentV1.NetworkTable, own: MachineAddresses): Promise<PlaceTest> {
     const usesMachine = ({ externalIps, ports }: agentV1.ServiceEntry): boolean =>
       externalIps.length > 0 || ports.some(({ balancerIps, nodePort }) => nodePort !== 0 || balancerIps.length > 0);
@@ -272,7 +277,7 @@ export class ClusterNetwork implements Disposable {
     };
   }
 
-  /** Whether a program has started or stopped listening at a port that a Service asks for. */
+  /** Whether a host process has started or stopped listening on a port that a Service requests. */
   async #haveProgramsChanged(): Promise<boolean> {
     if (this.#checkedPlaces.length === 0) return false;
     const isListening = await listeningPorts();
@@ -287,7 +292,7 @@ export class ClusterNetwork implements Disposable {
     const shown = added.slice(0, faultsShownMax);
     this.#options.log.warn(
       { count: added.length, conflicts: shown },
-      'Services ask for addresses that have another owner',
+      'Services request addresses that are already in use',
     );
   }
 }

@@ -3,7 +3,7 @@ import type { HostCommands } from '../host/host-commands.ts';
 import type { Protocol, ServiceTarget } from './service-targets.ts';
 import { serviceTargets } from './service-targets.ts';
 
-/** A flow that the kernel would go on translating to an endpoint that is no more. */
+/** A conntrack entry that still translates to a removed endpoint. */
 export interface StaleFlow {
   readonly protocol: Protocol;
   /** Address of the endpoint. */
@@ -12,8 +12,9 @@ export interface StaleFlow {
 }
 
 /**
- * What has to be forgotten after a change. UDP: every endpoint that no longer takes new flows, since a client that keeps talking would
- * never move. TCP and SCTP: only endpoints that have vanished altogether; one that is merely ending still answers the connections it has.
+ * The conntrack entries to delete after a change. For UDP, those of every endpoint that no longer takes new flows,
+ * because an active client would never move. For TCP and SCTP, only those of removed endpoints, because a terminating
+ * endpoint still serves its connections.
  */
 export function staleFlows(
   before: readonly agentV1.ServiceEntry[],
@@ -43,7 +44,7 @@ function flowsOf(targets: readonly ServiceTarget[]): ReadonlyMap<string, StaleFl
 export async function dropFlows(commands: HostCommands, flows: readonly StaleFlow[]): Promise<void> {
   for (const { protocol, ip, port } of flows) {
     const filter = ['--proto', protocol, '--reply-src', ip, '--reply-port-src', String(port), '--dst-nat'];
-    // conntrack ends with 1 when there was nothing to delete.
+    // conntrack exits with 1 if there was nothing to delete.
     await commands.run('conntrack', ['-D', ...filter]).catch(() => undefined);
   }
 }

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import type { Chain, NamedSet } from './ruleset.ts';
 import { type LocalNode, nearEndpoints, type ServiceTarget, type TargetEndpoint } from './service-targets.ts';
 
-/** Where the chains of a port and the sets that they need are put. */
+/** Collects the chains and sets of service ports. */
 export interface RulesetParts {
   readonly sets: Map<string, NamedSet>;
   readonly chains: Map<string, Chain>;
@@ -17,11 +17,11 @@ export interface TargetChains {
   readonly balanced: string;
 }
 
-/** The chains that lead a connection for one port of a service to an endpoint; undefined when there is none. */
+/** Adds the chains that route a service port to its endpoints. Returns undefined if it has no endpoints. */
 export function addTargetChains(parts: RulesetParts, target: ServiceTarget): TargetChains | undefined {
   if (target.endpoints.length === 0) return undefined;
   const { chains } = parts;
-  // A service may have one number for TCP and UDP: each is a port of its own.
+  // A service may use one port number for both TCP and UDP, so the protocol is part of the ID.
   const id = hashOf(target.name, target.protocol, String(target.port));
   const everywhere = `svc-${id}`;
   chains.set(everywhere, { rules: nearRules(parts, target) });
@@ -41,7 +41,7 @@ export function addTargetChains(parts: RulesetParts, target: ServiceTarget): Tar
   return { inside, outside, balanced };
 }
 
-/** Everybody here is served by what is near. Where that differs between nodes that share the machine, its own programs are served by all. */
+/** Applies topology hints. If they differ between the nodes on this host, host processes use all endpoints. */
 function nearRules(parts: RulesetParts, target: ServiceTarget): readonly string[] {
   const { endpoints, localNodes } = target;
   const places = localNodes.map((node) => ({ node, near: nearEndpoints(endpoints, node) }));
@@ -57,7 +57,7 @@ function fromPodsOf({ podCidr }: LocalNode, rules: readonly string[]): readonly 
   return rules.map((rule) => `ip saddr ${podCidr} ${rule}`);
 }
 
-/** Each pod is served by its own node's endpoints; programs of the machine itself by all that are on it. */
+/** A pod uses the endpoints on its own node. Host processes use all endpoints on the host. */
 function internalLocalChain(parts: RulesetParts, target: ServiceTarget): Chain {
   const local = target.endpoints.filter(({ isLocal }) => isLocal);
   const perNode = target.localNodes.flatMap((node) => {
@@ -69,8 +69,8 @@ function internalLocalChain(parts: RulesetParts, target: ServiceTarget): Chain {
 }
 
 /**
- * One rule where the endpoints have one port, as nearly always. (Their addresses and ports cannot stand in one map: nft before 1.0 does not
- * read that.)
+ * A single rule if all endpoints have the same port, which is the usual case. One map cannot hold both addresses and
+ * ports, because nft before 1.0 cannot parse that.
  */
 function balancingRules(
   parts: RulesetParts,
@@ -85,14 +85,14 @@ function balancingRules(
   return [translation(target, `${address}:${port}`)];
 }
 
-/** The protocol has to be matched in the very rule that translates a port, or nft refuses it. */
+/** nft requires the protocol match in the same rule as the port translation. */
 function translation({ protocol }: ServiceTarget, place: string): string {
   return `meta l4proto ${protocol} dnat ip to ${place}`;
 }
 
 /**
- * A chain for each endpoint. With session affinity, a client that was seen within the time goes where it went before. The kernel keeps who was seen, and
- * survives our changes.
+ * One chain per endpoint. With session affinity, a recently seen client goes to the same endpoint again. The kernel
+ * keeps the clients in dynamic sets, which survive our updates.
  */
 function choosingRules(
   { sets, chains }: RulesetParts,

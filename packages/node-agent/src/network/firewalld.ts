@@ -1,21 +1,21 @@
 import { CommandError, type HostCommands } from '../host/host-commands.ts';
 
-/** Bridges of nodes are in this zone; everything else of firewalld's stays as its owner has set it. */
+/** The zone for node bridges. The rest of the firewalld configuration is left unchanged. */
 const zone = 'berth';
 const policy = 'berth-forward';
 const notRunningCode = 252;
-/** There is no system bus, which firewalld needs to run: a container that has its programs. */
+/** There is no system bus, which firewalld needs. This happens in a container that has firewalld installed. */
 const noBusCode = 36;
 const nameTakenCode = 26;
-/** Of a zone, of a policy. */
+/** The exit codes for an unknown zone and an unknown policy. */
 const unknownNameCodes = [112, 140];
-/** Of `nsenter`, by which an agent in a container calls the machine's programs. */
+/** The exit code of `nsenter`, through which an agent in a container runs host programs. */
 const notFoundCode = 127;
 
 /**
- * firewalld refuses what comes from an interface that it does not know, names included, and an accept of any other rule set does not bind it. So it is told, as
- * Docker does for its own bridges: a zone in which everything is allowed, and a policy that lets others reach it. Does nothing where it does not run. True
- * when it was reloaded for that, which throws out the rules of iptables.
+ * firewalld rejects traffic from unknown interfaces, including DNS, and accepts in other rule sets do not override
+ * that. So, like Docker, the agent adds a zone that allows everything and a policy that lets other zones reach it. Does
+ * nothing if firewalld is not running. Returns true if it was reloaded, which flushes the iptables rules.
  */
 export async function joinFirewalld(commands: HostCommands, bridge: string): Promise<boolean> {
   try {
@@ -27,13 +27,13 @@ export async function joinFirewalld(commands: HostCommands, bridge: string): Pro
   }
   const isLive = (await names(commands, '--get-policies')).has(policy);
   if (!isLive) await makeZone(commands);
-  // For good, as a reload forgets everything else.
+  // Make it permanent, because a reload discards runtime settings.
   await call(commands, '--permanent', '--zone', zone, '--change-interface', bridge);
   await (isLive ? call(commands, '--zone', zone, '--change-interface', bridge) : call(commands, '--reload'));
   return !isLive;
 }
 
-/** The zone goes with the last bridge in it. Agents of one machine leave at the same time: what another one has removed is gone. */
+/** The zone is removed with its last bridge. Tolerates concurrent removal by other agents on the host. */
 export async function leaveFirewalld(commands: HostCommands, bridge: string): Promise<void> {
   if (!(await isRunning(commands)) || !(await names(commands, '--get-zones')).has(zone)) return;
   const known = { unless: unknownNameCodes };
@@ -53,9 +53,9 @@ async function isRunning(commands: HostCommands): Promise<boolean> {
   );
 }
 
-/** Zones and policies can only be made for good; a reload brings them to life. */
+/** Zones and policies can only be created as permanent. A reload activates them. */
 async function makeZone(commands: HostCommands): Promise<void> {
-  // Agents of one machine start at the same time: whoever is late finds it there.
+  // Agents on one host start concurrently, so the zone may exist already.
   const missing = { unless: [nameTakenCode] };
   await callUnless(missing, commands, '--permanent', '--new-zone', zone);
   await call(commands, '--permanent', '--zone', zone, '--set-target', 'ACCEPT');
@@ -68,7 +68,7 @@ async function makeZone(commands: HostCommands): Promise<void> {
   for (const [setting, value] of settings) await call(commands, '--permanent', '--policy', policy, setting, value);
 }
 
-/** An answer is empty where the program ends with one of these codes. */
+/** Returns '' if the command exits with one of these codes. */
 async function callUnless(
   { unless }: { readonly unless: readonly number[] },
   commands: HostCommands,
@@ -86,7 +86,7 @@ async function names(commands: HostCommands, ...question: readonly string[]): Pr
   return new Set((await call(commands, ...question)).split(/\s+/).filter((name) => name !== ''));
 }
 
-/** Options and their values go as one word each: `--zone=berth`. */
+/** Joins each option with its value: `--zone=berth`. */
 async function call(commands: HostCommands, ...words: readonly string[]): Promise<string> {
   const args = words
     .join('\0')

@@ -1,9 +1,9 @@
 import { CommandError, type HostCommands } from '../host/host-commands.ts';
 
 /**
- * Lets the traffic of a bridge, and of services, through where somebody has closed the machine with iptables. For forwarding that is Docker (policy DROP): its
- * chain DOCKER-USER is made for such rules, and Docker leaves it alone; where that chain is missing, the FORWARD chain itself is used. What comes in is closed by ufw and its
- * like: pods need names, and services that programs of the machine answer, such as the API server.
+ * Allows bridge and service traffic on hosts with restrictive iptables rules. Docker sets the FORWARD policy to DROP
+ * and provides DOCKER-USER for such exceptions; without that chain, FORWARD is used. Firewalls such as ufw restrict
+ * INPUT, which pods need for DNS and for services backed by host processes, such as the API server.
  */
 export async function allowForwarding(commands: HostCommands, bridge: string): Promise<void> {
   const chain = await forwardingChain(commands);
@@ -12,10 +12,10 @@ export async function allowForwarding(commands: HostCommands, bridge: string): P
   await insertMissing(commands, 'INPUT', inputRules(bridge));
 }
 
-/** Of `iptables -C`. */
+/** The exit code of `iptables -C` for a missing rule. */
 const missingRuleCode = 1;
 
-/** Whether somebody has thrown the rules out again: firewalld does so with all rules of iptables, whenever it starts or reloads. */
+/** Whether the rules were removed. firewalld flushes all iptables rules whenever it starts or reloads. */
 export async function isForwardingLost(commands: HostCommands, bridge: string): Promise<boolean> {
   const [rule = []] = inputRules(bridge);
   return commands.run('iptables', ['-w', '-C', 'INPUT', ...rule]).then(
@@ -59,12 +59,12 @@ function forwardingRules(bridge: string): Rules {
   return [
     ['-i', bridge, ...remark('berth')],
     ['-o', bridge, ...remark('berth')],
-    // A node port is asked from outside and may be answered by a pod of another node: such packets never see the bridge.
+    // External traffic to a node port may go to a pod on another node, and then never crosses the bridge.
     ['-m', 'conntrack', '--ctstate', 'DNAT', ...remark(`berth ${bridge}`)],
   ];
 }
 
-/** Undefined on a machine without iptables: then nobody has closed it that way. */
+/** Undefined on a host without iptables, which needs no such rules. */
 async function forwardingChain(commands: HostCommands): Promise<string | undefined> {
   try {
     await commands.run('iptables', ['-w', '-n', '-L', 'DOCKER-USER']);

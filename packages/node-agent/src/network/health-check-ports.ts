@@ -3,7 +3,7 @@ import type { agentV1 } from '@berth/wire';
 import { messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';
 
-/** Of one port; further connections are closed at once. */
+/** Per port. Further connections are closed at once. */
 const connectionsMax = 64;
 const requestTimeoutMs = 5_000;
 

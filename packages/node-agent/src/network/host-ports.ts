@@ -2,16 +2,16 @@ import { isIPv4 } from 'node:net';
 import type { Pod } from '@berth/api';
 import { kernelProtocols, type Protocol } from './service-targets.ts';
 
-/** A port of the machine that leads to a port of a pod. */
+/** A host port that is forwarded to a pod port. */
 export interface HostPort {
   readonly protocol: Protocol;
   readonly hostPort: number;
   readonly containerPort: number;
-  /** The address of the machine it is bound to; empty = all. */
+  /** The host address to bind to. Empty means all addresses. */
   readonly hostIp: string;
 }
 
-/** With the machine's own network programs bind their ports themselves. */
+/** Empty for `hostNetwork` pods, which bind their ports themselves. */
 export function hostPortsOf(pod: Pod): readonly HostPort[] {
   if (pod.spec.hostNetwork === true) return [];
   return [...(pod.spec.initContainers ?? []), ...pod.spec.containers].flatMap(({ ports }) =>
@@ -23,7 +23,7 @@ export function hostPortsOf(pod: Pod): readonly HostPort[] {
   );
 }
 
-/** The first of a pod's ports that another one holds: at one address, or at all where either has no address of its own. */
+/** The first wanted port that conflicts with a held one. A port without a host IP conflicts with every address. */
 export function takenHostPort(wanted: readonly HostPort[], held: readonly HostPort[]): HostPort | undefined {
   return wanted.find((port) =>
     held.some(
@@ -35,7 +35,7 @@ export function takenHostPort(wanted: readonly HostPort[], held: readonly HostPo
   );
 }
 
-/** As a label keeps them: `tcp:8080:80:`, `udp:53:5353:10.0.0.1`, separated by commas. */
+/** The label format: a comma-separated list of entries such as `tcp:8080:80:` and `udp:53:5353:10.0.0.1`. */
 export function formatHostPorts(ports: readonly HostPort[]): string {
   return ports
     .map(({ protocol, hostPort, containerPort, hostIp }) => [protocol, hostPort, containerPort, hostIp].join(':'))

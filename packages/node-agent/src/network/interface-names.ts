@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { NodeScope } from '../pod/container-identity.ts';
 
-/** Names of network interfaces end at 15 characters: they carry hashes. */
+/** Interface names are limited to 15 characters, so they contain hashes. */
 function short(...parts: readonly string[]): string {
   return createHash('sha256').update(parts.join('\0')).digest('hex').slice(0, 8);
 }
@@ -21,17 +21,17 @@ export function bridgeName(scope: NodeScope): string {
   return `br-${nodeTag(scope)}`;
 }
 
-/** Of a node, or the one on which `berth dev` has the addresses of its hosts. */
+/** Matches a node's bridge, or the bridge that holds the host addresses of `berth dev`. */
 export function isBerthBridge(name: string): boolean {
   return /^(?:br-[0-9a-f]{8}|berth\d+)$/.test(name);
 }
 
-/** The machine's end of a sandbox's wire. */
+/** The host end of a sandbox's veth pair. */
 export function wireName(sandboxId: string): string {
   return `bv${short('wire', sandboxId)}`;
 }
 
-/** What the names of all wires look like, for tools that take patterns. */
+/** A glob pattern that matches all veth names. */
 export const wirePattern = 'bv????????';
 
 /** nftables table with the services of a cluster; one in each network namespace. */
@@ -44,5 +44,5 @@ export function nodeTableName(scope: NodeScope): string {
   return `berth-node-${nodeTag(scope)}`;
 }
 
-/** Mark of our routes in the kernel's tables (`proto`), so that we find them again and touch no others. */
+/** The `proto` value that marks our routes, so that other routes are never touched. */
 export const routeProtocol = 190;

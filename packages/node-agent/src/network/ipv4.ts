@@ -8,7 +8,7 @@ export interface Cidr {
 
 /** An address as a number in [0, 2^32). Throws a RangeError on anything but four decimal parts without leading zeros. */
 export function parseIpv4(text: string): number {
-  if (!isIPv4(text)) throw new RangeError(`an IPv4 address such as 10.0.0.1 is wanted, got ${JSON.stringify(text)}`);
+  if (!isIPv4(text)) throw new RangeError(`expected an IPv4 address such as 10.0.0.1, got ${JSON.stringify(text)}`);
   return text.split('.').reduce((value, part) => value * 256 + Number(part), 0);
 }
 
@@ -21,10 +21,10 @@ export function parseCidr(text: string): Cidr {
   const [address = '', prefixText = '', ...rest] = text.split('/');
   const prefix = Number(prefixText);
   const isWhole = rest.length === 0 && /^\d{1,2}$/.test(prefixText) && prefix <= 32;
-  if (!isWhole) throw new RangeError(`a block such as 10.244.1.0/24 is wanted, got ${JSON.stringify(text)}`);
+  if (!isWhole) throw new RangeError(`expected a CIDR such as 10.244.1.0/24, got ${JSON.stringify(text)}`);
   const base = parseIpv4(address);
   if (base % 2 ** (32 - prefix) !== 0) {
-    throw new RangeError(`the block ${text} must begin at ${formatIpv4(base - (base % 2 ** (32 - prefix)))}`);
+    throw new RangeError(`the CIDR ${text} must begin at ${formatIpv4(base - (base % 2 ** (32 - prefix)))}`);
   }
   return { base, prefix };
 }
@@ -41,7 +41,7 @@ export function contains(cidr: Cidr, address: number): boolean {
   return address >= cidr.base && address < cidr.base + sizeOf(cidr);
 }
 
-/** The block of `prefix` bits that an address lies in. */
+/** The CIDR of length `prefix` that contains an address. */
 export function blockOf(address: number, prefix: number): Cidr {
   const size = 2 ** (32 - prefix);
   return { base: address - (address % size), prefix };

@@ -8,7 +8,7 @@ const tables = [
   { file: 'udp6', protocol: 'udp', waiting: '07' },
 ] as const;
 
-/** Where programs of this network namespace wait for others, by the kernel's own lists (proc(5), `/proc/net/tcp`). */
+/** The listening sockets of this network namespace, from `/proc/net/tcp` and related files (proc(5)). */
 export async function listeningPorts(): Promise<PlaceTest> {
   const texts = await Promise.all(
     // A kernel without IPv6 has two of them only.
@@ -22,7 +22,7 @@ export async function listeningPorts(): Promise<PlaceTest> {
 
 interface SocketTable {
   readonly protocol: 'tcp' | 'udp';
-  /** State of a socket that waits for anybody. */
+  /** The state code of a listening socket. */
   readonly waiting: string;
   readonly text: string;
 }
@@ -46,7 +46,7 @@ function placesOf(socketTables: readonly SocketTable[], sctpEndpoints: string): 
 
 const everywhere = '0.0.0.0';
 
-/** The kernel prints each 32 bits as a number of this machine, which is little-endian wherever Berth runs. */
+/** The kernel prints each 32-bit word in host byte order, which is little-endian on all supported platforms. */
 function ipv4Of(hex: string): string {
   if (/^0+$/.test(hex)) return everywhere;
   const last = hex.slice(-8);

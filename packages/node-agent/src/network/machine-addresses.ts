@@ -2,11 +2,11 @@ import type { HostCommands } from '../host/host-commands.ts';
 import { isBerthBridge } from './interface-names.ts';
 import { blockOf, contains, parseIpv4 } from './ipv4.ts';
 
-/** The IPv4 addresses of this network namespace, with the blocks that can be reached without a router. */
+/** The IPv4 addresses of this network namespace, and its directly connected subnets. */
 export interface MachineAddresses {
   readonly own: readonly string[];
   isOwn(address: string): boolean;
-  /** Not one that the machine has anyway: Berth has made it, for a node that shares the machine. */
+  /** Whether Berth created the address for a node that shares the host. */
   isMade(address: string): boolean;
   isOnLink(address: string): boolean;
   /** The interface by which an address on a link is reached. */
@@ -18,7 +18,7 @@ interface Interface {
   readonly addr_info?: readonly { readonly local?: string; readonly prefixlen?: number }[];
 }
 
-/** Asks `ip`: Node itself leaves out interfaces that have no carrier, such as a bridge without pods. */
+/** Uses `ip`, because Node.js omits interfaces without carrier, such as a bridge without pods. */
 export async function machineAddresses(commands: HostCommands): Promise<MachineAddresses> {
   const interfaces = JSON.parse(await commands.run('ip', ['-json', '-4', 'address', 'show'])) as readonly Interface[];
   const found = interfaces.flatMap(({ ifname, addr_info = [] }) =>

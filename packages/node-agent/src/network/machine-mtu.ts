@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 
 const ethernetMtu = 1500;
 
-/** Largest packet of the interface of the default route: pods must not send larger ones. */
+/** The MTU of the default route's interface, which pods must not exceed. */
 export async function machineMtu(): Promise<number> {
   const routes = await readFile('/proc/net/route', 'utf8').catch(() => '');
   const lines = routes.split('\n').map((line) => line.split('\t'));

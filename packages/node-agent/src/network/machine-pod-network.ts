@@ -21,7 +21,7 @@ import { ensureBridge } from './node-bridge.ts';
 import { NodeTable } from './node-table.ts';
 import { wirePod } from './pod-wiring.ts';
 
-/** A node without a range cannot have pods; so long one waits for the other. */
+/** How long a pod waits for the node to get its pod CIDR. */
 const rangeLimitMs = 10_000;
 
 export interface MachinePodNetworkOptions {
@@ -37,7 +37,7 @@ export interface MachinePodNetworkOptions {
   readonly containers: () => readonly ObservedContainer[];
 }
 
-/** Pod network of a real machine: the node's bridge, an address and a wire for every sandbox, host ports. */
+/** The pod network on a real host: the node's bridge, an address and a veth pair per sandbox, and host ports. */
 export class MachinePodNetwork implements PodNetwork {
   readonly #options: MachinePodNetworkOptions;
   readonly #bridge: string;
@@ -47,7 +47,7 @@ export class MachinePodNetwork implements PodNetwork {
   #pool: AddressPool | undefined;
   #mtu = 1500;
   #joining: Promise<void> | undefined;
-  /** Names of wires: those that were there before this process are asked for once, from then on we know what we have wired. */
+  /** The names of the attached veths. Read from the kernel once, then tracked in memory. */
   #wired = new Set<string>();
 
   constructor(options: MachinePodNetworkOptions) {
@@ -62,7 +62,7 @@ export class MachinePodNetwork implements PodNetwork {
     return this.#range === undefined ? '' : gatewayOf(this.#range);
   }
 
-  /** The node has got its range, which never changes while the node exists. Rejects when the kernel refuses; call again then. */
+  /** Sets up the network for the node's pod CIDR, which never changes. If it rejects, call it again. */
   async open(range: Cidr): Promise<void> {
     const { commands, containers } = this.#options;
     await this.#tellNetworkd();
@@ -85,12 +85,12 @@ export class MachinePodNetwork implements PodNetwork {
     const podIp = pool?.reserve();
     if (pool === undefined || podIp === undefined) {
       const range = this.#range === undefined ? '' : formatCidr(this.#range);
-      throw new PodStepError('FailedCreatePodSandBox', `no address is free in this node's range ${range}`);
+      throw new PodStepError('FailedCreatePodSandBox', `no IP address is available in this node's pod CIDR ${range}`);
     }
     return { podIp, [Symbol.dispose]: () => pool.release(podIp) };
   }
 
-  /** Never rejects for a sandbox that an agent before has wired: that would end a pod with which nothing is wrong. */
+  /** Never rejects for a sandbox that an earlier agent attached, because that would kill a healthy pod. */
   async attach(
     pod: Pod,
     sandbox: { readonly id: string; readonly pid: number; readonly podIp: string },
@@ -108,7 +108,7 @@ export class MachinePodNetwork implements PodNetwork {
     this.#wired.add(name);
   }
 
-  /** The scheduler places no two such pods on a node; one that names its node itself is not asked. */
+  /** The scheduler prevents host port conflicts, but a pod that sets `nodeName` bypasses it. */
   #tellTakenPort(pod: Pod, podIp: string): void {
     const held = this.#options.containers().flatMap(({ identity, state }) => {
       const isOther = identity.role === 'sandbox' && state.kind === 'running' && identity.podIp !== podIp;
@@ -116,7 +116,7 @@ export class MachinePodNetwork implements PodNetwork {
     });
     const taken = takenHostPort(hostPortsOf(pod), held);
     if (taken === undefined) return;
-    const message = `host port ${taken.hostPort}/${taken.protocol} of this node already leads to another pod, which keeps it`;
+    const message = `host port ${taken.hostPort}/${taken.protocol} of this node is already in use by another pod`;
     this.#options.events.tell(pod, {
       type: 'Warning',
       container: '',
@@ -130,13 +130,13 @@ export class MachinePodNetwork implements PodNetwork {
     const late = Promise.withResolvers<never>();
     using _limit = this.#options.world.timers.after(rangeLimitMs, () => {
       late.reject(
-        new PodStepError('FailedCreatePodSandBox', 'the node has no range of pod addresses (spec.podCIDR) yet'),
+        new PodStepError('FailedCreatePodSandBox', 'the node has no pod CIDR (spec.podCIDR) yet'),
       );
     });
     await Promise.race([this.#ready.promise, late.promise]);
   }
 
-  /** A sandbox may have gone: its wire went with it, and its host ports are closed. */
+  /** Forgets the veths of removed sandboxes and closes their host ports. */
   containersChanged(): void {
     const alive = new Set(this.#options.containers().map(({ id }) => wireName(id)));
     for (const name of this.#wired) if (!alive.has(name)) this.#wired.delete(name);
@@ -147,18 +147,18 @@ export class MachinePodNetwork implements PodNetwork {
   applyHostPorts(): void {
     if (this.#range === undefined) return;
     this.#nodeTable.apply().catch((error: unknown) => {
-      this.#options.log.error({ error: messageOf(error) }, 'host ports could not be changed');
+      this.#options.log.error({ error: messageOf(error) }, 'cannot update the host port rules');
     });
   }
 
-  /** Puts back what somebody else has thrown out of the kernel; `tables`: what stands there now. */
+  /** Restores rules that other programs removed. `tables` lists the kernel's current tables. */
   async verify(tables: KernelTables): Promise<void> {
     if (this.#range === undefined) return;
     await this.#nodeTable.verify(tables);
     if (await isForwardingLost(this.#options.commands, this.#bridge)) await this.#openFirewalls();
   }
 
-  /** As `verify`, for the bridge, its wires, and what lets its packets through. */
+  /** Like `verify`, but for the bridge, its veths and the firewall exceptions. */
   async verifyWhole(): Promise<void> {
     if (this.#range === undefined) return;
     const { commands, log } = this.#options;
@@ -166,14 +166,14 @@ export class MachinePodNetwork implements PodNetwork {
     await ensureBridge(commands, this.#bridge, this.#range);
     const lost = this.#wired.size === 0 ? [] : await returnWires(commands, this.#bridge, this.#wired);
     if (lost.length > 0)
-      log.warn({ wires: lost }, 'somebody took wires of pods out of their bridge: they were put back');
+      log.warn({ wires: lost }, 'reattached pod veths that another program had removed from the bridge');
     await this.#openFirewalls();
   }
 
   async #tellNetworkd(): Promise<void> {
     const { commands, log } = this.#options;
     await keepFromNetworkd(commands, this.#bridge).catch((error: unknown) => {
-      const message = `systemd-networkd could not be told to leave ${this.#bridge} and its wires alone`;
+      const message = `cannot mark ${this.#bridge} and its veths as unmanaged in systemd-networkd`;
       log.warn({ error: messageOf(error) }, message);
     });
   }
@@ -181,12 +181,12 @@ export class MachinePodNetwork implements PodNetwork {
   async #openFirewalls(): Promise<void> {
     const { commands, log } = this.#options;
     await allowForwarding(commands, this.#bridge);
-    // Its first time takes seconds, for which pods need not wait.
+    // The first call takes seconds, so pods do not wait for it.
     this.#joining ??= joinFirewalld(commands, this.#bridge)
       .then((isReloaded) => (isReloaded ? allowForwarding(commands, this.#bridge) : undefined))
       .catch((error: unknown) => {
-        // Before 0.9 it has no policies.
-        const message = `firewalld keeps pods off: put ${this.#bridge} into its zone \`trusted\`, and pods of other nodes as sources`;
+        // firewalld before 0.9 has no policies.
+        const message = `cannot configure firewalld, which may block pod traffic: add ${this.#bridge} to its zone \`trusted\`, and add the pod CIDRs of other nodes as sources`;
         log.warn({ error: messageOf(error) }, message);
       })
       .finally(() => {
@@ -198,7 +198,7 @@ export class MachinePodNetwork implements PodNetwork {
     const { commands, log } = this.#options;
     const chains = await closedTables(commands);
     if (chains.length === 0) return;
-    const message = `a packet filter of this machine may keep pods off: accept what comes from and goes to ${this.#bridge} there`;
+    const message = `a firewall on this host may block pod traffic: accept traffic from and to ${this.#bridge} in these chains`;
     log.warn({ chains }, message);
   }
 }

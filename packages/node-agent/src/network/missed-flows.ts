@@ -3,7 +3,7 @@ import type { HostCommands } from '../host/host-commands.ts';
 import { machineAddresses } from './machine-addresses.ts';
 import { type LocalNode, serviceTargets } from './service-targets.ts';
 
-/** A UDP port of this machine that leads to a pod. */
+/** A UDP address and port on this host that is forwarded to a pod. */
 export interface UdpPlace {
   /** Empty = every address of this machine. */
   readonly ip: string;
@@ -17,7 +17,7 @@ interface Flow {
   readonly toPort: string;
 }
 
-/** Places at which a service answers from outside, by the table that the kernel has. */
+/** The UDP addresses and ports at which services have endpoints. */
 export function servedUdpPlaces(
   services: readonly agentV1.ServiceEntry[],
   localNodes: readonly LocalNode[],
@@ -32,8 +32,8 @@ export function servedUdpPlaces(
 }
 
 /**
- * Datagrams that came before the place led anywhere have left a flow without a translation, and the kernel keeps to it as long as the client goes on. It
- * has to forget such flows when a place is opened.
+ * Datagrams that arrived before a port was forwarded created conntrack entries without NAT, which last as long as the
+ * client keeps sending. Deletes those entries for newly opened ports.
  */
 export async function dropMissedFlows(
   commands: HostCommands,
@@ -43,7 +43,7 @@ export async function dropMissedFlows(
   const known = new Set(before.map(placeKey));
   const opened = new Set(after.map(placeKey).filter((place) => !known.has(place)));
   if (opened.size === 0) return;
-  // Without the program, or without a flow, there is nothing to forget.
+  // If conntrack is missing or finds no flows, there is nothing to delete.
   const listing = await commands.run('conntrack', ['-L', '-p', 'udp']).catch(() => '');
   const candidates = untranslatedFlows(listing);
   if (candidates.length === 0) return;
@@ -60,7 +60,7 @@ function placeKey({ ip, port }: UdpPlace): string {
   return `${ip} ${port}`;
 }
 
-/** Those that are answered from where they were sent to. */
+/** The flows whose reply source equals their original destination. */
 function untranslatedFlows(listing: string): readonly Flow[] {
   const tuple = String.raw`src=(\S+) dst=(\S+) sport=(\d+) dport=(\d+)`;
   return [...listing.matchAll(new RegExp(`${tuple}.*? ${tuple}`, 'g'))].flatMap(

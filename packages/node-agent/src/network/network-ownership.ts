@@ -7,7 +7,7 @@ import type { Log } from '../logging/log.ts';
 import type { SharedFolder } from './shared-folder.ts';
 
 const retryMs = 20;
-/** When the folder cannot be used at all. */
+/** The retry delay when the shared directory cannot be used. */
 const troubleMs = 1000;
 /** A line is one network table at most. */
 const pendingBytesMax = 64 * 2 ** 20;
@@ -17,13 +17,13 @@ export interface OwnershipOptions {
   readonly nodeName: string;
   readonly world: World;
   readonly log: Log;
-  /** From now on this process keeps the shared tables, until it ends. */
+  /** Called when this process becomes the owner of the shared tables, which it stays until it exits. */
   readonly onOwner: () => void;
-  /** To the owner: which nodes' agents share this network now, itself included. */
+  /** Called on the owner with the nodes that share this network namespace, including its own. */
   readonly onNodes: (nodeNames: readonly string[]) => void;
-  /** To a follower: the owner has brought this version into the kernel. */
+  /** Called on a follower when the owner has applied this version. */
   readonly onApplied: (version: number) => void;
-  /** To the owner: a follower has heard of a newer table (base64 of a berth.agent.v1.NetworkTable). */
+  /** Called on the owner when a follower forwards a newer table (a berth.agent.v1.NetworkTable in base64). */
   readonly onTable: (encoded: string) => void;
 }
 
@@ -34,9 +34,9 @@ interface Line {
 }
 
 /**
- * Which of the agents in one network namespace keeps the tables that all of them share. The kernel decides: a locked file belongs to one
- * process, and is free in the moment in which that process is gone, however it ended. The owner listens at a socket beside it, in a folder
- * that only root can enter; the others stay connected to it, and the first to lock the file afterwards takes over.
+ * Elects the agent that manages the nftables tables shared within one network namespace. The owner holds a file lock,
+ * which the kernel releases when the process exits. It listens on a socket in the same root-only directory. Followers
+ * stay connected to it, and the first to get the lock after a disconnect takes over.
  */
 export class NetworkOwnership implements Disposable {
   readonly #options: OwnershipOptions;
@@ -58,7 +58,7 @@ export class NetworkOwnership implements Disposable {
     this.#retry?.[Symbol.dispose]();
     this.#owner?.destroy();
     for (const follower of this.#followers.keys()) follower.destroy();
-    // The server takes its socket's file along; only then may another one make its own.
+    // Close the server first: that removes the socket file, which must happen before the next owner creates it.
     this.#server?.close();
     this.#lock?.[Symbol.dispose]();
     this.#lock = undefined;
@@ -68,20 +68,20 @@ export class NetworkOwnership implements Disposable {
     return this.#server?.listening === true;
   }
 
-  /** The owner tells what the kernel has now. */
+  /** Notifies the followers of the version that the owner has applied. */
   tellApplied(version: number): void {
     this.#applied = version;
     for (const follower of this.#followers.keys()) send(follower, { applied: version });
   }
 
-  /** A follower hands over what it knows and the owner seems not to. */
+  /** Forwards a table from a follower to an owner that seems not to have it. */
   offerTable(encoded: string): void {
     if (this.#owner !== undefined) send(this.#owner, { table: encoded });
   }
 
   #bid(): void {
     this.#settle().catch((error: unknown) => {
-      this.#options.log.error({ error }, 'agents of this machine cannot agree on who keeps its services; trying again');
+      this.#options.log.error({ error }, "cannot elect the agent that manages this host's service table; retrying");
       this.#bidAfter(troubleMs);
     });
   }
@@ -164,13 +164,13 @@ export class NetworkOwnership implements Disposable {
       for await (const line of jsonLines(socket)) if (typeof line === 'object' && line !== null) take(line);
     };
     read().catch((error: unknown) => {
-      if (!this.#closed) this.#options.log.debug({ error }, 'a neighbouring agent is gone');
+      if (!this.#closed) this.#options.log.debug({ error }, 'lost the connection to another agent on this host');
       socket.destroy();
     });
   }
 }
 
-/** Whether an agent keeps the tables of this folder at the moment. */
+/** Whether an agent currently owns the tables of this directory. */
 export function isNetworkKept(folder: SharedFolder): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(folder.socket);

@@ -3,7 +3,7 @@ import { blockOf, type Cidr, contains, formatCidr, formatIpv4, parseCidr, parseI
 
 export interface CheckedTable {
   readonly table: agentV1.NetworkTable;
-  /** One sentence for each entry that was left out. */
+  /** One message for each entry that was dropped. */
   readonly faults: readonly string[];
 }
 
@@ -13,12 +13,12 @@ const loopback = parseCidr('127.0.0.0/8');
 /** Multicast, reserved addresses and broadcast. */
 const beyondHosts = parseCidr('224.0.0.0/3');
 const thisNetwork = parseCidr('0.0.0.0/8');
-/** No packet comes from there. */
+/** A range that matches no packet. */
 const nobody = '0.0.0.0/32';
 
 /**
- * What others say of the cluster's network, read into numbers before anything is told to the kernel or to a client of the name server: so no text can
- * carry a command, wherever it comes from. What makes no sense is left out alone; the rest of the table stands.
+ * Validates a network table by parsing every address and port before it reaches the kernel or DNS clients, so that no
+ * text can inject a command. Invalid entries are dropped individually, and the rest of the table is kept.
  */
 export function checkedNetworkTable(told: agentV1.NetworkTable, podCidr: Cidr): CheckedTable {
   const faults: string[] = [];
@@ -66,7 +66,7 @@ export function checkedNetworkTable(told: agentV1.NetworkTable, podCidr: Cidr): 
     (route) => {
       const block = parseCidr(route.podCidr);
       if (!overlaps(podCidr, block) || sizeOf(block) > sizeOf(podCidr)) {
-        throw new RangeError(`its pods must be within ${formatCidr(podCidr)}, not at ${route.podCidr}`);
+        throw new RangeError(`its pod CIDR must be within ${formatCidr(podCidr)}, got ${route.podCidr}`);
       }
       const taken = blocks.find((other) => overlaps(other, block));
       if (taken !== undefined) throw new RangeError(`${route.podCidr} belongs to another node`);
@@ -82,29 +82,29 @@ function serviceName({ namespace, name }: agentV1.ServiceEntry): string {
   return `service ${namespace}/${name}`;
 }
 
-/** An address at which somebody can be; the machine's own loopback must not be reached through a service. */
+/** Accepts only unicast addresses. The host's loopback must not be reachable through a service. */
 function hostAddress(text: string): string {
   const address = parseIpv4(text);
   if ([loopback, beyondHosts, thisNetwork].some((block) => contains(block, address))) {
-    throw new RangeError(`${text} is no address of a host`);
+    throw new RangeError(`${text} is not a valid host address`);
   }
   return formatIpv4(address);
 }
 
-/** As Kubernetes reads it: the address may lie anywhere in its block. */
+/** As in Kubernetes, the address may have host bits set. */
 function sourceRange(text: string): string {
   const [, address = '', prefix = ''] = /^([0-9.]+)\/(\d{1,2})$/.exec(text) ?? [];
-  if (prefix === '' || Number(prefix) > 32) throw new RangeError(`a block such as 10.0.0.0/8 is wanted, got ${text}`);
+  if (prefix === '' || Number(prefix) > 32) throw new RangeError(`expected a CIDR such as 10.0.0.0/8, got ${text}`);
   return formatCidr(blockOf(parseIpv4(address), Number(prefix)));
 }
 
-/** No range means everybody; ranges of which none can be read must let nobody through. */
+/** An empty list allows all clients, so a list with only invalid ranges must be turned into one that allows none. */
 function closedRanges(told: readonly string[], read: string[]): string[] {
   return told.length > 0 && read.length === 0 ? [nobody] : read;
 }
 
 function portNumber(value: number): number {
-  if (!Number.isInteger(value) || value < 0 || value > 65_535) throw new RangeError(`there is no port ${value}`);
+  if (!Number.isInteger(value) || value < 0 || value > 65_535) throw new RangeError(`${value} is not a valid port`);
   return value;
 }
 

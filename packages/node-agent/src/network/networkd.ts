@@ -3,18 +3,19 @@ import { dirname } from 'node:path';
 import type { HostCommands } from '../host/host-commands.ts';
 import { wirePattern } from './interface-names.ts';
 
-/** Where networkd looks for settings that last until the next start of the machine, as interfaces do. */
+/** networkd's runtime configuration, which lasts until the next reboot, like the interfaces. */
 const folder = '/run/systemd/network';
-/** networkd writes it as long as it runs. */
+/** This file exists while networkd runs. */
 const state = '/run/systemd/netif/state';
 
-/** The first file that matches counts: ours is sorted before those of people. */
+/** The first matching file wins, so ours sorts before the administrator's. */
 const fileOf = (commands: HostCommands, bridge: string): string =>
   `${commands.filePrefix}${folder}/00-berth-${bridge}.network`;
 
 /**
- * Where a `.network` file of the machine means every Ethernet interface, systemd-networkd takes the wires of pods for network cards: out of their bridge,
- * and with the machine's address. So it is told to leave them and their bridge alone. Does nothing where systemd does not run.
+ * Marks the bridge and the pod veths as unmanaged. If a `.network` file matches every Ethernet interface,
+ * systemd-networkd would otherwise detach the veths from the bridge and give them the host's address. Does nothing
+ * without systemd.
  */
 export async function keepFromNetworkd(commands: HostCommands, bridge: string): Promise<void> {
   const { filePrefix } = commands;
@@ -27,7 +28,7 @@ export async function keepFromNetworkd(commands: HostCommands, bridge: string): 
   if (await exists(`${filePrefix}${state}`)) await commands.runOnMachine('networkctl', ['reload']);
 }
 
-/** The bridge is about to go. */
+/** Call before the bridge is deleted. */
 export async function leaveNetworkd(commands: HostCommands, bridge: string): Promise<void> {
   await rm(fileOf(commands, bridge), { force: true });
 }

@@ -2,7 +2,7 @@ import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { HostCommands } from '../host/host-commands.ts';
 
-/** Names of the tables of IPv4 that stand in the kernel. */
+/** The names of the kernel's IPv4 nftables tables. */
 export type KernelTables = ReadonlySet<string>;
 
 /** Applies nftables commands. They go through a file: nft cannot open the kind of pipe that Node gives its children. */
@@ -16,7 +16,7 @@ export class NftTool {
     this.#folder = folder;
   }
 
-  /** All or nothing: the kernel takes the commands as one transaction. */
+  /** Applies the commands atomically, as one transaction. */
   async apply(commands: readonly string[]): Promise<void> {
     if (commands.length === 0) return;
     this.#written += 1;

@@ -5,10 +5,12 @@ import { routeProtocol } from './interface-names.ts';
 import { type Cidr, contains, parseCidr } from './ipv4.ts';
 import type { MachineAddresses } from './machine-addresses.ts';
 
-/** `podCidr` by way of `nodeIp`. */
+/** A route to `podCidr` via `nodeIp`. */
 export type Route = Pick<agentV1.NodeRoute, 'podCidr' | 'nodeIp'>;
 
-/** Routes to the pods of other machines in reach. Nodes behind a router are left to the router; nodes of this machine need none. */
+/**
+ * Routes to the pods of directly connected hosts. Nodes behind a router are left to it, and local nodes need no route.
+ */
 export function neededRoutes(
   nodes: readonly agentV1.NodeRoute[],
   addresses: Pick<MachineAddresses, 'isOwn' | 'isOnLink'>,
@@ -22,12 +24,12 @@ interface KernelRoute {
   readonly dev?: string;
 }
 
-/** Network managers remove routes that they do not know, systemd-networkd whenever it starts. */
+/** Network managers remove foreign routes. systemd-networkd does so whenever it starts. */
 export async function areRoutesMissing(commands: HostCommands, wanted: readonly Route[]): Promise<boolean> {
   return wanted.length > 0 && missingRoutes(await markedRoutes(commands), wanted).length > 0;
 }
 
-/** Brings the kernel's routes in line that carry our mark and lead to pods of this cluster. */
+/** Reconciles the kernel routes that have our `proto` mark and lead into this cluster's pod CIDR. */
 export async function applyRoutes(commands: HostCommands, clusterCidr: Cidr, wanted: readonly Route[]): Promise<void> {
   const present = (await markedRoutes(commands)).filter(({ dst }) => isInside(clusterCidr, dst));
   const stale = present.filter(({ dst }) => !wanted.some(({ podCidr }) => podCidr === dst));
@@ -36,7 +38,7 @@ export async function applyRoutes(commands: HostCommands, clusterCidr: Cidr, wan
     ...stale.map(({ dst }) => `route delete ${dst} proto ${routeProtocol}`),
     ...missing.map(({ podCidr, nodeIp }) => `route replace ${podCidr} via ${nodeIp} proto ${routeProtocol}`),
   ];
-  // One route that the kernel refuses must not keep the others out.
+  // With -force, one rejected route does not block the others.
   if (lines.length > 0) await commands.run('ip', ['-force', '-batch', '-'], `${lines.join('\n')}\n`);
 }
 
@@ -52,14 +54,14 @@ function missingRoutes(present: readonly KernelRoute[], wanted: readonly Route[]
 }
 
 /**
- * A program of this machine that calls a node port at 127.0.0.1 may be served by a pod of another machine: the kernel sends that only where an
- * interface is open for it. The table of services keeps everybody else off, see its chain `guard`.
+ * Enables `route_localnet`, so that a connection to a node port at 127.0.0.1 can be served by a pod on another host.
+ * The `guard` chain of the service table drops all other external traffic to loopback addresses.
  */
 export async function openLoopback(interfaces: readonly (string | undefined)[]): Promise<void> {
   await switchLoopback(interfaces, '1');
 }
 
-/** Before the table of services goes, and its guard with it. */
+/** Call before the service table, and with it the `guard` chain, is deleted. */
 export async function closeLoopback(commands: HostCommands): Promise<void> {
   await switchLoopback(
     (await markedRoutes(commands)).map(({ dev }) => dev),
@@ -69,7 +71,7 @@ export async function closeLoopback(commands: HostCommands): Promise<void> {
 
 async function switchLoopback(interfaces: readonly (string | undefined)[], value: '0' | '1'): Promise<void> {
   for (const name of new Set(interfaces)) {
-    // Where the kernel's settings cannot be written, such connections fail, and nothing else.
+    // If the sysctl is not writable, only those loopback connections fail.
     if (name !== undefined)
       await writeFile(`/proc/sys/net/ipv4/conf/${name}/route_localnet`, value).catch(() => undefined);
   }

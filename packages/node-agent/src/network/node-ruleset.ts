@@ -9,13 +9,13 @@ export interface NodeRulesetInput {
   readonly bridge: string;
   readonly openedPorts: readonly OpenedPort[];
   /**
-   * The addresses at which ports without an address of their own are open; empty = all of the machine. Nodes that share a machine
-   * would take each other's ports otherwise.
+   * The addresses for host ports without a `hostIP`. Empty means all local addresses. Nodes that share a host set it so
+   * that their ports do not collide.
    */
   readonly nodeIps: readonly string[];
 }
 
-/** The kernel's table of one node: its host ports, and a guard around the machine's loopback address. */
+/** The nftables table of one node: its host ports, and a guard for the host's loopback addresses. */
 export function nodeRuleset({ bridge, openedPorts, nodeIps }: NodeRulesetInput): Ruleset {
   const lookUp = openedPorts.flatMap((port) => portRules(port, nodeIps));
   const hairpins = new Map(openedPorts.map(({ podIp }) => [`${podIp} . ${podIp}`, '']));
@@ -23,7 +23,7 @@ export function nodeRuleset({ bridge, openedPorts, nodeIps }: NodeRulesetInput):
     ['hairpins', { kind: 'set', declaration: 'type ipv4_addr . ipv4_addr;', elements: hairpins }],
   ]);
   const chains = new Map<string, Chain>([
-    // route_localnet lets answers for 127.0.0.1 through the bridge; nothing else may come that way.
+    // route_localnet admits replies to 127.0.0.1 from the bridge. Drop all other traffic to loopback.
     [
       'guard',
       { hook: 'type filter hook prerouting priority -300;', rules: [`iifname "${bridge}" ip daddr 127.0.0.0/8 drop`] },

@@ -18,12 +18,12 @@ export interface NodeTableOptions {
   readonly sandboxes: () => Iterable<ObservedContainer>;
 }
 
-/** Keeps this node's own table in the kernel: it follows from the labels of the running sandboxes. */
+/** Maintains this node's nftables table, which is derived from the labels of the running sandboxes. */
 export class NodeTable {
   readonly #options: NodeTableOptions;
   readonly #name: string;
   #applied: { readonly ruleset: Ruleset; readonly ports: readonly OpenedPort[] } | undefined;
-  /** nft has failed, before or after it had its effect: the kernel may have anything. */
+  /** Set after nft failed, which leaves the kernel's state unknown. */
   #isInDoubt = false;
   #working: Promise<void> = Promise.resolve();
 
@@ -32,20 +32,22 @@ export class NodeTable {
     this.#name = nodeTableName(options.scope);
   }
 
-  /** Resolves when the kernel agrees with the sandboxes as they are now. Rejects when it refuses. */
+  /** Resolves when the table matches the current sandboxes. Rejects if nft fails. */
   apply(): Promise<void> {
     const next = this.#working.catch(() => undefined).then(() => this.#bring());
     this.#working = next;
     return next;
   }
 
-  /** Puts everything into the kernel anew. */
+  /** Replaces the whole table. */
   renew(): Promise<void> {
     this.#applied = undefined;
     return this.apply();
   }
 
-  /** Puts the table back when somebody else has flushed it, and makes up for a change that was missed; `tables`: what stands in the kernel now. */
+  /**
+   * Restores the table if another program flushed it, and applies missed changes. `tables` lists the kernel's tables.
+   */
   async verify(tables: KernelTables): Promise<void> {
     if (!tables.has(this.#name)) await this.renew();
     else if (this.isStale) await this.apply();

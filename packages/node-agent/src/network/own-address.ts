@@ -2,7 +2,7 @@ import { createSocket } from 'node:dgram';
 
 const anyPort = 9;
 
-/** The address of this machine that packets to `peer` carry. Nothing is sent: the kernel is only asked for its route. */
+/** The source address of the route to `peer`. No packet is sent. */
 export function addressTowards(peer: string): Promise<string> {
   const { promise, resolve, reject } = Promise.withResolvers<string>();
   const socket = createSocket('udp4');

@@ -16,19 +16,19 @@ export interface Wire {
   readonly sysctls: Readonly<Record<string, string>>;
 }
 
-/** The sandbox leaves the machine's network with its first instructions; longer means that something is wrong. */
+/** The sandbox unshares its network namespace as its first action, so a longer wait indicates a failure. */
 const unshareLimitMs = 2000;
 const lookAgainMs = 1;
 
-/** Gives a sandbox its interface: a pair of wires, one end in the node's bridge. Two short-lived processes, about 5 ms. */
+/** Connects a sandbox to the node's bridge with a veth pair. Runs two short-lived processes and takes about 5 ms. */
 export async function wirePod(commands: HostCommands, world: World, wire: Wire): Promise<void> {
   if (!(await belongsToContainer(wire.pid, wire.sandboxId))) {
-    throw new Error(`process ${wire.pid} is not the sandbox: the agent needs the machine's process namespace`);
+    throw new Error(`process ${wire.pid} is not the sandbox: the agent must run in the host's PID namespace`);
   }
   await leftMachineNetwork(world, wire.pid);
   const outer = wireName(wire.sandboxId);
   const { pid, podIp, gateway, bridge, mtu } = wire;
-  // A wire of that name without the pod's side set up is left from an agent that died half-way: begin again.
+  // Delete a half-configured veth that a crashed agent may have left.
   await commands.run('ip', ['link', 'delete', 'dev', outer]).catch(() => undefined);
   await commands.run(
     'ip',
@@ -50,13 +50,13 @@ export async function wirePod(commands: HostCommands, world: World, wire: Wire):
   await commands.run('nsenter', [`--net=/proc/${pid}/ns/net`, '--', 'sh', '-c', insideScript(wire.sysctls)], inside);
 }
 
-/** BusyBox as the shell would take its own `ip`, which knows no batches, for any but a full path. */
+/** Runs `ip` by its full path, because a BusyBox shell would use its own applet, which lacks `-batch`. */
 const execIp = '{ IFS=:; for folder in $PATH; do [ -x "$folder/ip" ] && exec "$folder/ip" -batch -; done; }';
 
-/** Every user of a container may use ports below 1024 and `ping`, as container engines have it. */
+/** As with container engines, any user in a container may use `ping` and bind ports below 1024. */
 function insideScript(sysctls: Readonly<Record<string, string>>): string {
   const all = { 'net.ipv4.ip_unprivileged_port_start': '0', 'net.ipv4.ping_group_range': '0 2147483647', ...sysctls };
-  // Pods have IPv4 only; a half-made IPv6 address would only make programs wait.
+  // Pods have only IPv4. A tentative IPv6 address would only delay programs.
   const noIpv6 = 'printf 1 > /proc/sys/net/ipv6/conf/eth0/disable_ipv6 2>/dev/null || true';
   const writes = Object.entries(all).map(
     ([name, value]) => `printf %s ${quoted(value)} > ${quoted(`/proc/sys/${name.replaceAll('.', '/')}`)}`,
@@ -72,7 +72,7 @@ async function leftMachineNetwork(world: World, pid: number): Promise<void> {
   const machine = await readlink('/proc/self/ns/net');
   const endMs = world.clock.monotonicMs() + unshareLimitMs;
   while ((await readlink(`/proc/${pid}/ns/net`)) === machine) {
-    if (world.clock.monotonicMs() > endMs) throw new Error('the sandbox did not make a network namespace of its own');
+    if (world.clock.monotonicMs() > endMs) throw new Error('the sandbox did not create its own network namespace');
     await world.timers.sleep(lookAgainMs);
   }
 }

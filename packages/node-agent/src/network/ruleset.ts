@@ -1,4 +1,4 @@
-/** Contents of one nftables table, as names and texts of nft's own language. */
+/** The contents of one nftables table, in nft syntax. */
 export interface Ruleset {
   /** Sets and maps by name. */
   readonly sets: ReadonlyMap<string, NamedSet>;
@@ -7,14 +7,14 @@ export interface Ruleset {
 
 export interface NamedSet {
   readonly kind: 'set' | 'map';
-  /** What stands between the braces of its declaration, e.g. `type ipv4_addr; flags interval;`. */
+  /** The body of its declaration, e.g. `type ipv4_addr; flags interval;`. */
   readonly declaration: string;
-  /** Elements by key; the value is empty in a set. Absent: the kernel fills the set itself, we never touch what is in it. */
+  /** Elements by key; in a set the values are empty. Absent for a dynamic set, which only the kernel modifies. */
   readonly elements?: ReadonlyMap<string, string>;
 }
 
 export interface Chain {
-  /** For a chain that the kernel calls: `type nat hook output priority -110;`. */
+  /** For a base chain, e.g. `type nat hook output priority -110;`. */
   readonly hook?: string;
   readonly rules: readonly string[];
 }

@@ -7,7 +7,7 @@ import { kernelProtocols, serviceTargets } from './service-targets.ts';
 export type { PlaceTest } from './address-owners.ts';
 
 export interface ServiceRulesetInput extends OwnersInput {
-  /** Addresses of local nodes that were made for them: no other cluster on this machine answers there. */
+  /** Addresses that Berth created for local nodes. No other cluster on this host may serve them. */
   readonly madeAddresses: readonly string[];
 }
 
@@ -22,12 +22,11 @@ export const dropInvalidChain = 'drop-invalid';
 const nodePortRange = '30000-32767';
 
 /**
- * The kernel's table of services: a look-up by address, protocol and port leads to one chain per port of a service, whose one rule picks
- * an endpoint at random. So a connection costs the same whatever the number of services, and a change of one service touches one
- * chain.
- *
- * Sources are kept wherever the answer comes back through this machine: a pod sees the address of the pod or of the machine that calls
- * it. Only what would be answered past us is masqueraded.
+ * The nftables table of services. A map lookup by address, protocol and port jumps to one chain per service port,
+ * whose rule picks a random endpoint. So the cost of a connection does not depend on the number of services, and
+ * changing a service touches one chain.
+  *
+  * Source addresses are preserved whenever the reply returns through this host. Other traffic is masqueraded.
  */
 export function serviceRuleset(input: ServiceRulesetInput): ServiceRuleset {
   const sets = new Map<string, NamedSet>();
@@ -96,7 +95,7 @@ function fixedChains(serviceCidr: string | undefined): readonly [string, Chain][
     leaveToProgram,
     'ip daddr @local-nodes meta l4proto . th dport vmap @node-ports',
   ];
-  // The first translation of a connection is its only one, also when it changes nothing.
+  // A connection is translated only once, so a no-op DNAT keeps later chains from translating it.
   const keep = [...kernelProtocols.values()].map(
     (protocol) => `ip daddr @made-addresses ${protocol} dport ${nodePortRange} dnat ip to ip daddr`,
   );
@@ -107,7 +106,7 @@ function fixedChains(serviceCidr: string | undefined): readonly [string, Chain][
     ...(serviceCidr === undefined ? [] : [`ip daddr ${serviceCidr} goto refuse`]),
   ];
   return [
-    // The kernel lets answers for 127.0.0.1 in from other machines, see node-routes.ts; nothing else may come that way.
+    // route_localnet admits replies to 127.0.0.1 from other hosts (see node-routes.ts). Drop all other such traffic.
     [
       'guard',
       { hook: 'type filter hook prerouting priority -300;', rules: ['iifname != "lo" ip daddr 127.0.0.0/8 drop'] },
@@ -117,7 +116,7 @@ function fixedChains(serviceCidr: string | undefined): readonly [string, Chain][
     // After the host ports of pods, which go first.
     ['balance', { hook: 'type nat hook prerouting priority -104;', rules: balance }],
     ['balance-local', { hook: 'type nat hook output priority -104;', rules: balance }],
-    // Nodes of other clusters have addresses on this machine too: each cluster keeps its own before any answers at all the rest.
+    // Other clusters may have node addresses on this host. Each claims its own before any serves the remaining ones.
     ['keep', { hook: 'type nat hook prerouting priority -103;', rules: keep }],
     ['keep-local', { hook: 'type nat hook output priority -103;', rules: keep }],
     ['enter-elsewhere', { hook: 'type nat hook prerouting priority -102;', rules: lookUpElsewhere }],
@@ -126,12 +125,13 @@ function fixedChains(serviceCidr: string | undefined): readonly [string, Chain][
       dropInvalidChain,
       {
         hook: 'type filter hook prerouting priority -150;',
-        // What the kernel cannot assign to a connection is not translated back: its receiver would see a stranger, and reset the connection.
+        // Invalid packets are not reverse-translated. The receiver would see an unknown source and reset the
+        // connection.
         rules: ['ct state invalid ip saddr @pods drop', 'ct state invalid ip daddr @pods drop'],
       },
     ],
     ['refuse', { rules: ['meta l4proto tcp reject with tcp reset', 'reject'] }],
-    // Before Docker's own rules, which drop without a word.
+    // Runs before Docker's rules, which drop silently.
     ['refuse-forwarded', { hook: 'type filter hook forward priority -10;', rules: refusals }],
     ['refuse-local', { hook: 'type filter hook output priority -10;', rules: refusals }],
     [
@@ -143,11 +143,11 @@ function fixedChains(serviceCidr: string | undefined): readonly [string, Chain][
           'ct status dnat ip saddr . ip daddr @hairpins masquerade',
           // A client on this machine called a node port at 127.0.0.1.
           'ct status dnat ip saddr 127.0.0.0/8 masquerade',
-          // Somebody from elsewhere called a node port here and is served elsewhere: the answer has to come back through us.
-          // (Other clusters on this machine translate too: only what goes to our endpoints is our business.)
+          // An external client reached a node port here and is served by another host, so the reply must return through
+          // this one. Other clusters on this host also use DNAT, so match only our endpoints.
           'ct status dnat ip daddr @pods ip daddr != @local-pods ip saddr != @local-pods fib saddr type != local masquerade',
           'ct status dnat ip daddr @other-endpoints ip saddr != @local-pods fib saddr type != local masquerade',
-          // Outside the cluster nobody knows the way back to a pod.
+          // Hosts outside the cluster have no route back to a pod.
           'ip saddr @local-pods ip daddr != @pods masquerade',
         ],
       },

@@ -13,7 +13,7 @@ export interface LocalNode {
   readonly nodeName: string;
   readonly nodeIp: string;
   readonly podCidr: string;
-  /** Empty when it is in none. */
+  /** Empty if the node has no zone. */
   readonly zone: string;
 }
 
@@ -21,7 +21,7 @@ export interface LocalNode {
 export interface ServiceTarget {
   /** `namespace/name`. */
   readonly name: string;
-  /** Of the Service; 0 when the server does not send it. */
+  /** The Service's creation time. 0 if the server does not send it. */
   readonly createdAtMs: number;
   readonly protocol: Protocol;
   readonly port: number;
@@ -29,9 +29,9 @@ export interface ServiceTarget {
   readonly clusterIp: string;
   /** The cluster address and all external ones. */
   readonly addresses: readonly string[];
-  /** Addresses of this machine at which a load balancer answers. */
+  /** The load balancer addresses that belong to this host. */
   readonly balancerIps: readonly string[];
-  /** Blocks of clients whom the load balancer lets through; empty = everybody. */
+  /** The client CIDRs that the load balancer admits. Empty means all. */
   readonly sourceRanges: readonly string[];
   readonly endpoints: readonly TargetEndpoint[];
   readonly affinitySeconds: number;
@@ -46,7 +46,7 @@ export interface TargetEndpoint {
   readonly nodeName: string;
   /** Its pod is on this machine. */
   readonly isLocal: boolean;
-  /** The nodes and zones that it is meant for; none: for all. */
+  /** Topology hints. Empty if the endpoint has none. */
   readonly forNodes: readonly string[];
   readonly forZones: readonly string[];
 }
@@ -72,7 +72,7 @@ export function serviceTargets(
           nodePort: port.nodePort,
           clusterIp: service.clusterIp,
           addresses: [service.clusterIp, ...service.externalIps],
-          // Each machine answers for itself: what is for another one may be for a program there.
+          // Translate only this host's addresses. On another host, a local process may own the port.
           balancerIps: port.balancerIps.filter((ip) => localIps.has(ip)),
           sourceRanges: service.sourceRanges,
           endpoints: usableEndpoints(port.endpoints).map(({ forNodes, forZones, ip, nodeName, port: number }) => {
@@ -87,15 +87,17 @@ export function serviceTargets(
     );
 }
 
-/** Ready endpoints; when there are none, those that still serve while they end (Kubernetes' ProxyTerminatingEndpoints). */
+/**
+ * The ready endpoints or, if there are none, the serving and terminating ones (Kubernetes' ProxyTerminatingEndpoints).
+ */
 export function usableEndpoints(endpoints: readonly agentV1.Endpoint[]): readonly agentV1.Endpoint[] {
   const ready = endpoints.filter((endpoint) => endpoint.ready);
   return ready.length > 0 ? ready : endpoints.filter(({ serving, terminating }) => serving && terminating);
 }
 
 /**
- * What is meant for a node, or else for its zone. Everything where one of the endpoints is meant for nobody in particular, or none for this place: a preference
- * never keeps a client from being served.
+ * The endpoints hinted for this node, or else for its zone. Falls back to all endpoints if one has no hints or none
+ * matches, so that hints never leave a client without service.
  */
 export function nearEndpoints(
   endpoints: readonly TargetEndpoint[],

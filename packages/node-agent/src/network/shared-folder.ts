@@ -3,12 +3,12 @@ import { chmod, lstat, mkdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { clusterTag } from './interface-names.ts';
 
-/** Where the machine keeps what ends with it; only root writes there. */
+/** Runtime state that is cleared on reboot and writable only by root. */
 const root = '/run/berth';
 
 /**
- * Where the agents of one cluster in one network namespace find each other. The folder is closed to everybody but root: whoever could connect
- * here would decide where the machine's packets go.
+ * The directory where one cluster's agents in one network namespace find each other. Only root has access, because any
+ * process that can connect to the socket controls the host's packet routing.
  */
 export class SharedFolder {
   readonly #path: string;
@@ -17,9 +17,9 @@ export class SharedFolder {
     this.#path = path;
   }
 
-  /** `filePrefix`: what stands before a path of the machine for this process. */
+  /** `filePrefix` is the prefix through which this process reaches host paths. */
   static of(clusterId: string, filePrefix: string): SharedFolder {
-    // Machines that share their files need not share their network. The kernel numbers its namespaces: `net:[4026531840]`.
+    // Hosts that share a file system may have different network namespaces, so include its number: `net:[4026531840]`.
     const namespace = readlinkSync('/proc/self/ns/net').replace(/\D/g, '');
     return new SharedFolder(join(filePrefix, root, `network-${clusterTag(clusterId)}-${namespace}`));
   }
@@ -32,18 +32,18 @@ export class SharedFolder {
     return join(this.#path, 'socket');
   }
 
-  /** Makes the folder, and closes it. Rejects when it belongs to somebody else. */
+  /** Creates the directory with mode 0700. Rejects if another user owns it. */
   async open(): Promise<void> {
     await mkdir(dirname(this.#path), { recursive: true });
     await mkdir(this.#path, { recursive: true, mode: 0o700 });
     const found = await lstat(this.#path);
     if (!found.isDirectory() || found.uid !== process.getuid?.()) {
-      throw new Error(`${this.#path} must be a folder of the agent's own user, but belongs to user ${found.uid}`);
+      throw new Error(`${this.#path} must be a directory owned by the agent's user, but belongs to user ${found.uid}`);
     }
     await chmod(this.#path, 0o700);
   }
 
-  /** After the last agent. */
+  /** Call after the last agent has stopped. */
   async remove(): Promise<void> {
     await rm(this.#path, { recursive: true, force: true });
   }

@@ -7,7 +7,7 @@ import { type DiskFindings, diskFreeShareMin } from './node-watch.ts';
 const diskFreeShareRecovered = 0.04;
 
 export interface WatchedDisk {
-  /** On the machine. */
+  /** The path on the host. */
   readonly path: string;
   /** For messages: "container images". */
   readonly holds: string;

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import type { NodeSystemInfo } from '@berth/api';
 import type { EngineInfo } from '../engine/engine.ts';
 
-/** The Kubernetes release whose node side this agent plays. */
+/** The Kubernetes version that this agent reports as its kubelet version. */
 export const nodeVersion = 'v1.33.0+berth';
 
-/** What the machine says of itself. */
+/** The Node's `status.nodeInfo`. */
 export async function nodeSystemInfo(engine: EngineInfo, filePrefix: string): Promise<NodeSystemInfo> {
   const machineId = await firstLine(join(filePrefix, '/etc/machine-id'));
   return {
@@ -31,7 +31,7 @@ export interface DiskSpace {
   readonly freeInodes?: number;
 }
 
-/** Of the file system that a path lies on; zeros when it cannot be asked. */
+/** The space of the file system that contains a path. Zeros if `statfs` fails. */
 export async function diskSpace(path: string): Promise<DiskSpace> {
   const found = await statfs(path).catch(() => undefined);
   if (found === undefined) return { totalBytes: 0, freeBytes: 0 };
@@ -43,7 +43,7 @@ export async function diskSpace(path: string): Promise<DiskSpace> {
   };
 }
 
-/** Memory that programs could still get, in bytes; undefined when the kernel does not say. */
+/** `MemAvailable` in bytes. Undefined if the kernel does not report it. */
 export async function memoryAvailableBytes(): Promise<number | undefined> {
   const text = await readFile('/proc/meminfo', 'utf8').catch(() => '');
   const kib = /^MemAvailable:\s+(\d+) kB$/m.exec(text)?.[1];

@@ -6,7 +6,7 @@ import { diskSpace, nodeSystemInfo } from './machine-facts.ts';
 import { nodeAllocatable, nodeCapacity } from './node-resources.ts';
 import type { NodeFacts } from './node-status.ts';
 
-/** Puts together what the node says of itself. */
+/** Collects the static properties of the Node. */
 export async function describeNode(options: AgentOptions, machine: Machine, nodeIp: string): Promise<NodeFacts> {
   const { engineInfo, commands, folders } = machine;
   const { cpus, memoryBytes, architecture } = engineInfo;
@@ -22,7 +22,7 @@ export async function describeNode(options: AgentOptions, machine: Machine, node
       [hostnameLabel]: options.name,
       'kubernetes.io/os': 'linux',
       'kubernetes.io/arch': architecture,
-      // Their older names, which kubelets set too: manifests still select nodes by them.
+      // The deprecated labels, which kubelets also set. Some manifests still select nodes by them.
       'beta.kubernetes.io/os': 'linux',
       'beta.kubernetes.io/arch': architecture,
       ...options.labels,

@@ -8,7 +8,7 @@ export interface MachineSize {
   readonly diskBytes: number;
 }
 
-/** What the machine has, in the units Kubernetes shows. */
+/** The node's capacity, in the units that Kubernetes uses. */
 export function nodeCapacity(machine: MachineSize, podsMax: number): ResourceList {
   return {
     cpu: String(machine.cpus),
@@ -25,7 +25,7 @@ export function defaultPodPidsMax(machinePidsMax: number): number {
   return Math.max(podPidsMin, Math.floor(machinePidsMax / 4));
 }
 
-/** What pods may ask for: the capacity without what is kept back. Throws a RangeError when more is kept back than there is. */
+/** Capacity minus reserved resources. Throws a RangeError if a reservation exceeds the capacity. */
 export function nodeAllocatable(capacity: ResourceList, reserved: ResourceList): ResourceList {
   const entries = Object.entries(capacity).map(([resource, amount]): [string, string] => {
     const kept = reserved[resource];

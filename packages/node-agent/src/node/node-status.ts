@@ -18,7 +18,7 @@ export interface NodeFacts {
   readonly capacity: ResourceList;
   readonly allocatable: ResourceList;
   readonly system: NodeSystemInfo;
-  /** Of the engine: what a RuntimeClass may name. */
+  /** The engine's runtimes, which a RuntimeClass can name as its handler. */
   readonly runtimes: readonly string[];
 }
 
@@ -43,7 +43,7 @@ const healthyConditions = {
 
 export type NodeProblems = { readonly [Type in keyof typeof healthyConditions]?: NodeProblem | undefined };
 
-/** What changes while the node lives. */
+/** The parts of the node status that change at run time. */
 export interface NodeHealth {
   readonly engineAnswers: boolean;
   readonly problems: NodeProblems;
@@ -91,13 +91,13 @@ function byName(a: string, b: string): number {
   return a < b ? -1 : Number(a > b);
 }
 
-/** Ready is the servers' word as long as the session stands; only a dead engine makes us say otherwise. */
+/** The servers set Ready while the session is up. The agent reports it only when the engine is unreachable. */
 function nodeConditions({ engineAnswers, problems }: NodeHealth): readonly NodeCondition[] {
   const conditions = Object.entries(healthyConditions).map(([type, healthy]): NodeCondition => {
     const problem = problems[type as keyof NodeProblems];
     return { type, status: problem === undefined ? 'False' : 'True', ...(problem ?? healthy) };
   });
   if (engineAnswers) return conditions;
-  const message = 'the container engine does not answer';
+  const message = 'the container engine is not responding';
   return [...conditions, { type: 'Ready', status: 'False', reason: 'EngineUnreachable', message }];
 }

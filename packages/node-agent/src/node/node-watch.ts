@@ -28,7 +28,7 @@ export interface NodeWatchOptions {
   readonly pidsFreeShare: () => Promise<number>;
   /** Problems with the directory of persistent volumes. */
   readonly volumeProblems: () => Promise<NodeProblems>;
-  /** Volumes whose file system has recently failed to answer. */
+  /** Volumes whose file system has recently been unresponsive. */
   readonly unresponsiveVolumes: () => readonly string[];
   /** Only called when something has changed. */
   readonly onChange: (health: NodeHealth) => void;
@@ -106,7 +106,7 @@ const pidPressure: NodeProblem = {
 
 function unresponsiveProblem(paths: readonly string[]): NodeProblem | undefined {
   if (paths.length === 0) return undefined;
-  const message = `the file system does not answer at ${someOf(paths)}. Check its NFS server or disk; containers that need it cannot start`;
+  const message = `the file system is not responding at ${someOf(paths)}. Check its NFS server or disk; containers that need it cannot start`;
   return { reason: 'FileCallTimedOut', message };
 }
 

@@ -4,8 +4,8 @@ import { isMember, type ObservedContainer } from './observed-container.ts';
 import type { PodMemoryBook } from './pod-memory-book.ts';
 
 /**
- * Takes over a pod that runs already. Its start hooks have run, its probes keep the answers that were reported last (a ready pod
- * must not drop out of its service because the agent was restarted), and attempts go on counting where the status left them.
+ * Adopts a running pod after an agent restart. Its postStart hooks count as done, and restart counts continue from the
+ * status. Probes keep their last reported results, so that a ready pod stays in its services.
  */
 export function adoptPod(pod: Pod, containers: readonly ObservedContainer[], memory: PodMemoryBook): void {
   const statuses = [...(pod.status?.initContainerStatuses ?? []), ...(pod.status?.containerStatuses ?? [])];
@@ -20,7 +20,7 @@ export function adoptPod(pod: Pod, containers: readonly ObservedContainer[], mem
     memory.changeContainer(name, { image: { kind: 'present', attempt } });
     const { startedAtMs } = container.state;
     const knownStart = (reported?.state?.running ?? reported?.state?.terminated)?.startedAt;
-    // Somebody has started it again while no agent looked: nothing that was reported holds.
+    // It was restarted externally while no agent was running, so the reported state is stale.
     if (reported !== undefined && knownStart !== undefined && knownStart !== formatTime(startedAtMs)) {
       memory.startedAgain(container.id, startedAtMs);
       memory.sawAttempt(name, reported.restartCount + 1);

@@ -1,6 +1,6 @@
 /**
- * What a container is to us, written into its labels when it is made: with them a new agent process knows everything that
- * the one before knew. Labels never change afterwards.
+ * The labels that identify a container. They are set at creation and never change, so a restarted agent can rebuild its
+ * state from them.
  */
 export const label = {
   cluster: 'berth.dev/cluster',
@@ -23,7 +23,7 @@ export const label = {
 /** `debug`: added while the pod ran (`kubectl debug`). */
 export type ContainerRole = 'sandbox' | 'init' | 'container' | 'debug';
 
-/** Of a sandbox, or of a container that runs in one. */
+/** The identity of a sandbox, or of a container that runs in one. */
 export type ContainerIdentity = SandboxIdentity | MemberIdentity;
 
 interface PodMember {
@@ -38,11 +38,11 @@ export interface SandboxIdentity extends PodMember {
   readonly role: 'sandbox';
   /** Empty when the pod uses the machine's network. */
   readonly podIp: string;
-  /** Ports of the machine that lead to the pod, see `host-ports.ts`; empty for none. */
+  /** The pod's host ports, in the format of `host-ports.ts`. Empty if there are none. */
   readonly hostPorts: string;
   /** The engine's runtime that the pod's containers run with; empty for its default. */
   readonly runtime: string;
-  /** Numbers of the node's devices that the pod has, see `DeviceReservation`; empty for none. */
+  /** The devices allocated to the pod (see `DeviceReservation`). Empty if there are none. */
   readonly devices: string;
 }
 
@@ -51,9 +51,9 @@ export interface MemberIdentity extends PodMember {
   readonly container: string;
   /** Engine id of the sandbox whose namespaces it joined. */
   readonly sandboxId: string;
-  /** Of the part of the specification that may change in place; another hash means: replace it. */
+  /** The hash of the mutable part of the spec. If it differs, the container is replaced. */
   readonly hash: string;
-  /** How long to wait before the next attempt when this one ends early. */
+  /** The restart backoff that applies if this attempt exits early. */
   readonly backoffSeconds: number;
 }
 
@@ -100,7 +100,7 @@ export function identityLabels(scope: NodeScope, identity: ContainerIdentity): R
   };
 }
 
-/** Undefined when the labels are not ours, or somebody has made a container with half of them. */
+/** Returns undefined if the labels are not ours or are incomplete. */
 export function parseIdentity(labels: Readonly<Record<string, string>>): ContainerIdentity | undefined {
   const uid = labels[label.uid];
   const attempt = wholeNumber(labels[label.attempt]);
@@ -129,7 +129,7 @@ export function parseIdentity(labels: Readonly<Record<string, string>>): Contain
   };
 }
 
-/** Unique on the machine, so that two tries to make the same container meet in a `conflict`, not in two containers. */
+/** Deterministic and unique on the host, so that creating a container twice yields a `conflict` and no duplicate. */
 export function containerName(identity: ContainerIdentity): string {
   const name = identity.role === 'sandbox' ? 'sandbox' : identity.container;
   return `berth_${name}_${identity.pod}_${identity.namespace}_${identity.uid}_${identity.attempt}`;

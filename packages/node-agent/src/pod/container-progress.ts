@@ -10,24 +10,24 @@ import { freshRun, type RunMemory } from './pod-memory.ts';
 import { currentMember, type PodSituation, type SpecifiedContainer } from './pod-situation.ts';
 import { afterCrash, afterLostSandbox } from './restart-delay.ts';
 
-/** Who restarts a container by hand starts it again at once: so long we keep out of the way. */
+/** After an external stop, wait this long, because `docker restart` is about to start the container itself. */
 const startedAgainWithinMs = 1000;
 
-/** How far a container of the specification has come. */
+/** The lifecycle state of one container of the pod spec. */
 export type ContainerProgress =
   | { readonly kind: 'absent' }
   | { readonly kind: 'created'; readonly member: ObservedMember }
   | { readonly kind: 'running'; readonly member: RunningMember; readonly run: RunMemory; readonly started: boolean }
-  /** It ended and will run again at `dueMs` (monotonic). */
+  /** It exited and will be restarted at `dueMs` (monotonic). */
   | {
       readonly kind: 'waiting';
       readonly member: ExitedMember;
       readonly dueMs: number;
       readonly delaySeconds: number;
-      /** To wait when the next attempt ends early as well. */
+      /** The backoff if the next attempt also exits early. */
       readonly backoffSeconds: number;
     }
-  /** It ended for good. */
+  /** It exited and will not be restarted. */
   | { readonly kind: 'finished'; readonly member: ExitedMember; readonly succeeded: boolean };
 
 export function containerProgress(situation: PodSituation, pod: Pod, container: SpecifiedContainer): ContainerProgress {
@@ -42,7 +42,7 @@ export function containerProgress(situation: PodSituation, pod: Pod, container: 
   return { kind: 'created', member };
 }
 
-/** What an init container has done for a sandbox is gone with that, also when somebody has removed its record before we could. */
+/** An init container's work is lost with its sandbox, even if the sandbox was removed externally. */
 function isOfFormerSandbox({ sandboxes }: PodSituation, member: ObservedMember | undefined): boolean {
   const [newest] = sandboxes;
   return isExitedMember(member) && newest !== undefined && member.identity.sandboxId !== newest.id;
@@ -61,7 +61,7 @@ function endedProgress(
   if (!runsAgain(pod, container, { isDone, succeeded })) return { kind: 'finished', member, succeeded };
   const { backoffSeconds } = member.identity;
   const endedAtMs = situation.memory.runs.get(member.id)?.endedAtMs ?? situation.nowMs;
-  // Somebody took it away, which is no crash: the series stays where it was.
+  // An external removal is not a crash, so the backoff does not grow.
   if (member.removed) return { kind: 'waiting', member, delaySeconds: 0, backoffSeconds, dueMs: endedAtMs };
   const delay = (hasLostSandbox ? afterLostSandbox : afterCrash)({ ...member.state, backoffSeconds });
   const dueMs = endedAtMs + Math.max(delay.delaySeconds * 1000, member.isStopped ? startedAgainWithinMs : 0);
@@ -69,8 +69,8 @@ function endedProgress(
 }
 
 /**
- * Kubernetes' rule; an init container of a pod that is always restarted still ends when it succeeds. So do containers that say so, unless somebody has stopped
- * them, or the engine all of them: servers end well, too.
+ * Applies the restart policy. Even under `Always`, an init container is done once it succeeds. So is a container marked
+ * as done on success, unless it was stopped externally or by an engine shutdown, because servers also exit with 0 then.
  */
 function runsAgain(
   pod: Pod,
@@ -83,20 +83,22 @@ function runsAgain(
   return pod.spec.restartPolicy !== 'Never' && !succeeded;
 }
 
-/** Its start hook has ended and its startup probe, if it has one, has succeeded. */
+/** True once the postStart hook has finished and the startup probe, if any, has succeeded. */
 function hasStarted({ spec }: SpecifiedContainer, run: RunMemory): boolean {
   const hookEnded = spec.lifecycle?.postStart === undefined || run.postStart === 'done';
   return hookEnded && (spec.startupProbe === undefined || run.startup === true);
 }
 
-/** Ready for traffic: started, and its readiness probe, if it has one, succeeds. Or done, where that is enough. */
+/**
+ * True if the container has started and passes its readiness probe, if any, or is done on success and has succeeded.
+ */
 export function isReady(pod: Pod, container: SpecifiedContainer, progress: ContainerProgress): boolean {
   if (progress.kind === 'finished' && isEndless(pod)) return container.role === 'container' && progress.succeeded;
   if (progress.kind !== 'running' || !progress.started) return false;
   return container.spec.readinessProbe === undefined || progress.run.readiness === true;
 }
 
-/** Always restarted: the pod goes on when its containers are done. */
+/** With `restartPolicy: Always`, the pod keeps running even when its containers are done. */
 export function isEndless({ spec }: Pod): boolean {
   return (spec.restartPolicy ?? 'Always') === 'Always';
 }

@@ -6,9 +6,9 @@ import type { Log } from '../logging/log.ts';
 import { type NodeScope, scopeLabels } from './container-identity.ts';
 import { type ObservedContainer, observe, vanished } from './observed-container.ts';
 
-/** Lists everything anew this often, in case an event was lost on the way. */
+/** The relist interval, in case an event was lost. */
 const relistMs = 60_000;
-/** The engine tells of a start at most so long after the time it notes for it. */
+/** A start event arrives at most this long after the container's recorded start time. */
 const ownStartMs = 200;
 const reconnectMsMin = 50;
 const reconnectMsMax = 2000;
@@ -18,25 +18,25 @@ export interface ContainerTableOptions {
   readonly world: World;
   readonly scope: NodeScope;
   readonly log: Log;
-  /** Something of this pod has changed. */
+  /** Called when a container of this pod changes. */
   readonly onChange: (uid: string) => void;
-  /** The engine answers, or does so no longer. */
+  /** Called when the engine becomes reachable or unreachable. */
   readonly onHealth: (healthy: boolean) => void;
-  /** The engine has lost sight of these containers, or may have: it runs none of them, as it says, and their programs may run all the same. */
+  /** Called for containers that the engine reports as not running, but whose processes may have survived. */
   readonly onLost?: (containerIds: readonly string[]) => void;
 }
 
 /**
- * What the engine has of this node, kept up to date by its events. Containers that somebody else removed stay as `removed` until a newer
- * attempt takes their place, so that nobody mistakes them for never started.
+ * A cache of this node's containers, updated by engine events. An externally removed container stays as `removed` until
+ * a newer attempt replaces it, so that it is not mistaken for one that never started.
  */
 export class ContainerTable implements AsyncDisposable {
   readonly #options: ContainerTableOptions;
   readonly #byId = new Map<string, ObservedContainer>();
   readonly #byUid = new Map<string, Set<string>>();
-  /** Per container, when the newest of its records was asked for: an answer that was overtaken is dropped. */
+  /** The sequence number of the newest query per container. Responses to older queries are dropped. */
   readonly #askedAt = new Map<string, number>();
-  /** Of ends that an event has told and no look has confirmed yet: the container may be removed before one does. */
+  /** Exit codes from events that no inspect has confirmed yet. The container may be removed before that happens. */
   readonly #exitCodes = new Map<string, number>();
   #questions = 0;
   readonly #stop = new AbortController();
@@ -48,7 +48,7 @@ export class ContainerTable implements AsyncDisposable {
     this.#options = options;
   }
 
-  /** Resolves when the first listing is complete; waits as long as the engine takes to answer. */
+  /** Resolves when the first listing is complete, however long the engine takes to respond. */
   static async open(options: ContainerTableOptions): Promise<ContainerTable> {
     const table = new ContainerTable(options);
     table.#watching = table.#watch();
@@ -75,12 +75,12 @@ export class ContainerTable implements AsyncDisposable {
     return this.#byId.get(containerId);
   }
 
-  /** Every container that exists; those that somebody removed are left out. */
+  /** All containers except those that were removed externally. */
   existing(): readonly ObservedContainer[] {
     return [...this.#byId.values()].filter(({ removed }) => !removed);
   }
 
-  /** Looks at one container now, after we have changed it. Throws when the engine does not answer. */
+  /** Inspects one container after the agent changed it. Rejects if the engine does not respond. */
   async refresh(containerId: string): Promise<void> {
     const question = ++this.#questions;
     try {
@@ -92,18 +92,18 @@ export class ContainerTable implements AsyncDisposable {
     }
   }
 
-  /** Looks at everything now: no event tells of a container that was made. Throws when the engine does not answer. */
+  /** Lists all containers, since no event reports a creation. Rejects if the engine does not respond. */
   async relist(): Promise<void> {
     const { engine, scope } = this.#options;
     const question = ++this.#questions;
     // Also those that were removed since the last listing.
     const missing = new Set([...this.#byId.keys(), ...this.#askedAt.keys()]);
     const records = await engine.list(scopeLabels(scope)).catch((error: unknown) => {
-      // It may keep the stream of events open and yet answer nobody.
+      // The engine can hang on requests while its event stream stays open.
       if (isUnreachable(error)) this.#answers(false);
       throw error;
     });
-    // An agent that begins does not know what has happened to the engine before.
+    // A starting agent must assume that the engine has restarted too.
     const wasAway = this.#healthy !== true;
     this.#answers(true);
     for (const record of records) {
@@ -120,7 +120,7 @@ export class ContainerTable implements AsyncDisposable {
     this.#listed.resolve();
   }
 
-  /** We removed it ourselves: nothing is left to tell of it. */
+  /** Drops a container that the agent removed itself. */
   forget(containerId: string): void {
     const known = this.#byId.get(containerId);
     this.#askedAt.set(containerId, ++this.#questions);
@@ -149,8 +149,9 @@ export class ContainerTable implements AsyncDisposable {
   }
 
   /**
-   * An engine that ends while it starts a container comes back with it as never started, while its first process exists, and holds the pod's
-   * network and volumes. That cannot be told from a start under way, until the container has failed to start or is gone (`next` is undefined).
+   * An engine that crashes while starting a container later reports it as never started, although its first process
+   * exists and holds the pod's network and volumes. That looks like a start in progress until the container has failed
+   * to start or is gone (`next` is undefined).
    */
   #noteUnstarted({ id, state, removed }: ObservedContainer, next: ContainerRunState | undefined): void {
     const isOver = next === undefined || (next.kind === 'exited' && next.startedAtMs === undefined);
@@ -166,7 +167,7 @@ export class ContainerTable implements AsyncDisposable {
   #vanish(containerId: string): void {
     const known = this.#byId.get(containerId);
     if (known?.removed === true) return;
-    // Answers that are still on their way must not bring it back.
+    // Responses that are still in flight must not bring it back.
     this.#askedAt.set(containerId, ++this.#questions);
     if (known === undefined) return;
     this.#noteUnstarted(known, undefined);
@@ -192,7 +193,7 @@ export class ContainerTable implements AsyncDisposable {
         using _relist = world.timers.every(relistMs, () => this.#follow(this.relist()));
         await watching;
       } catch (error) {
-        if (pauseMs === reconnectMsMin) log.warn({ error: messageOf(error) }, 'lost sight of the container engine');
+        if (pauseMs === reconnectMsMin) log.warn({ error: messageOf(error) }, 'lost the connection to the container engine');
       }
       if (signal.aborted) return;
       this.#answers(false);
@@ -211,7 +212,7 @@ export class ContainerTable implements AsyncDisposable {
     const known = this.#byId.get(event.containerId);
     switch (event.kind) {
       case 'started':
-        // We look ourselves after each start of ours; whoever starts it again does so later.
+        // The agent refreshes after its own starts. A later start event means an external restart.
         if (known?.state.kind !== 'running' || event.atMs - known.state.startedAtMs > ownStartMs)
           await this.refresh(event.containerId);
         return;
@@ -227,15 +228,15 @@ export class ContainerTable implements AsyncDisposable {
     }
   }
 
-  /** A look that failed is made up for by the next listing. */
+  /** A failed query is covered by the next relist. */
   #follow(look: Promise<void>): void {
     look.catch((error: unknown) => {
-      if (!this.#stop.signal.aborted) this.#options.log.debug({ error }, 'a look at the engine failed');
+      if (!this.#stop.signal.aborted) this.#options.log.debug({ error }, 'a query to the container engine failed');
     });
   }
 }
 
-/** Differs when the container has started, ended, or done both since. */
+/** A key that changes whenever the container starts, exits or restarts. */
 function runOf(state: ContainerRunState): string {
   return state.kind === 'created' ? state.kind : `${state.kind} ${state.startedAtMs}`;
 }

@@ -1,6 +1,6 @@
 import { isSafeSysctl, type Pod } from '@berth/api';
 
-/** The first setting that this node does not grant; undefined when all are fine. */
+/** The first sysctl that this node does not allow, if any. */
 export function forbiddenSysctl(pod: Pod): string | undefined {
   return pod.spec.securityContext?.sysctls
     ?.map(({ name }) => name.replaceAll('/', '.'))

@@ -14,9 +14,9 @@ import {
 /** A container of ours as last seen in the engine. */
 export type ObservedContainer = ContainerRecord & {
   readonly identity: ContainerIdentity;
-  /** Somebody else removed it; what is told here is what was known of it before. */
+  /** It was removed externally. The other fields hold its last known state. */
   readonly removed: boolean;
-  /** Somebody else has asked the engine to stop it. */
+  /** It was stopped externally. */
   readonly isStopped: boolean;
 };
 
@@ -31,7 +31,7 @@ export function observe(record: ContainerRecord): ObservedContainer | undefined 
   return identity === undefined ? undefined : { ...record, identity, removed: false, isStopped: false };
 }
 
-/** What is left of a container that vanished: it ended, and when it was still running, by force. */
+/** The state of an externally removed container. If it was running, it counts as killed. */
 export function vanished(container: ObservedContainer, atMs: number, exitCode = 137): ObservedContainer {
   return { ...container, removed: true, state: endedState(container.state, atMs, exitCode) };
 }

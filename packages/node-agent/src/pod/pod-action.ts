@@ -2,7 +2,7 @@ import type { LifecycleHandler } from '@berth/api';
 import type { ContainerLimits } from '../engine/container-spec.ts';
 import type { SpecifiedContainer } from './pod-situation.ts';
 
-/** One step that the planner wants taken now. */
+/** A step that the planner wants executed now. */
 export type PodAction =
   /** Volumes, hosts file, resolver settings. */
   | { readonly kind: 'prepare-files' }
@@ -31,7 +31,7 @@ export type PodAction =
       readonly containerId: string;
       readonly name: string;
       readonly graceMs: number;
-      /** The sentence of the `Killing` event. */
+      /** The message of the `Killing` event. */
       readonly reason: string;
       readonly preStop: LifecycleHandler | undefined;
     }
@@ -43,9 +43,9 @@ export type PodAction =
       readonly attempt: number;
     }
   | { readonly kind: 'remove'; readonly containerId: string }
-  /** The volumes of a pod that has ended: other nodes may want them. */
+  /** Unmounts the volumes of a finished pod, so that other nodes can use them. */
   | { readonly kind: 'unmount' }
-  /** Everything else of the pod: files, mounts. Afterwards nothing of it is left. */
+  /** Removes the pod's remaining files and mounts. This is the last step. */
   | { readonly kind: 'release' };
 
 /** Two actions with the same key never run at once. */
@@ -75,11 +75,11 @@ export function actionKey(action: PodAction): string {
 
 export interface PodPlan {
   readonly actions: readonly PodAction[];
-  /** When to plan again even if nothing happens until then; as `PodSituation.nowMs` counts. */
+  /** When to plan again even without an event, on the clock of `PodSituation.nowMs`. */
   readonly wakeAtMs: number | undefined;
 }
 
-/** A plan in the making. */
+/** A builder for a `PodPlan`. */
 export class PlanDraft {
   readonly #actions: PodAction[] = [];
   #wakeAtMs: number | undefined;
@@ -88,12 +88,12 @@ export class PlanDraft {
     this.#actions.push(action);
   }
 
-  /** The earliest of all wishes wins. */
+  /** The earliest requested time wins. */
   wakeAt(ms: number): void {
     this.#wakeAtMs = Math.min(ms, this.#wakeAtMs ?? ms);
   }
 
-  /** Leaves out what is under way already. */
+  /** Omits actions that are already in progress. */
   finish(busy: ReadonlySet<string>): PodPlan {
     return { actions: this.#actions.filter((action) => !busy.has(actionKey(action))), wakeAtMs: this.#wakeAtMs };
   }

@@ -9,19 +9,19 @@ export interface PodKeeperOptions {
   readonly ports: PodPorts;
   /** This node's addresses, the most important one first. */
   readonly hostIps: () => readonly string[];
-  /** Of the node, for its pods together. */
+  /** The node's allocatable resources. */
   readonly allocatable: Readonly<Record<string, string>>;
   readonly onStatus: (pod: Pod, status: PodStatus) => void;
-  /** Nothing of the pod is left here; `pod` is what was last known of it. */
+  /** Called when the pod is fully cleaned up. `pod` is its last known object. */
   readonly onGone: (uid: string, pod: Pod | undefined) => void;
   readonly onPass: (situation: PodSituation) => void;
 }
 
-/** All pods of the node: one worker for each that is assigned or of which something is left. */
+/** Manages one worker for each pod that is assigned to the node or still has resources on it. */
 export class PodKeeper implements Disposable {
   readonly #options: PodKeeperOptions;
   readonly #workers = new Map<string, PodWorker>();
-  /** A server has named every pod of this node: whoever has no worker has no business here. */
+  /** Set once a server has sent the full pod list. From then on, containers without a worker are orphans. */
   #knowsAll = false;
   #closed = false;
 
@@ -29,7 +29,7 @@ export class PodKeeper implements Disposable {
     this.#options = options;
   }
 
-  /** Pods stay as they are, for the next agent. Engine and servers may be heard for a while yet: no step is begun for what they say. */
+  /** Leaves the pods running for the next agent. Later engine events and server messages start no steps. */
   [Symbol.dispose](): void {
     this.#closed = true;
     for (const worker of this.#workers.values()) worker[Symbol.dispose]();
@@ -45,24 +45,24 @@ export class PodKeeper implements Disposable {
     this.#worker(uid).assign(refusal === undefined ? pod : { ...pod, status: { ...pod.status, ...refusal } });
   }
 
-  /** The node cannot have the pod any longer. */
+  /** Evicts the pod from this node. */
   evict(uid: string, message: string): void {
     this.#workers.get(uid)?.evict(message);
   }
 
-  /** The object is gone: whatever runs of it ends. */
+  /** The pod object was deleted, so its containers are terminated. */
   unassign(uid: string): void {
     this.#worker(uid).unassign();
   }
 
-  /** The server has named every pod of this node: what runs of others is left over. `leftovers` are known by their files only. */
+  /** Tears down all pods that are not in the server's full list. `leftovers` are pods of which only files remain. */
   retainOnly(assigned: ReadonlySet<string>, leftovers: readonly string[]): void {
     this.#knowsAll = true;
     const present = new Set([...this.#workers.keys(), ...this.#options.ports.containers.uids(), ...leftovers]);
     for (const uid of present) if (!assigned.has(uid)) this.unassign(uid);
   }
 
-  /** An object that pods refer to has come, changed or gone. */
+  /** Call when an object that pods may reference was added, changed or deleted. */
   configChanged(kind: ConfigKind, namespace: string, name: string): void {
     for (const worker of this.#workers.values()) {
       const { pod } = worker;
@@ -70,14 +70,14 @@ export class PodKeeper implements Disposable {
     }
   }
 
-  /** Something in the volumes of this pod is to be renewed. */
+  /** Refreshes the contents of this pod's volumes. */
   filesDue(uid: string): void {
     this.#workers.get(uid)?.refreshFiles();
   }
 
   /**
-   * The engine tells of a change. Of pods that nobody has spoken of yet nothing is done before the server has. Later on an engine may come back
-   * with containers that it had forgotten, as one does that is set to its former storage: those of pods that are gone meanwhile have to go too.
+   * Handles an engine event. Unknown pods are left alone until the server has sent the full list. After that they are
+   * torn down, because old containers can reappear, for example when the engine is switched back to its former storage.
    */
   containersChanged(uid: string): void {
     const worker = this.#workers.get(uid);
@@ -86,12 +86,12 @@ export class PodKeeper implements Disposable {
       this.unassign(uid);
   }
 
-  /** Circumstances have changed (the engine is back): everything is looked at again, and what failed is tried at once. */
+  /** Syncs all pods and retries failed steps at once, for example when the engine is reachable again. */
   retryAll(): void {
     for (const worker of this.#workers.values()) worker.retry();
   }
 
-  /** The kernel has another network table: pods that end may have been waiting for it. */
+  /** Wakes terminating pods, which may be waiting for a new network table to be applied. */
   networkChanged(): void {
     for (const worker of this.#workers.values()) {
       if (worker.pod?.metadata.deletionTimestamp !== undefined) worker.wake();
@@ -102,7 +102,7 @@ export class PodKeeper implements Disposable {
     this.#workers.get(uid)?.probed(containerId, verdict);
   }
 
-  /** What each pod was last reported as, for a server that may not know it. */
+  /** The last reported status of each pod, for a server that may not have it. */
   reported(): readonly { readonly pod: Pod; readonly status: PodStatus }[] {
     return [...this.#workers.values()].flatMap(({ pod, status, assigned }) =>
       pod === undefined || !assigned || status.phase === undefined ? [] : [{ pod, status }],
@@ -118,7 +118,9 @@ export class PodKeeper implements Disposable {
     return [...this.#workers.values()].flatMap(({ pod, assigned }) => (pod !== undefined && assigned ? [pod] : []));
   }
 
-  /** The scheduler places no two pods with one host port on a node; a pod that names its node itself is refused here, as the kubelet does. */
+  /**
+   * Like the kubelet, rejects a pod with a host port conflict. Such a pod bypassed the scheduler by setting `nodeName`.
+   */
   #refusalOf(uid: string, pod: Pod): PodStatus | undefined {
     const wanted = hostPortsOf(pod);
     const hasBegun = pod.status?.startTime !== undefined || this.#options.ports.containers.ofPod(uid).length > 0;
@@ -163,7 +165,7 @@ export class PodKeeper implements Disposable {
     this.#offerRoom();
   }
 
-  /** Pods that hold a part of the node besides this one. */
+  /** The other pods that hold resources on the node. */
   #othersThan(uid: string): readonly Pod[] {
     return [...this.#workers].flatMap(([other, { pod, status }]) => {
       const isOver = isFinalPhase(status.phase);
@@ -171,7 +173,7 @@ export class PodKeeper implements Disposable {
     });
   }
 
-  /** A pod has changed or gone: others may have waited for its room. */
+  /** Wakes pods with a deferred resize, because another pod may have freed capacity. */
   #offerRoom(): void {
     for (const worker of this.#workers.values()) if (worker.waitsForRoom) worker.wake();
   }

@@ -9,10 +9,10 @@ import {
   type StopProgress,
 } from './pod-memory.ts';
 
-/** The memory of one pod's worker, written by the steps that it takes. */
+/** The in-memory state of one pod worker, written by its steps. */
 export class PodMemoryBook implements PodMemoryView {
   files: Preparation = { kind: 'pending' };
-  /** What its owner was last told of volumes that stay mounted. */
+  /** The last unmount error that was reported as an event. */
   unmountTrouble: string | undefined;
   sandboxAttempt = -1;
   sandboxFailure: Failure | undefined;
@@ -48,7 +48,7 @@ export class PodMemoryBook implements PodMemoryView {
     this.runs.set(containerId, { ...this.run(containerId), ...change });
   }
 
-  /** A container that ran before was started by somebody else: hooks, probes and stops begin anew. */
+  /** Resets hooks, probes and stop progress after an external restart of a container. */
   startedAgain(containerId: string, startedAtMs: number): void {
     this.runs.set(containerId, { ...freshRun, startedAtMs, isRepeated: true });
     this.stops.delete(containerId);
@@ -82,7 +82,7 @@ export class PodMemoryBook implements PodMemoryView {
     this.changeContainer(name, { failure: counted(this.container(name).failure, failure) });
   }
 
-  /** What failed for want of something that has changed now may be tried at once. */
+  /** Clears recorded failures, so that the steps are retried at once. */
   forgiveFailures(): void {
     if ('failure' in this.files) this.files = { kind: 'pending' };
     this.sandboxFailure = undefined;

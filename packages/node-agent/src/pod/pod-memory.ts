@@ -2,8 +2,8 @@ import type { ContainerLimits } from '../engine/container-spec.ts';
 import type { ResizeRefusal } from './resize-room.ts';
 
 /**
- * What a pod's worker remembers besides the engine's records. All of it may be lost with the process: what cannot be
- * learned anew is written into labels or taken from the pod's last reported status.
+ * A pod worker's state beyond the engine's records. All of it may be lost with the process: anything that cannot be
+ * observed again is stored in labels or taken from the pod's last reported status.
  */
 export interface PodMemoryView {
   /** Volumes and the files that all containers share. */
@@ -11,40 +11,42 @@ export interface PodMemoryView {
   /** Highest attempt of a sandbox ever seen; -1 when none. */
   readonly sandboxAttempt: number;
   readonly sandboxFailure: Failure | undefined;
-  /** Sandboxes (by engine id) whose network is known to be wired. */
+  /** The IDs of the sandboxes whose network is known to be attached. */
   readonly wiredSandboxes: ReadonlySet<string>;
-  /** When (monotonic, as all times here) the deletion of the pod became known, and when it was last seen to get new connections since. */
+  /**
+   * When the deletion was first seen, and when the pod was last a service endpoint after that. All times are monotonic.
+   */
   readonly deletionSeenMs: number | undefined;
   readonly lastServedMs: number | undefined;
-  /** What was set for the pod as a whole, on the control group of this sandbox. */
+  /** The pod-level limits that were applied to the cgroup of this sandbox. */
   readonly groupLimits: { readonly sandboxId: string; readonly limits: ContainerLimits } | undefined;
-  /** Why the last try to give what runs another size failed. */
+  /** Why the last in-place resize failed. */
   readonly resizeFailure: Failure | undefined;
-  /** Why the pod was not granted the size that it wants. */
+  /** Why the requested resize was not admitted. */
   readonly resizeRefusal: ResizeRefusal | undefined;
   readonly containers: ReadonlyMap<string, ContainerMemory>;
   /** By engine id. */
   readonly runs: ReadonlyMap<string, RunMemory>;
   readonly stops: ReadonlyMap<string, StopProgress>;
-  /** Keys of actions under way, see `actionKey`. */
+  /** The keys of the actions in progress. See `actionKey`. */
   readonly busy: ReadonlySet<string>;
 }
 
 export type Preparation =
   | { readonly kind: 'pending' }
   | { readonly kind: 'ready' }
-  /** The pod has ended, and has given them back. */
+  /** The pod has finished and its volumes are unmounted. */
   | { readonly kind: 'unmounted' }
   /** All are there and containers may use them, but some could not be brought up to date. */
   | { readonly kind: 'outdated'; readonly failure: Failure }
   | { readonly kind: 'failed'; readonly failure: Failure };
 
 export interface Failure {
-  /** A word for machines, e.g. `ErrImagePull`. */
+  /** A machine-readable reason, e.g. `ErrImagePull`. */
   readonly reason: string;
   readonly message: string;
   readonly atMs: number;
-  /** How often in a row. */
+  /** The number of consecutive failures. */
   readonly count: number;
 }
 
@@ -53,31 +55,31 @@ export interface ContainerMemory {
   /** Highest attempt ever seen; -1 when none. */
   readonly attempt: number;
   readonly image: ImageState;
-  /** Why the last try to make the container failed. */
+  /** Why the last attempt to create the container failed. */
   readonly failure: Failure | undefined;
 }
 
 export type ImageState =
   | { readonly kind: 'unknown' }
-  /** Looked for (and, where the policy says so, pulled) for this attempt. */
+  /** Checked, and pulled if the policy requires it, for this attempt. */
   | { readonly kind: 'present'; readonly attempt: number }
   | { readonly kind: 'failed'; readonly failure: Failure };
 
-/** Of one run of a container. */
+/** The state of one run of a container. */
 export interface RunMemory {
   /** When the engine started it; undefined until that was seen. Another time means another run. */
   readonly startedAtMs: number | undefined;
-  /** Somebody else started the container again after it had run. */
+  /** The container was restarted externally. */
   readonly isRepeated: boolean;
   readonly postStart: 'none' | 'running' | 'done' | { readonly failed: string };
-  /** Undefined until the probe has an answer (and for ever without a probe). */
+  /** Undefined until the probe has a result, and always without a probe. */
   readonly startup: boolean | undefined;
   readonly readiness: boolean | undefined;
-  /** Set once the container must be restarted, with the sentence to tell. */
+  /** Set to the event message once the container must be restarted. */
   readonly unhealthy: string | undefined;
-  /** When it ended, as our own clock counts; undefined while it runs. */
+  /** When it exited, on the agent's monotonic clock. Undefined while it runs. */
   readonly endedAtMs: number | undefined;
-  /** What the program left behind when it ended; undefined until read. */
+  /** Undefined until it has been read. */
   readonly terminationMessage: string | undefined;
 }
 

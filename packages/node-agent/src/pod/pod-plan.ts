@@ -6,15 +6,15 @@ import { planRun } from './run-plan.ts';
 import { planTeardown } from './teardown-plan.ts';
 
 /**
- * What to do next for one pod: a pure function of what is wanted, what there is, and the time. Carrying out the actions and planning
- * again, until nothing is left to do, brings the pod where it should be, from wherever an earlier process left it.
+ * Plans the next steps for one pod, as a pure function of desired state, observed state and time. Executing the actions
+ * and planning again converges from any state that an earlier process left.
  */
 export function planPod(situation: PodSituation): PodPlan {
   const draft = new PlanDraft();
   planLastWords(draft, situation);
   const { goal } = situation;
   if (goal.kind === 'gone' || isBeingDeleted(goal.pod)) {
-    // A container that is removed before its end was told would look as if it had never run.
+    // A container that is removed before its exit is reported would look as if it had never run.
     planTeardown(draft, situation, { pod: goal.pod, erase: unreadLastWords(situation).length === 0 });
     return draft.finish(situation.memory.busy);
   }
@@ -35,7 +35,7 @@ export function isEnding(situation: PodSituation): boolean {
   return goal.kind === 'gone' || isBeingDeleted(goal.pod) || podProgress(situation, goal.pod).outcome.kind !== 'open';
 }
 
-/** Reads what ended containers left in their termination message files, before anything overwrites or removes them. */
+/** Reads the termination messages of exited containers before they are overwritten or removed. */
 function planLastWords(draft: PlanDraft, situation: PodSituation): void {
   for (const { container, ended } of unreadLastWords(situation)) {
     const { attempt } = ended.identity;
@@ -43,7 +43,7 @@ function planLastWords(draft: PlanDraft, situation: PodSituation): void {
   }
 }
 
-/** Ended runs of which it is not yet known what they left behind. */
+/** The exited runs whose termination message has not been read yet. */
 export function unreadLastWords(situation: PodSituation): readonly UnreadLastWords[] {
   if (situation.goal.pod === undefined) return [];
   return specifiedContainers(situation.goal.pod).flatMap((container) => {

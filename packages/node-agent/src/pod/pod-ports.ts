@@ -8,12 +8,12 @@ import type { ContainerTable } from './container-table.ts';
 import type { SpecifiedContainer } from './pod-situation.ts';
 import type { StartLimiter } from './start-limiter.ts';
 
-/** Everything a pod's worker acts through. In the simulation the engine is the fake one and the other parts do nothing. */
+/** The dependencies of a pod worker. The simulation uses the fake engine and no-op versions of the rest. */
 export interface PodPorts {
   readonly engine: Engine;
   readonly containers: ContainerTable;
   readonly scope: NodeScope;
-  /** Somebody has removed the image of sandboxes: makes it anew. */
+  /** Rebuilds the sandbox image after it was removed externally. */
   readonly restoreSandboxImage: () => Promise<void>;
   readonly files: PodFiles;
   readonly network: PodNetwork;
@@ -29,16 +29,16 @@ export interface PodPorts {
   readonly events: EventSink;
   /** Resolves when the container can be removed without a loss to its log file. Absent without log files. */
   readonly holdLog?: ((containerId: string) => Promise<void>) | undefined;
-  /** A container was started again. */
+  /** Counts a container restart. */
   readonly countRestart: () => void;
   readonly starts: StartLimiter;
   readonly world: World;
   readonly log: Log;
 }
 
-/** A step could not be taken for a reason that the pod's owner should read. */
+/** A step failure that is reported to the user in the pod's status or events. */
 export class PodStepError extends Error {
-  /** Kubernetes' word, e.g. `CreateContainerConfigError`, `ErrImagePull`, `FailedMount`. */
+  /** The Kubernetes reason, e.g. `CreateContainerConfigError`, `ErrImagePull` or `FailedMount`. */
   readonly reason: string;
 
   constructor(reason: string, message: string, options?: ErrorOptions) {
@@ -48,27 +48,27 @@ export class PodStepError extends Error {
   }
 }
 
-/** Files of pods on this machine. Methods reject with a `PodStepError` when the pod's own wishes are at fault. */
+/** The files of pods on this host. Methods reject with a `PodStepError` if the pod spec is the cause. */
 export interface PodFiles {
   /**
-   * Makes volumes, or brings them up to date; may be called again at any time. Rejects when one is missing that containers need; resolves with what
-   * went wrong when all are there but some could not be brought up to date.
+   * Creates or updates the pod's volumes. Idempotent. Rejects if a required volume is missing. Resolves with an error
+   * if all volumes exist but some could not be updated.
    */
   prepare(pod: Pod): Promise<PodStepError | undefined>;
   /** The files that carry the pod's name and address: hosts, hostname, resolver settings. */
   writeIdentity(pod: Pod, podIp: string): Promise<void>;
   /** What the container left in its termination message file; empty when nothing. */
   readTermination(uid: string, container: string, attempt: number): Promise<string>;
-  /** Gives back what is mounted for a pod; its files on disk stay. */
+  /** Unmounts the pod's volumes. Its files on disk are kept. */
   unmount(uid: string): Promise<void>;
   release(uid: string): Promise<void>;
 }
 
 /** The network of pods on this node. */
 export interface PodNetwork {
-  /** Reserves an address; waits until the node has a range. Given back with `release`, or by itself once a sandbox carries it. */
+  /** Reserves an address, waiting for the node's pod CIDR. Dispose of the reservation once a sandbox label holds it. */
   reserve(uid: string): Promise<AddressReservation>;
-  /** Wires a sandbox, unless it is wired already. */
+  /** Connects a sandbox to the pod network. Idempotent. */
   attach(pod: Pod, sandbox: { readonly id: string; readonly pid: number; readonly podIp: string }): Promise<void>;
 }
 
@@ -76,13 +76,13 @@ export interface PodNetwork {
 export interface ProcessView {
   /** Whether both use the same network namespace; also true when one of them has ended. */
   shareNetwork(pid: number, otherPid: number): Promise<boolean>;
-  /** When memory runs out the container ends as a whole, not one process of it. */
+  /** Makes the OOM killer kill the whole container instead of a single process. */
   endTogether(pid: number): Promise<void>;
 }
 
-/** Devices of the node that pods ask for. */
+/** Allocates the node's devices to pods. */
 export interface PodDevices {
-  /** Throws a `PodStepError` when too few are free. Given back with the reservation, unless a sandbox carries them by then. */
+  /** Throws a `PodStepError` if too few are free. Disposal frees the devices unless a sandbox label holds them. */
   reserve(pod: Pod): DeviceReservation;
 }
 
@@ -91,17 +91,20 @@ export interface DeviceReservation extends Disposable {
   readonly devices: string;
 }
 
-/** What all containers of a pod may use together, and how much they do. */
+/** Pod-level cgroup limits and usage. */
 export interface PodGroups {
-  /** For the pod that the process belongs to. Rejects when the kernel refuses, or less memory is wanted than is in use. */
+  /**
+   * Limits the pod of this process. Rejects if the kernel does not accept it or the memory limit is below current
+   * usage.
+   */
   limit(pid: number, limits: ContainerLimits): Promise<void>;
-  /** Bytes that the container of this process uses; undefined when nobody counts. */
+  /** The memory usage of this process's container. Undefined without memory accounting. */
   memoryInUse(pid: number): Promise<number | undefined>;
-  /** After the last container of the pod; never rejects. */
+  /** Call after the pod's last container is removed. Never rejects. */
   remove(uid: string): Promise<void>;
 }
 
-/** Whether a pod's address still gets new connections through services, as far as this machine's kernel goes. */
+/** Whether this host's service rules still send new connections to a pod's address. */
 export interface ServedAddresses {
   isServed(podIp: string): boolean;
 }
@@ -119,7 +122,7 @@ export interface ImageProvider {
 }
 
 export interface HookRunner {
-  /** Rejects when the hook fails or takes longer. */
+  /** Rejects if the hook fails or times out. */
   run(handler: LifecycleHandler, place: HookPlace, timeoutMs: number): Promise<void>;
 }
 
@@ -134,16 +137,16 @@ export interface ContainerPlace {
   readonly attempt: number;
   readonly sandboxId: string;
   readonly podIp: string;
-  /** Of the sandbox, see `SandboxIdentity`. */
+  /** Inherited from the sandbox. See `SandboxIdentity`. */
   readonly runtime: string;
   readonly devices: string;
   readonly backoffSeconds: number;
-  /** Engine id of the container whose processes it is to see. */
+  /** The ID of the container whose PID namespace it joins. */
   readonly targetId?: string;
 }
 
 export interface ContainerComposer {
-  /** Rejects with a `PodStepError` when the node cannot run the pod as it wants. */
+  /** Rejects with a `PodStepError` if the node cannot run the pod as specified. */
   sandbox(pod: Pod, attempt: number, given: Pick<SandboxIdentity, 'devices' | 'podIp'>): Promise<ContainerSpec>;
   /** Rejects with a `PodStepError` when something it refers to is missing. */
   container(pod: Pod, container: SpecifiedContainer, place: ContainerPlace): Promise<ContainerSpec>;

@@ -6,15 +6,18 @@ import { currentMember, type PodSituation, type SpecifiedContainer, specifiedCon
 
 export interface TrackedContainer extends SpecifiedContainer {
   readonly progress: ContainerProgress;
-  /** An init container after which something has begun: it has succeeded, whatever the engine still knows of it. */
+  /** An init container counts as succeeded once a later container has started, regardless of its engine record. */
   readonly isPassed: boolean;
 }
 
-/** How far a pod has come as a whole. */
+/** The lifecycle state of a whole pod. */
 export interface PodProgress {
   readonly containers: readonly TrackedContainer[];
   readonly initialized: boolean;
-  /** Those that should run or be started now: sidecars up to the init container at work, that one, or all others. */
+  /**
+   * The containers that should run now: the current init container and earlier sidecars, or sidecars and app
+   * containers.
+   */
   readonly due: readonly TrackedContainer[];
   readonly outcome: PodOutcome;
 }
@@ -26,7 +29,7 @@ export type PodOutcome =
 
 export function podProgress(situation: PodSituation, pod: Pod): PodProgress {
   const specified = specifiedContainers(pod);
-  // An init container's record may have been cleaned away since, or somebody ran it again: what came after it proves that it succeeded.
+  // An init container may have been removed or rerun externally. A later container proves that it succeeded.
   const lastBegun = specified.findLastIndex(
     ({ role, spec }) => role !== 'debug' && isOfNewestSandbox(situation, spec.name),
   );
@@ -44,12 +47,12 @@ export function podProgress(situation: PodSituation, pod: Pod): PodProgress {
   const due = initialized
     ? [...init.filter(({ sidecar }) => sidecar), ...main]
     : reached.filter((container) => container.sidecar || container === blocked);
-  // Debugging containers wait for nobody: they may be there to see why the others do not start.
+  // Ephemeral containers do not wait for init containers, because they may be there to debug them.
   const debug = containers.filter(({ role }) => role === 'debug');
   return { containers, initialized, due: [...due, ...debug], outcome: outcomeOf(situation, pod, init, main) };
 }
 
-/** The engine tells only how the last run of a container has ended; of an init container the one counts that let the next begin. */
+/** The engine reports only the last run, but for an init container the earlier, successful run counts. */
 function asCompleted(progress: ContainerProgress): ContainerProgress {
   if (progress.kind !== 'finished' && progress.kind !== 'waiting') return progress;
   const state = { ...progress.member.state, exitCode: 0, oomKilled: false, startError: '' };
@@ -98,7 +101,7 @@ function outcomeOf(
   return ended.every(({ succeeded }) => succeeded) ? { kind: 'succeeded' } : { kind: 'failed' };
 }
 
-/** When `activeDeadlineSeconds` runs out, in milliseconds since the epoch, whoever counts; undefined without one. */
+/** When `activeDeadlineSeconds` expires, in milliseconds since the epoch. Undefined if it is not set. */
 export function deadlineMs(pod: Pod): number | undefined {
   const seconds = pod.spec.activeDeadlineSeconds;
   const start = pod.status?.startTime === undefined ? undefined : parseTime(pod.status.startTime);

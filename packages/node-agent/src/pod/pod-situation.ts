@@ -9,7 +9,7 @@ import {
 } from './observed-container.ts';
 import type { PodMemoryView } from './pod-memory.ts';
 
-/** All that a decision about one pod may depend on. */
+/** All inputs to the decisions about one pod. */
 export interface PodSituation {
   readonly uid: string;
   readonly goal: PodGoal;
@@ -18,14 +18,14 @@ export interface PodSituation {
   /** By container name, newest attempt first. */
   readonly members: ReadonlyMap<string, readonly ObservedMember[]>;
   readonly memory: PodMemoryView;
-  /** Monotonic: every waiting is counted with it, whatever happens to the clock on the wall. */
+  /** Monotonic time, used for all delays, so that clock changes do not affect them. */
   readonly nowMs: number;
-  /** Milliseconds since the Unix epoch: for times that people read, and for deadlines that outlive this process. */
+  /** Milliseconds since the Unix epoch, for displayed times and for deadlines that outlive this process. */
   readonly wallMs: number;
 }
 
 export type PodGoal =
-  /** Assigned to this node (and perhaps marked for deletion: its metadata tell). */
+  /** Assigned to this node, possibly with a deletion timestamp. */
   | { readonly kind: 'assigned'; readonly pod: Pod }
   /** The object no longer exists; `pod` is what was last known of it, if anything. */
   | { readonly kind: 'gone'; readonly pod: Pod | undefined };
@@ -72,8 +72,8 @@ export function specifiedContainers(pod: Pod): readonly SpecifiedContainer[] {
 }
 
 /**
- * The attempt of a container that counts: the newest, running or not. One before it takes its place when somebody has started that again and the
- * newest does not run: to end it for another of the same kind would help nobody.
+ * The current attempt of a container, normally the newest. If that is not running and an equivalent older attempt was
+ * restarted externally, the older one counts, since replacing it would gain nothing.
  */
 export function currentMember(situation: PodSituation, name: string): ObservedMember | undefined {
   const members = situation.members.get(name) ?? [];
@@ -85,7 +85,7 @@ export function currentMember(situation: PodSituation, name: string): ObservedMe
   return members.find(isAsGood) ?? newest;
 }
 
-/** Attempts that were made and never started, and whose place another has taken: nobody will start them, and they have no log. */
+/** Superseded attempts that were created but never started. They have no log and will never run. */
 export function abandonedMembers(situation: PodSituation): readonly ObservedMember[] {
   return [...situation.members]
     .flatMap(([name, attempts]) => attempts.filter((member) => member !== currentMember(situation, name)))
@@ -93,8 +93,8 @@ export function abandonedMembers(situation: PodSituation): readonly ObservedMemb
 }
 
 /**
- * The sandbox that can be used: the newest, when it runs. One that was started again has other namespaces than those in which the containers of
- * the pod run, and counts as gone.
+ * The newest sandbox, if it is running. A restarted sandbox counts as gone, because its namespaces differ from those of
+ * the pod's containers.
  */
 export function liveSandbox({ sandboxes, memory }: PodSituation): ObservedSandbox | undefined {
   const newest = sandboxes[0];

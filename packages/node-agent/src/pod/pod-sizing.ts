@@ -1,10 +1,10 @@
 import { type Pod, type PodSizes, podSizes, sameSizes, sizesInForce, withSizes } from '@berth/api';
 import type { ResizeRefusal } from './resize-room.ts';
 
-/** Asks the node for room; undefined when there is. */
+/** Checks whether a resize fits on the node. Returns undefined if it does. */
 export type AskRoom = (wanted: Pod, granted: PodSizes) => ResizeRefusal | undefined;
 
-/** The size that a pod was granted of its node. It keeps that until the node has room for another one. */
+/** The resources allocated to a pod. They change only when the node admits a resize. */
 export class PodSizing {
   readonly #ask: AskRoom;
   #granted: PodSizes | undefined;
@@ -14,15 +14,15 @@ export class PodSizing {
     this.#ask = ask;
   }
 
-  /** Why the pod does not have the size that it wants. */
+  /** Why the requested resize was not admitted. */
   get refusal(): ResizeRefusal | undefined {
     return this.#refusal;
   }
 
-  /** The pod as it may run now. */
+  /** Returns the pod with the resources that are allocated to it now. */
   fit(asked: Pod): Pod {
     const wanted = podSizes(asked.spec);
-    // An agent that starts knows from the status what the one before it had granted.
+    // After an agent restart, the allocated resources come from the pod status.
     this.#granted ??= sizesInForce(asked);
     this.#refusal = sameSizes(wanted, this.#granted) ? undefined : this.#ask(asked, this.#granted);
     if (this.#refusal !== undefined) return { ...asked, spec: withSizes(asked.spec, this.#granted) };

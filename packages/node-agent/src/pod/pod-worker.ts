@@ -13,7 +13,7 @@ import { noteRuns } from './run-notes.ts';
 import { runStep } from './steps/run-step.ts';
 import { evicted } from './teardown-plan.ts';
 
-/** Pause after a step that failed in a way nobody planned for. */
+/** The delay after a step failed with an unexpected error. */
 const stumbleMs = 1000;
 
 export interface PodWorkerOptions {
@@ -23,21 +23,21 @@ export interface PodWorkerOptions {
   readonly askRoom: AskRoom;
   /** Called on every change of the status, and only then. */
   readonly onStatus: (pod: Pod, status: PodStatus) => void;
-  /** The situation after each pass, for the probes. */
+  /** Called with the situation after each pass. Drives the probes. */
   readonly onPass: (situation: PodSituation) => void;
   /** Nothing of the pod is left on this node. */
   readonly onReleased: (uid: string) => void;
 }
 
 /**
- * Keeps one pod as it should be: plans, starts the planned steps without waiting for them, and plans again whenever one has ended, the
- * engine tells of a change, or a time has come.
+ * Reconciles one pod. It plans, starts the planned steps without waiting for them, and plans again when a step
+ * finishes, the engine reports a change, or a timer fires.
  */
 export class PodWorker implements Disposable {
   readonly #options: PodWorkerOptions;
   readonly #memory = new PodMemoryBook();
   readonly #sizing: PodSizing;
-  /** As its object is, whatever it was granted. */
+  /** The pod as the server has it, with the requested rather than the allocated resources. */
   #asked: Pod | undefined;
   #goal: PodGoal = { kind: 'gone', pod: undefined };
   #status: PodStatus = {};
@@ -84,12 +84,12 @@ export class PodWorker implements Disposable {
     this.wake();
   }
 
-  /** Whether it waits for others to leave room for the size that it wants. */
+  /** Whether a resize is deferred until other pods free capacity. */
   get waitsForRoom(): boolean {
     return this.#memory.resizeRefusal?.reason === 'Deferred';
   }
 
-  /** Its node cannot have it any longer: it ends at once, and for good. */
+  /** Fails the pod immediately and permanently. */
   evict(message: string): void {
     if (this.#goal.kind === 'gone') return;
     const { pod } = this.#goal;
@@ -100,27 +100,27 @@ export class PodWorker implements Disposable {
     this.wake();
   }
 
-  /** The object is gone: end whatever runs of it. */
+  /** The pod object was deleted, so its containers are terminated. */
   unassign(): void {
     this.#asked = undefined;
     this.#goal = { kind: 'gone', pod: this.#goal.pod };
     this.wake();
   }
 
-  /** Something that the pod refers to has changed: what failed for want of it may be tried again. */
+  /** A referenced object has changed. Refreshes the volumes and retries failed steps. */
   refreshFiles(): void {
     this.#memory.files = { kind: 'pending' };
     this.#memory.forgiveFailures();
     this.wake();
   }
 
-  /** Circumstances have changed: what failed may be tried at once. */
+  /** Retries failed steps at once. */
   retry(): void {
     this.#memory.forgiveFailures();
     this.wake();
   }
 
-  /** An answer of a probe; `unhealthy` asks for a restart. */
+  /** Records a probe result. `unhealthy` requests a restart. */
   probed(containerId: string, verdict: { startup?: boolean; readiness?: boolean; unhealthy?: string }): void {
     this.#memory.changeRun(containerId, verdict);
     this.wake();
@@ -164,7 +164,7 @@ export class PodWorker implements Disposable {
     for (const action of plan.actions) this.#begin(action);
   }
 
-  /** The pod as it was granted: with the size that it wants, once the node has room for that. */
+  /** Sets the goal to the pod with its allocated resources, admitting a resize if it fits. */
   #fit(asked: Pod): void {
     const before = this.#memory.resizeRefusal;
     const pod = this.#sizing.fit(asked);
@@ -195,7 +195,7 @@ export class PodWorker implements Disposable {
       });
   }
 
-  /** Sends what has changed. While last words are being read, the end of a container is not told without them. */
+  /** Reports status changes. A container's exit is reported only together with its termination message. */
   #report(situation: PodSituation): void {
     const { goal } = situation;
     if (goal.kind !== 'assigned') return;
@@ -210,7 +210,7 @@ export class PodWorker implements Disposable {
     this.#options.onStatus(goal.pod, status);
   }
 
-  /** What we decided ourselves (end of the pod, start time) counts more than what the server had stored before. */
+  /** The agent's own phase, reason and start time take precedence over the status that the server stored earlier. */
   #withOwnStatus(pod: Pod): Pod {
     if (this.#statusText === '') return pod;
     const { phase, startTime, reason, message } = this.#status;
@@ -219,7 +219,7 @@ export class PodWorker implements Disposable {
     return { ...pod, status: { ...pod.status, ...told } };
   }
 
-  /** From the moment the deletion is known: does the pod still get new connections? */
+  /** Tracks whether a terminating pod still receives new connections. */
   #lookAtServices(): void {
     const { uid, ports } = this.#options;
     if (this.#goal.kind === 'gone' || !isBeingDeleted(this.#goal.pod)) return;

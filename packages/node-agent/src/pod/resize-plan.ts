@@ -13,7 +13,7 @@ export function hasSize(pod: Pod, spec: Container, { limits }: RunningMember): b
   return sameLimits(limits, containerLimits(pod, spec));
 }
 
-/** Whether the container wants to be started anew for the size that it is to get. */
+/** Whether the container's `resizePolicy` requires a restart for the pending resize. */
 export function restartsForSize(pod: Pod, spec: Container, { limits }: RunningMember): boolean {
   const wanted = containerLimits(pod, spec);
   const changed = {
@@ -26,7 +26,7 @@ export function restartsForSize(pod: Pod, spec: Container, { limits }: RunningMe
   );
 }
 
-/** Whether all that runs of the pod, and the pod as a whole, has the size that it was granted. */
+/** Whether the running containers and the pod cgroup have their allocated resources. */
 export function isSized(situation: PodSituation, pod: Pod, { due }: PodProgress): boolean {
   const wanted = groupLimits(pod);
   const known = situation.memory.groupLimits?.limits;
@@ -34,8 +34,8 @@ export function isSized(situation: PodSituation, pod: Pod, { due }: PodProgress)
 }
 
 /**
- * Gives running containers another size without a restart. What the pod may use as a whole grows before its containers do, and shrinks after them: the kernel
- * lets no part have more than the whole.
+ * Resizes running containers in place. The pod cgroup grows before its containers and shrinks after them, because the
+ * kernel does not let a child's limit exceed its parent's.
  */
 export function planResize(draft: PlanDraft, situation: PodSituation, pod: Pod, { due }: PodProgress): void {
   const { memory, nowMs } = situation;
@@ -80,7 +80,7 @@ function sameLimits(one: ContainerLimits, other: ContainerLimits): boolean {
   );
 }
 
-/** Room for both; what is not known may be anything. */
+/** Limits that cover both arguments. Unknown limits count as unlimited. */
 function widest(known: ContainerLimits | undefined, next: ContainerLimits): ContainerLimits {
   const wider = (one: number, other: number): number => (one === 0 || other === 0 ? 0 : Math.max(one, other));
   return {

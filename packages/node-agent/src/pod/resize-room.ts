@@ -9,13 +9,13 @@ import {
   withSizes,
 } from '@berth/api';
 
-/** Why a pod does not get another size: not now, or never on this node. */
+/** Why a resize was not admitted: it does not fit now (`Deferred`), or never will on this node (`Infeasible`). */
 export interface ResizeRefusal {
   readonly reason: 'Deferred' | 'Infeasible';
   readonly message: string;
 }
 
-/** Undefined when the node has room for the pod as it wants to be. What it does not ask more of than it has is not looked at. */
+/** Returns undefined if the resized pod fits on the node. Only increased requests are checked. */
 export function resizeRefusal(
   wanted: Pod,
   granted: PodSizes,

@@ -1,4 +1,7 @@
-/** Kubernetes' numbers: the first restart is immediate, then 10 s, doubling up to 5 minutes; 10 minutes of running forgive everything. */
+/**
+ * Kubernetes' backoff: the first restart is immediate, then 10 s, doubling up to 5 minutes. It resets after a 10-minute
+ * run.
+ */
 const firstSeconds = 10;
 const longestSeconds = 300;
 const forgivenAfterMs = 600_000;
@@ -14,7 +17,7 @@ export interface EndedRun {
 export interface RestartDelay {
   /** Between the end of a run and the next attempt. */
   readonly delaySeconds: number;
-  /** To wait when that attempt ends early as well: kept with it. */
+  /** The backoff if that attempt also exits early. Stored in its labels. */
   readonly backoffSeconds: number;
 }
 
@@ -31,13 +34,18 @@ export function afterCrash(run: EndedRun): RestartDelay {
   };
 }
 
-/** A run that went with its sandbox, as when the engine restarts, has not crashed: the series stays. The short wait is for a sandbox that keeps ending. */
+/**
+ * Losing the sandbox, as in an engine restart, does not increase the backoff. The short delay covers a sandbox that
+ * keeps exiting.
+ */
 export function afterLostSandbox(run: EndedRun): RestartDelay {
   const dueSeconds = dueSecondsOf(run);
   return { delaySeconds: Math.min(dueSeconds, firstSeconds), backoffSeconds: Math.max(dueSeconds, firstSeconds) };
 }
 
-/** For failures that leave no container behind (pulls, volumes, sandboxes): same series, without the free first try. */
+/**
+ * The same backoff without the immediate first retry, for failures that leave no container: pulls, volumes, sandboxes.
+ */
 export function retryDelayMs(failures: number): number {
   return Math.min(firstSeconds * 2 ** Math.max(0, failures - 1), longestSeconds) * 1000;
 }

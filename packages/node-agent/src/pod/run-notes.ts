@@ -2,11 +2,9 @@ import { isMember, type ObservedContainer, type ObservedMember } from './observe
 import type { PodMemoryBook } from './pod-memory-book.ts';
 
 /**
- * Notes what the engine tells of the runs of a pod's containers. A container that runs since another time than we knew was started by somebody
- * else, and counts as a restart.
- *
- * Ends are dated on our own clock. The engine's time serves only once, to tell how long ago an end was that happened before we looked; a clock on
- * the wall that has been set back makes it "just now", never "in an hour".
+ * Records the container runs that the engine reports. A changed start time means an external restart, which is counted.
+ * Exits are dated on the monotonic clock. The engine's timestamp is used only once, to compute how long ago an exit
+ * happened. If the wall clock was set back, the exit counts as just now, never as in the future.
  */
 export function noteRuns(
   containers: readonly ObservedContainer[],
@@ -35,7 +33,7 @@ function isNewestRun(container: ObservedContainer, all: readonly ObservedContain
   return !all.some((other) => isMember(other) && other.identity.container === name && other.identity.attempt > attempt);
 }
 
-/** The number is used up, though no container bears it. */
+/** Consumes an attempt number, although no container carries it. */
 function countRestart(memory: PodMemoryBook, name: string): void {
   memory.sawAttempt(name, memory.container(name).attempt + 1);
 }

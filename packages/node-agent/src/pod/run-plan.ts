@@ -11,18 +11,18 @@ import { planResize, restartsForSize } from './resize-plan.ts';
 import { retryDelayMs } from './restart-delay.ts';
 import { planStopOf, podGraceMs } from './teardown-plan.ts';
 
-/** How long a fresh failure keeps its first name (`ErrImagePull`) before it is called a back-off. */
+/** How long a new failure is reported as `ErrImagePull` before it becomes `ImagePullBackOff`. */
 export const freshFailureMs = 2000;
 const retryMakingMs = 10_000;
 const hookRefusal = 'FailedPostStartHook';
 
-/** The steps that bring a pod to life or keep it there. */
+/** Plans the steps that start a pod or keep it running. */
 export function planRun(draft: PlanDraft, situation: PodSituation, pod: Pod, progress: PodProgress): void {
   planFiles(draft, situation);
   const sandbox = planSandbox(draft, situation, pod);
   let isFree = true;
   for (const container of progress.due) {
-    // Who debugs waits for nobody.
+    // Ephemeral containers do not wait for other containers.
     const mayStart = isFree || container.role === 'debug';
     const place = sandbox === undefined ? undefined : { ...sandbox, isOpen: sandbox.isOpen && mayStart };
     planContainer(draft, situation, pod, place, container);
@@ -34,8 +34,8 @@ export function planRun(draft: PlanDraft, situation: PodSituation, pod: Pod, pro
 }
 
 /**
- * Containers start one after another, each when the start hook of the one before has ended: a proxy that comes first can thus hold the others
- * back until it is ready. One that cannot start now holds up nobody.
+ * Containers start in order, each after the previous one's postStart hook has finished. So a proxy that is listed first
+ * can hold back the others until it is ready. A container that cannot start now blocks no others.
  */
 function isAboutToStart({ memory, nowMs }: PodSituation, { spec, progress }: TrackedContainer): boolean {
   const { image, failure } = memory.containers.get(spec.name) ?? freshContainer;
@@ -53,12 +53,12 @@ function isAboutToStart({ memory, nowMs }: PodSituation, { spec, progress }: Tra
   }
 }
 
-/** Whoever else works with the engine may have started what should not run: older attempts, init containers that are done. */
+/** Stops containers that were started externally but should not run: older attempts and finished init containers. */
 function planIntruders(draft: PlanDraft, situation: PodSituation, pod: Pod, { due }: PodProgress): void {
   const wanted = new Set(due.flatMap(({ progress }) => (progress.kind === 'running' ? [progress.member.id] : [])));
   for (const member of [...situation.members.values()].flat().filter(isRunningMember)) {
     if (wanted.has(member.id)) continue;
-    const reason = `Stopping container ${member.identity.container}: somebody has started a run that had ended`;
+    const reason = `Stopping container ${member.identity.container}: an exited run was restarted externally`;
     planStopOf(draft, situation, pod, member, { graceMs: podGraceMs(pod), reason });
   }
 }
@@ -71,10 +71,10 @@ function planFiles(draft: PlanDraft, { memory, nowMs }: PodSituation): void {
   else draft.wakeAt(dueMs);
 }
 
-/** Where containers may be made: undefined until there is such a sandbox. */
+/** A sandbox in which containers can be created. */
 interface UsableSandbox {
   readonly sandbox: ObservedSandbox;
-  /** Programs may start in it. */
+  /** Containers may start in it. */
   readonly isOpen: boolean;
 }
 
@@ -96,7 +96,7 @@ function planSandbox(draft: PlanDraft, situation: PodSituation, pod: Pod): Usabl
   return undefined;
 }
 
-/** Whatever ran in the sandbox before ends first, and init containers have to run again in the new one. */
+/** First stops everything that ran in the old sandbox. Init containers run again in the new one. */
 function planNewSandbox(draft: PlanDraft, situation: PodSituation, pod: Pod): void {
   const { memory, nowMs } = situation;
   const running = [...situation.members.values()].flat().filter(isRunningMember);
@@ -224,7 +224,7 @@ function planUpkeep(
   }
 }
 
-/** A probe may grant another grace period than the pod. */
+/** A probe can override the pod's termination grace period. */
 function probeGraceMs(spec: TrackedContainer['spec'], started: boolean): number | undefined {
   const probe = spec.startupProbe !== undefined && !started ? spec.startupProbe : spec.livenessProbe;
   return probe?.terminationGracePeriodSeconds === undefined
@@ -232,7 +232,7 @@ function probeGraceMs(spec: TrackedContainer['spec'], started: boolean): number 
     : secondsToMs(probe.terminationGracePeriodSeconds);
 }
 
-/** Keeps the newest ended run of each container for its log; older attempts and older sandboxes go. */
+/** Keeps the newest exited run of each container for its log, and removes older attempts and sandboxes. */
 function planLeftovers(draft: PlanDraft, situation: PodSituation): void {
   const olderRuns = [...situation.members.values()].flatMap((members) =>
     members.filter(({ state, removed }) => state.kind === 'exited' && !removed).slice(1),

@@ -1,6 +1,6 @@
 /**
- * Starts of containers are bound by the CPU: beyond about two at a time per core only the waiting grows. First come, first served;
- * the queue is bounded by the number of containers of the node.
+ * A FIFO concurrency limiter. Container starts are CPU-bound, so more than about two per core only add latency. The
+ * queue is bounded by the node's number of containers.
  */
 export class StartLimiter {
   readonly #limit: number;
@@ -18,7 +18,7 @@ export class StartLimiter {
       return await start();
     } finally {
       const next = this.#waiting.shift();
-      // The place is handed over, so the count stays.
+      // The slot passes to the next waiter, so the count is unchanged.
       if (next === undefined) this.#running -= 1;
       else next();
     }

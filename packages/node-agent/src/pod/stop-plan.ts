@@ -3,21 +3,23 @@ import type { ObservedContainer } from './observed-container.ts';
 import type { PlanDraft } from './pod-action.ts';
 import type { PodMemoryView, StopProgress } from './pod-memory.ts';
 
-/** What a program has at least, when a hook or the containers that end before it have used up the grace period, as in Kubernetes. */
+/**
+ * As in Kubernetes, a container gets at least this long, even if a hook or other containers used up the grace period.
+ */
 export const leastGraceMs = 2000;
-/** The engine may lose a signal when it restarts: ask again. */
+/** SIGKILL is repeated, because an engine restart can lose a signal. */
 const repeatKillMs = 5000;
 
 export interface StopWish {
   readonly name: string;
-  /** From the begin of the stop until the program is ended by force. 0 = at once, without hook. */
+  /** The time from the start of the stop until SIGKILL. 0 kills at once, without the hook. */
   readonly graceMs: number;
   readonly reason: string;
   readonly preStop: LifecycleHandler | undefined;
   readonly stopSignal: string | undefined;
 }
 
-/** The next step of ending one running container: hook, polite signal, force. */
+/** Plans the next step of stopping a container: preStop hook, stop signal, then SIGKILL. */
 export function planStop(
   draft: PlanDraft,
   memory: PodMemoryView,
@@ -47,7 +49,7 @@ export function planStop(
   }
 }
 
-/** A shorter grace period counts from the same begin: a second, more urgent deletion hastens the first. */
+/** A second deletion with a shorter grace period shortens the deadline, counted from the same start. */
 function deadlineOf(stop: StopProgress, graceMs: number): number {
   const endMs = stop.sinceMs + Math.min(stop.graceMs, graceMs);
   if (graceMs === 0) return endMs;

@@ -11,24 +11,24 @@ import {
 } from './pod-situation.ts';
 import { leastGraceMs, planStop } from './stop-plan.ts';
 
-/** What remains of a pod whose object is gone gets a moment to say goodbye, no more. */
+/** The short grace period for containers whose pod object no longer exists. */
 const goneGraceMs = 1000;
-/** New connections to a pod that is being deleted have to end before it may; so long we wait for that, */
+/** The longest wait for a terminating pod to be removed from this node's service rules. */
 const unservedLimitMs = 1000;
-/** and so long for the kernels of other machines, which learn of it at the same time as ours. */
+/** An additional wait for other hosts, which receive the same update at about the same time. */
 const settleMs = 100;
 
-/** `status.reason` of a pod that its node has ended since it took too much. */
+/** The `status.reason` of a pod that its node evicted for exceeding a limit. */
 export const evicted = 'Evicted';
 
-/** Grace period of the pod: of its deletion once it is being deleted, else of its specification. One that takes too much has none. */
+/** The deletion's grace period if the pod is being deleted, otherwise the spec's. An evicted pod has none. */
 export function podGraceMs(pod: Pod): number {
   if (pod.status?.reason === evicted) return 0;
   const ofDeletion = isBeingDeleted(pod) ? pod.metadata.deletionGracePeriodSeconds : undefined;
   return secondsToMs(ofDeletion ?? pod.spec.terminationGracePeriodSeconds ?? 30);
 }
 
-/** One running container of a pod is to end. */
+/** Plans stopping one running container of a pod. */
 export function planStopOf(
   draft: PlanDraft,
   situation: PodSituation,
@@ -49,8 +49,8 @@ export function planStopOf(
 }
 
 /**
- * Ends a pod: its containers (sidecars last, in reverse order), then its sandbox. With `erase` nothing is left afterwards; otherwise
- * the ended containers stay, for their logs.
+ * Terminates a pod: its containers (sidecars last, in reverse order), then its sandbox. With `erase`, everything is
+ * removed. Otherwise the exited containers are kept for their logs.
  */
 export function planTeardown(
   draft: PlanDraft,
@@ -72,7 +72,7 @@ export function planTeardown(
   const members = erase ? [...situation.members.values()].flat() : abandonedMembers(situation);
   const leftovers = [...situation.sandboxes, ...members].filter(({ removed }) => !removed);
   for (const { id } of leftovers) draft.add({ kind: 'remove', containerId: id });
-  // Something under way may still add to the leftovers.
+  // A step in progress may still create something.
   const settled = leftovers.length === 0 && situation.memory.busy.size === 0;
   if (!settled) return;
   if (erase) draft.add({ kind: 'release' });
@@ -80,14 +80,14 @@ export function planTeardown(
     draft.add({ kind: 'unmount' });
 }
 
-/** Sidecars end after the others: of the grace period of a deletion they have what these left. */
+/** Sidecars stop last, and get what remains of the deletion's grace period. */
 function leftGraceMs({ goal, memory, nowMs }: PodSituation, { id }: ObservedMember, graceMs: number): number {
   if (goal.kind === 'gone' || graceMs === 0 || memory.deletionSeenMs === undefined) return graceMs;
   const beganMs = memory.stops.get(id)?.sinceMs ?? nowMs;
   return Math.max(Math.min(leastGraceMs, graceMs), graceMs - (beganMs - memory.deletionSeenMs));
 }
 
-/** The order of a loss-free end: out of the services first, then the stop signal. */
+/** To avoid dropped requests, the pod leaves its services before it gets the stop signal. */
 function isStillServed(draft: PlanDraft, { goal, memory, nowMs }: PodSituation): boolean {
   const { deletionSeenMs, lastServedMs } = memory;
   if (goal.kind === 'gone' || podGraceMs(goal.pod) === 0) return false;

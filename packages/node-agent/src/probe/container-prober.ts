@@ -13,7 +13,7 @@ export interface ContainerProberOptions {
   readonly target: CheckTarget;
   readonly probes: readonly ProbeSettings[];
   readonly startedAtMs: number;
-  /** What was known of this run before, e.g. by the agent process before this one. */
+  /** Earlier results for this run, e.g. from the previous agent process. */
   readonly known: { readonly startup: boolean | undefined; readonly readiness: boolean | undefined };
   readonly world: World;
   readonly checker: HealthChecker;
@@ -22,7 +22,7 @@ export interface ContainerProberOptions {
   readonly onOutcome: (kind: ProbeKind, ok: boolean, seconds: number) => void;
 }
 
-/** Until a container is ready for the first time it is asked again soon, and then after twice as long each time, up to the period. */
+/** Until a container first becomes ready, readiness probes start at this interval and back off up to the period. */
 const firstPauseMs = 250;
 
 /** A probe that succeeded. */
@@ -40,8 +40,8 @@ interface Streak {
 }
 
 /**
- * Runs the probes of one run of one container. Until the startup probe has succeeded once, the others wait; each asks again one
- * period after its last turn began, never twice at once.
+ * Runs the probes of one container run. The other probes wait until the startup probe has succeeded. Each probe runs
+ * one period after its previous start, and never overlaps itself.
  */
 export class ContainerProber implements Disposable {
   readonly #options: ContainerProberOptions;
@@ -49,7 +49,7 @@ export class ContainerProber implements Disposable {
   readonly #streaks = new Map<ProbeKind, Streak>();
   readonly #timed: ProbeKind;
   readonly #answers: ProbeAnswer[] = [];
-  /** Before the next question about readiness; undefined once the container was ready. */
+  /** The delay before the next readiness probe. Undefined once the container has been ready. */
   #eagerMs: number | undefined;
   #started: boolean;
   #terminating = false;
@@ -70,7 +70,7 @@ export class ContainerProber implements Disposable {
     for (const timer of this.#timers.values()) timer[Symbol.dispose]();
   }
 
-  /** The last ones to the readiness probe, or without one to the liveness probe; oldest first. */
+  /** The latest successful readiness probes, or liveness probes if it has no readiness probe. Oldest first. */
   get answers(): readonly ProbeAnswer[] {
     return this.#answers;
   }
@@ -112,7 +112,10 @@ export class ContainerProber implements Disposable {
     this.#schedule(probe, Math.max(0, beganMs + pauseMs - clock.monotonicMs()));
   }
 
-  /** Whoever waits for a pod should not wait for a period that began just before it was up. Other probes' failures count, so they keep theirs. */
+  /**
+   * Readiness is probed early, so that a pod does not wait a full period. Other probes keep theirs, since failures
+   * count.
+   */
   #pauseMs({ kind, periodMs }: ProbeSettings, { ok }: HealthVerdict): number {
     if (kind !== 'readiness' || this.#eagerMs === undefined) return periodMs;
     if (ok) {

@@ -26,7 +26,7 @@ function encodeService(service: string): Buffer {
   return text.length === 0 ? text : Buffer.concat([Buffer.from([0x0a, ...lengthOf(text)]), text]);
 }
 
-/** Seven bits a byte, the lowest first; the eighth says that another one follows. */
+/** Encodes the length as a protobuf varint. */
 function lengthOf(text: Buffer): readonly number[] {
   const bytes: number[] = [];
   let left = text.length;
@@ -34,7 +34,7 @@ function lengthOf(text: Buffer): readonly number[] {
   return [...bytes, left];
 }
 
-/** Field 1, an enumeration of one digit; absent = 0, unknown. */
+/** Decodes field 1, a one-byte enum. If it is absent, the status is 0 (UNKNOWN). */
 function decodeStatus(message: Buffer): number {
   return message[0] === 0x08 ? (message[1] ?? 0) : 0;
 }

@@ -7,15 +7,15 @@ import { checkHttp } from './http-check.ts';
 import { portNumber } from './probe-settings.ts';
 import { checkTcp } from './tcp-check.ts';
 
-/** As much of a command's output as Kubernetes looks at. */
+/** Kubernetes' limit for the output of an exec probe. */
 const outputBytesMax = 10 * 1024;
 
 export type HealthVerdict =
   | { readonly ok: true }
-  /** `answered`: the request itself succeeded, only the answer is none of a healthy program. */
+  /** `responded` means that the request itself succeeded, but the response indicates failure. */
   | { readonly ok: false; readonly message: string; readonly answered?: true };
 
-/** Where a probe or hook is aimed at. */
+/** The target of a probe or hook. */
 export interface CheckTarget {
   readonly pod: Pod;
   readonly container: string;
@@ -24,7 +24,7 @@ export interface CheckTarget {
   readonly address: string;
 }
 
-/** Does what a probe or a hook asks for, once. Never rejects: whatever goes wrong is the verdict. */
+/** Runs a probe or hook handler once. Never rejects: errors become a failed result. */
 export interface HealthChecker {
   check(handler: ProbeHandler | LifecycleHandler, target: CheckTarget, timeoutMs: number): Promise<HealthVerdict>;
 }

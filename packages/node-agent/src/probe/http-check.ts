@@ -12,8 +12,8 @@ export interface HttpTarget extends Omit<HTTPGetAction, 'port' | 'host'> {
 }
 
 /**
- * Asks once. Any status from 200 to 399 is good; redirects are followed on the same host, and count as good when they lead
- * elsewhere, as in Kubernetes.
+ * Sends one probe. Any status from 200 to 399 is a success. As in Kubernetes, redirects to the same host are followed,
+ * and redirects to another host count as success.
  */
 export async function checkHttp(target: HttpTarget, timeoutMs: number): Promise<HealthVerdict> {
   let url = urlOf(target);
@@ -40,7 +40,9 @@ export async function checkHttp(target: HttpTarget, timeoutMs: number): Promise<
   }
 }
 
-/** Whatever the path says, the pod is asked: `//health` names a host in a URL, and is `/` here as in Kubernetes. */
+/**
+ * The path can never change the host. `//health` would name a host in a URL, and becomes `/` here, as in Kubernetes.
+ */
 function urlOf({ scheme = 'HTTP', host, port, path = '' }: HttpTarget): URL {
   const url = new URL(`${scheme.toLowerCase()}://${host.includes(':') ? `[${host}]` : host}:${port}`);
   const parsed = URL.parse(path.startsWith('/') ? path : `/${path}`, url.href);
@@ -49,7 +51,7 @@ function urlOf({ scheme = 'HTTP', host, port, path = '' }: HttpTarget): URL {
   return url;
 }
 
-/** A header that is named several times is sent several times; of `Host` there can be only one. */
+/** Repeated headers are all sent, except `Host`, which can occur only once. */
 function headersOf({ httpHeaders = [] }: HttpTarget): OutgoingHttpHeaders {
   const own = [...Map.groupBy(httpHeaders, ({ name }) => name.toLowerCase())].map(([key, all]) => {
     const values = all.map(({ value }) => value);
@@ -63,10 +65,11 @@ function headersOf({ httpHeaders = [] }: HttpTarget): OutgoingHttpHeaders {
   };
 }
 
-/** The certificate is not verified: the probe asks whether the program lives, not who it is. */
+/** The certificate is not verified, because a probe checks health and not identity. */
 function fetchOnce(url: URL, headers: OutgoingHttpHeaders, signal: AbortSignal): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
-    // Scripts end their lines without a carriage return, which Kubernetes takes. The connection carries this one answer, so a lenient parser confuses none.
+    // Like Kubernetes, accept lines without CR, as scripts send them. Lenient parsing is safe on a single-use
+    // connection.
     const options = { headers, signal, agent: false as const, rejectUnauthorized: false, insecureHTTPParser: true };
     const call = (url.protocol === 'https:' ? httpsRequest : httpRequest)(url, options, (answer) => {
       // The status is all that counts.
@@ -80,6 +83,6 @@ function fetchOnce(url: URL, headers: OutgoingHttpHeaders, signal: AbortSignal):
 }
 
 function reasonOf(error: unknown, signal: AbortSignal, timeoutMs: number): string {
-  if (signal.aborted) return `context deadline exceeded (no answer within ${timeoutMs / 1000}s)`;
+  if (signal.aborted) return `context deadline exceeded (no response within ${timeoutMs / 1000}s)`;
   return messageOf(error);
 }

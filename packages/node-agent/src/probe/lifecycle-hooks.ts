@@ -3,10 +3,13 @@ import type { World } from '@berth/world';
 import type { HookPlace, HookRunner } from '../pod/pod-ports.ts';
 import type { CheckTarget, HealthChecker, HealthVerdict } from './health-check.ts';
 
-/** What Node's TLS says of a server that speaks plain HTTP. */
+/** Node's TLS errors for a server that speaks plain HTTP. */
 const plainServer = /wrong version number|packet length too long|EPROTO/;
 
-/** Start and stop hooks: the same requests as probes, made once. A hook tells the program something, so any answer will do. */
+/**
+ * Runs postStart and preStop hooks, with the same handlers as probes. A hook is a notification, so any response
+ * succeeds.
+ */
 export class LifecycleHooks implements HookRunner {
   readonly #checker: HealthChecker;
   readonly #world: World;
@@ -27,7 +30,7 @@ export class LifecycleHooks implements HookRunner {
     const address = pod.spec.hostNetwork === true ? (this.#hostIps()[0] ?? '127.0.0.1') : podIp;
     const limit = Promise.withResolvers<HealthVerdict>();
     using _timer = this.#world.timers.after(timeoutMs, () => {
-      limit.resolve({ ok: false, message: `did not end within ${timeoutMs / 1000}s` });
+      limit.resolve({ ok: false, message: `did not finish within ${timeoutMs / 1000}s` });
     });
     const target = { pod, container, containerId, address };
     const verdict = await Promise.race([this.#ask(handler, target, timeoutMs), limit.promise]);

@@ -50,7 +50,7 @@ export class NodeProber implements Disposable {
       const probes = probesOf(spec);
       const member = probes.length === 0 ? undefined : currentMember(situation, spec.name);
       if (member?.state.kind !== 'running') continue;
-      // Until its start hook has ended a container is not up, as in Kubernetes: the hook may take longer than the probes have patience.
+      // As in Kubernetes, probes start after the postStart hook, which may outlast their failure threshold.
       if (spec.lifecycle?.postStart !== undefined && situation.memory.runs.get(member.id)?.postStart !== 'done')
         continue;
       const { startedAtMs } = member.state;

@@ -2,14 +2,14 @@ import type { Container, Pod, Probe } from '@berth/api';
 
 export type ProbeKind = 'startup' | 'readiness' | 'liveness';
 
-/** A probe with Kubernetes' defaults filled in; 0 asks for them, too, but for the delay. */
+/** A probe with Kubernetes' defaults applied. 0 also selects the default, except for the initial delay. */
 export interface ProbeSettings {
   readonly kind: ProbeKind;
   readonly probe: Probe;
   readonly initialDelayMs: number;
   readonly periodMs: number;
   readonly timeoutMs: number;
-  /** In a row. */
+  /** Consecutive results. */
   readonly successThreshold: number;
   readonly failureThreshold: number;
 }

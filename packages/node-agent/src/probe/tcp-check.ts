@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import type { HealthVerdict } from './health-check.ts';
 
-/** Good as soon as the connection stands. */
+/** Succeeds as soon as the connection is established. */
 export function checkTcp(host: string, port: number, timeoutMs: number): Promise<HealthVerdict> {
   return new Promise((resolve) => {
     const socket = connect({ host, port });

@@ -5,13 +5,13 @@ import { type Architecture, sandboxProgram } from './sandbox-program.ts';
 
 const programPath = 'sandbox';
 
-/** The image's name in the engine: its tag is the hash of the program, so that another program is another image. */
+/** The tag is the hash of the program, so that a changed program gets a new image. */
 function sandboxImageReference(architecture: Architecture): string {
   const hash = createHash('sha256').update(sandboxProgram(architecture)).digest('hex');
   return `berth.dev/sandbox:${hash.slice(0, 16)}`;
 }
 
-/** Makes sure the engine has the sandbox image, from nothing but this program's own text. Answers its reference. */
+/** Builds the sandbox image from the embedded program if the engine lacks it. Returns its reference. */
 export async function ensureSandboxImage(engine: Engine, architecture: Architecture): Promise<string> {
   const reference = sandboxImageReference(architecture);
   if ((await engine.inspectImage(reference)) === undefined) {

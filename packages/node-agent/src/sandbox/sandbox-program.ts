@@ -7,10 +7,10 @@ export type Architecture = keyof typeof elfMachine;
  * The program that holds a pod's namespaces. It is a dozen system calls, so it is kept as machine code: no compiler and no registry
  * are needed. What it does, in order:
  *
- *     block SIGHUP, SIGINT, SIGQUIT, SIGTERM      pid 1 has no default actions: it fetches them below
+ *     block SIGHUP, SIGINT, SIGQUIT, SIGTERM      pid 1 has no default actions: it waits for them below
  *     ignore SIGCHLD                              the kernel then reaps orphans of a shared process namespace
  *     if called without arguments:
- *       unshare(CLONE_NEWNET)                     a network of its own; exit(errno) when refused
+ *       unshare(CLONE_NEWNET)                     a new network namespace; exit(errno) on failure
  *     capset(none)                                CAP_SYS_ADMIN was needed for that call only
  *     wait for one of the blocked signals, exit(0)
  *

@@ -3,15 +3,16 @@ import { bytesOf } from './machine-code.ts';
 import type { Architecture } from './sandbox-program.ts';
 
 /**
- * A program that starts another one with variables whose values are any bytes, which no container engine passes on: `START FILE NAME ARGUMENT...`. In FILE
- * stand, each with a zero byte behind it: variables (`NAME=value`), which replace those of the same name; nothing; the places at which
- * the program may be; nothing. What is at the first of them takes over the process. Where there is none it ends with 127, like a shell.
+ * A launcher that sets environment variables with binary values, which no container engine can pass on. Usage: `START
+ * FILE NAME ARGUMENT...`. FILE holds NUL-terminated strings: the variables (`NAME=value`), which replace those of the
+ * same name; an empty string; the candidate paths of the program; an empty string. The launcher execs the first path
+ * that exists, or exits with 127 like a shell.
  */
 export function startProgram(architecture: Architecture): Uint8Array {
   return elfFile(elfMachine[architecture], bytesOf(architecture === 'arm64' ? arm64Code : amd64Code));
 }
 
-/** Bytes, place, instruction. */
+/** The columns are bytes, offset and instruction. */
 const amd64Code = `
   4889e7          00  mov %rsp,%rdi                 the stack: count, arguments, 0, variables, 0
   55              03  push %rbp

@@ -10,19 +10,19 @@ export interface CheckpointEntry {
 }
 
 /**
- * What the servers said last, for an agent that is started while none of them can be reached. It lies on memory (secrets are in it) and is
- * gone after a reboot, like the containers it speaks of.
+ * The last state received from the servers, for an agent that starts while none is reachable. It is stored on tmpfs
+ * because it contains Secrets, so a reboot clears it along with the containers that it describes.
  */
 export class Checkpoint {
   readonly #folder: string;
-  /** Per entry: writes of one never overtake each other. */
+  /** Serializes the writes of each entry. */
   readonly #writing = new Map<string, Promise<void>>();
 
   constructor(runtimeDir: string) {
     this.#folder = join(runtimeDir, 'assigned');
   }
 
-  /** Best effort: without it only an agent started offline knows less. */
+  /** Best effort. A failed write only affects an agent that starts offline. */
   put(kind: CheckpointKind, key: string, bytes: Uint8Array): void {
     const path = this.#path(kind, key);
     this.#enqueue(path, async () => {
@@ -48,25 +48,25 @@ export class Checkpoint {
     return (await Promise.all(entries)).filter((entry) => entry !== undefined);
   }
 
-  /** Removes what is not named. */
+  /** Removes all entries whose key is not in `keys`. */
   async retainOnly(kind: CheckpointKind, keys: ReadonlySet<string>): Promise<void> {
     const names = await readdir(join(this.#folder, kind)).catch(() => []);
     for (const name of names.filter((each) => !keys.has(decodeURIComponent(each)))) {
       const path = join(this.#folder, kind, name);
-      // An unfinished file is a leftover only after the writes of its entry.
+      // A temporary file is a leftover only once the pending writes of its entry are done.
       const entry = path.endsWith(unfinishedSuffix) ? path.slice(0, -unfinishedSuffix.length) : path;
       this.#enqueue(entry, () => rm(path, { force: true }));
     }
   }
 
-  /** Resolves when everything that was asked for is written. */
+  /** Resolves when all queued writes are done. */
   async idle(): Promise<void> {
     while (this.#writing.size > 0) await Promise.all(this.#writing.values());
   }
 
   #path(kind: CheckpointKind, key: string): string {
     const name = encodeURIComponent(key);
-    // No entry may look like the unfinished file of another.
+    // An entry's name must not look like the temporary file of another.
     return join(this.#folder, kind, name.endsWith(unfinishedSuffix) ? name.replaceAll('.', '%2E') : name);
   }
 

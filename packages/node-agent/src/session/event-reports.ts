@@ -4,7 +4,7 @@ import type { ReportQueue } from './report-queue.ts';
 
 const lists = { init: 'initContainers', container: 'containers', debug: 'ephemeralContainers' } as const;
 
-/** Sends what happens to pods to the servers, which keep it as events. */
+/** Sends pod events to the servers, which store them as Events. */
 export class EventReports implements EventSink {
   readonly #reports: ReportQueue;
 

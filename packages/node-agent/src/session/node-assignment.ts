@@ -13,7 +13,7 @@ export interface NodeAssignmentOptions {
   readonly config: ConfigStore;
   readonly checkpoint: Checkpoint;
   readonly log: Log;
-  /** Every pod of this node has been named. */
+  /** Called when the server has sent the full pod list. */
   readonly onSynced: (uids: ReadonlySet<string>) => void;
   readonly onNode: (node: Node) => void;
   readonly onNetwork: (table: agentV1.NetworkTable) => void;
@@ -23,10 +23,10 @@ export interface NodeAssignmentOptions {
   readonly leftovers: () => Promise<readonly string[]>;
 }
 
-/** Takes in what the server says about this node: which pods it has, what they refer to, how the network looks. */
+/** Applies the server's messages for this node: its pods, the objects that they reference, and the network table. */
 export class NodeAssignment {
   readonly #options: NodeAssignmentOptions;
-  /** Named since the session began. */
+  /** Received since the session began. */
   #pods = new Set<string>();
   #configs = new Set<string>();
   #wasSynced = false;
@@ -42,22 +42,22 @@ export class NodeAssignment {
     return this.#wasSynced;
   }
 
-  /** A session begins: everything will be named anew. */
+  /** Call when a session begins. The server then sends the full state again. */
   begin(): void {
     this.#pods = new Set();
     this.#configs = new Set();
     this.#held = [];
   }
 
-  /** The node belongs to no cluster any more: none of its pods may go on, for others have taken their places. */
+  /** Terminates all pods after the node was removed from the cluster, because they have been replaced. */
   end(): void {
     this.begin();
     this.take({ $case: 'synced', value: { revision: 0 } });
   }
 
   /**
-   * Another agent has the identity of this node: the pods that this one has started must end. One that has started none touches nothing, because
-   * it may share the container engine with the other.
+   * Call when another agent holds this node's identity. Terminates the pods that this agent started. If it started
+   * none, it touches nothing, because it may share the container engine with the other agent.
    */
   async giveWay(): Promise<void> {
     const hasStartedPods = this.#wasSynced;
@@ -75,22 +75,22 @@ export class NodeAssignment {
     } catch (error) {
       this.#options.log.error(
         { word: word.$case, error: messageOf(error) },
-        'a message of the server cannot be understood',
+        'cannot process a message from the server',
       );
     }
   }
 
-  /** Goes on from what the servers said last, as long as none with a quorum can be reached. */
+  /** Restores the last known state from the checkpoint while no server with a quorum is reachable. */
   async restore(): Promise<void> {
     const { checkpoint, log } = this.#options;
-    log.warn({}, 'no server with a quorum can be reached: going on with what the servers said last');
+    log.warn({}, 'no server with a quorum can be reached: continuing with the last known state');
     const [nodes, networks, configs, pods] = await Promise.all([
       checkpoint.load('node'),
       checkpoint.load('network'),
       checkpoint.load('config'),
       checkpoint.load('pods'),
     ]);
-    // One has answered meanwhile, and knows better.
+    // A server has synced in the meantime, and its state is newer.
     if (this.#wasSynced) return;
     for (const { bytes } of nodes) this.#node(bytes);
     for (const { bytes } of networks) this.#options.onNetwork(agentV1.NetworkTable.decode(bytes));
@@ -130,7 +130,7 @@ export class NodeAssignment {
         return;
       case 'synced':
         this.#takeHeld();
-        this.#sync().catch((error: unknown) => this.#options.log.error({ error }, 'leftovers could not be looked for'));
+        this.#sync().catch((error: unknown) => this.#options.log.error({ error }, 'cannot scan for leftover pods'));
         return;
       case 'removeFolder':
         this.#options.onRemoveFolder?.(word.value);
@@ -145,18 +145,18 @@ export class NodeAssignment {
       case 'impairment':
       case 'heartbeatAck':
       case 'goodbye':
-        // Somebody else's business.
+        // Handled elsewhere.
         return;
     }
   }
 
-  /** In one go: no step is taken for what a later word takes back. */
+  /** Applies all held messages synchronously, so that no step starts for a state that a later message supersedes. */
   #takeHeld(): void {
     const held = this.#held;
     this.#wasSynced = true;
     if (held === undefined) return;
     this.#held = undefined;
-    // What was restored from the checkpoint meanwhile was not named by this server.
+    // Entries that were restored from the checkpoint in the meantime did not come from this server.
     this.#pods.clear();
     this.#configs.clear();
     for (const word of held) this.take(word);
@@ -188,14 +188,14 @@ export class NodeAssignment {
     this.#options.onNode(parse<Node>(bytes));
   }
 
-  /** Everything has been named: what was not, is no more. */
+  /** After the full state has arrived, removes everything that it did not include. */
   async #sync(): Promise<void> {
     const { keeper, config, checkpoint, leftovers } = this.#options;
     const pods = this.#pods;
     const configs = this.#configs;
     config.retainOnly(configs);
     const onDisk = await leftovers();
-    // Another session has begun meanwhile, and will say so itself.
+    // Another session has begun in the meantime and will sync on its own.
     if (pods !== this.#pods) return;
     this.#options.onSynced(pods);
     keeper.retainOnly(pods, onDisk);

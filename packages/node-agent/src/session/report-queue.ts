@@ -2,18 +2,18 @@ import type { agentV1 } from '@berth/wire';
 
 type Message = NonNullable<agentV1.AgentMessage['message']>;
 
-/** Events are told at best: beyond this many the oldest are dropped. */
+/** Events are best effort. Beyond this limit the oldest are dropped. */
 const eventsMax = 500;
 
 /**
- * What the servers have to be told. Of each pod only the latest status waits, so the queue is bounded by the number of pods
- * however long no server is in reach.
+ * The reports waiting to be sent to a server. Only the latest status of each pod is kept, so the queue is bounded by
+ * the number of pods however long the servers are unreachable.
  */
 export class ReportQueue {
-  /** The latest of each pod, told or not, by uid: a new session hears them all. */
+  /** The latest status of each pod by UID, sent or not. A new session gets all of them. */
   readonly #pods = new Map<string, Message>();
   readonly #waiting = new Set<string>();
-  /** Of each persistent volume that is a folder here, and each claim that was expanded here, the latest; a new session hears them all. */
+  /** The latest report for each local volume and each claim expanded here. A new session gets all of them. */
   readonly #volumes = new Map<string, Message>();
   readonly #volumesWaiting = new Set<string>();
   readonly #events: Message[] = [];
@@ -44,7 +44,7 @@ export class ReportQueue {
     this.#wake();
   }
 
-  /** What was told of this pod last is told again. */
+  /** Queues the pod's last status again. */
   repeatPod(uid: string): void {
     if (!this.#pods.has(uid)) return;
     this.#waiting.add(uid);
@@ -57,7 +57,7 @@ export class ReportQueue {
     this.#waiting.delete(uid);
   }
 
-  /** The server has named all pods of this node: it has no use for what is said about others. */
+  /** Drops the statuses of pods that are not in the server's full list. */
   retainOnly(uids: ReadonlySet<string>): void {
     for (const uid of this.#pods.keys()) if (!uids.has(uid)) this.forgetPod(uid);
   }
@@ -100,13 +100,13 @@ export class ReportQueue {
     this.#wake();
   }
 
-  /** Only the latest is told, and once: the next one follows soon. */
+  /** Only the latest usage is sent, and never resent, because the next one follows soon. */
   usage(value: agentV1.NodeUsage): void {
     this.#usage = { $case: 'usage', value };
     this.#wake();
   }
 
-  /** A new session: whatever is known is told again. */
+  /** Queues all known state again for a new session. */
   restart(): void {
     for (const uid of this.#pods.keys()) this.#waiting.add(uid);
     for (const uid of this.#volumes.keys()) this.#volumesWaiting.add(uid);
@@ -115,7 +115,7 @@ export class ReportQueue {
     this.#wake();
   }
 
-  /** The next thing to tell; undefined when all is told. */
+  /** The next message to send. Undefined if the queue is empty. */
   next(): Message | undefined {
     const { value: uid } = this.#waiting.values().next();
     if (uid !== undefined) {

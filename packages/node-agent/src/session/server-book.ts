@@ -2,10 +2,10 @@ import { messageOf } from '../engine/engine-error.ts';
 import type { IdentityFiles, KnownServer, ServerList } from '../identity/node-identity.ts';
 import type { Log } from '../logging/log.ts';
 
-/** Servers that have left the cluster, or only seemed to; beyond these the ones heard of longest ago are forgotten. */
+/** The number of former servers to remember. The oldest are forgotten first. */
 const formerMax = 16;
 
-/** Every server this node has ever heard of. Each list that arrives is kept on disk, so that a new agent process knows as much. */
+/** The current and former servers known to this node. Every update is saved to disk, so that it survives a restart. */
 export class ServerBook implements AsyncDisposable {
   readonly #files: Pick<IdentityFiles, 'saveServers'>;
   readonly #log: Log;
@@ -20,7 +20,7 @@ export class ServerBook implements AsyncDisposable {
     this.#log = log;
   }
 
-  /** `joined` is what the answer to joining said: all there is before the first session. */
+  /** `joined` is the list from the join response, which is all that is known before the first session. */
   static async open(
     files: Pick<IdentityFiles, 'saveServers' | 'loadServers'>,
     joined: readonly KnownServer[],
@@ -35,7 +35,7 @@ export class ServerBook implements AsyncDisposable {
     return this.#list;
   }
 
-  /** The cluster's servers as a server tells them; an empty list says nothing. */
+  /** Records the server list that a server sent. An empty list is ignored. */
   learn(servers: readonly KnownServer[]): void {
     if (servers.length === 0) return;
     const next = listAfter(this.#list, this.#list.current, servers);
@@ -56,12 +56,12 @@ export class ServerBook implements AsyncDisposable {
       await this.#files.saveServers(list);
       this.#saved = list;
     } catch (error) {
-      this.#log.warn({ error: messageOf(error) }, 'the list of servers could not be written');
+      this.#log.warn({ error: messageOf(error) }, 'cannot save the server list');
     }
   }
 }
 
-/** `current` replaces what was; whoever is missing from it was heard of before. */
+/** `current` replaces the current list. Servers that are missing from it become former servers. */
 function listAfter(before: ServerList, also: readonly KnownServer[], current: readonly KnownServer[]): ServerList {
   const known = new Set(current.map(({ gatewayAddress }) => gatewayAddress));
   const former: KnownServer[] = [];

@@ -1,8 +1,8 @@
 import type { ServerList } from '../identity/node-identity.ts';
 
 /**
- * Whose turn it is to be asked for a session: the servers of the cluster in turn, beginning behind the one asked last. Once
- * none of them has answered, those of former lists are asked as well.
+ * Picks the next server to connect to, round-robin, starting after the last one tried. Former servers are included once
+ * all current ones have failed.
  */
 export class ServerRotation {
   readonly #list: () => ServerList;
@@ -10,18 +10,18 @@ export class ServerRotation {
   #last: string | undefined;
   #rounds = 0;
 
-  /** `start` is where in the list the first round begins: nodes spread over the servers. */
+  /** `start` is the index at which the first round begins, which spreads nodes over the servers. */
   constructor(list: () => ServerList, start: number) {
     this.#list = list;
     this.#last = addresses(list().current).at(start - 1);
   }
 
-  /** True when every server was asked in vain since a session stood. */
+  /** True when every server of this round has been tried. */
   get roundEnded(): boolean {
     return this.#round.length === 0;
   }
 
-  /** How often the servers were asked one after the other since a session stood; 1 in the first round. */
+  /** The number of rounds since the last session, starting at 1. */
   get rounds(): number {
     return this.#rounds;
   }
@@ -35,7 +35,7 @@ export class ServerRotation {
     return address;
   }
 
-  /** A session stands with this server: when it ends, a new round begins behind it. */
+  /** Records a session with this server. When it closes, a new round begins with the next server. */
   succeeded(address?: string): void {
     this.#last = address ?? this.#last;
     this.#round = [];

@@ -7,18 +7,18 @@ const pauseMsMin = 5000;
 const pauseMsMax = 300_000;
 
 export interface ServerSearchOptions {
-  /** `https://host:port` of servers as the command line names them. */
+  /** The server URLs (`https://host:port`) from the command line. */
   readonly urls: readonly string[];
   readonly book: Pick<ServerBook, 'list'>;
-  /** Asks these servers, in turn, which servers there are; rejects when none answers. */
+  /** Queries these servers in order for the server list. Rejects if none responds. */
   readonly ask: (urls: readonly string[]) => Promise<void>;
   readonly world: World;
   readonly log: Log;
 }
 
 /**
- * The last resort of a node that reaches none of the servers it has heard of: the command line may name others, for instance
- * after all of them have moved. Asking costs the cluster a certificate, so it is done ever more seldom.
+ * The fallback when no known server is reachable: the command line may name others, for example after all servers have
+ * moved. Each query makes the cluster issue a certificate, so queries back off exponentially.
  */
 export class ServerSearch implements AsyncDisposable {
   readonly #options: ServerSearchOptions;
@@ -30,7 +30,7 @@ export class ServerSearch implements AsyncDisposable {
     this.#options = options;
   }
 
-  /** None of the known servers answers. Does nothing when the command line names no other one. */
+  /** Call when no known server responds. Does nothing if the command line names no other server. */
   begin(): void {
     const { world } = this.#options;
     const urls = this.#strangers();
@@ -57,9 +57,9 @@ export class ServerSearch implements AsyncDisposable {
     const { ask, log } = this.#options;
     try {
       await ask(urls);
-      log.info({ urls }, 'servers found through those of the command line');
+      log.info({ urls }, 'discovered servers through the addresses on the command line');
     } catch (error) {
-      log.warn({ urls, error: messageOf(error) }, 'no known server answers, nor those of the command line');
+      log.warn({ urls, error: messageOf(error) }, 'no server is reachable, including those on the command line');
     }
   }
 }

@@ -4,11 +4,11 @@ import { type ClientDuplexStream, connectivityState, credentials, type ServiceEr
 import type { NodeIdentity } from '../identity/node-identity.ts';
 import { serverFault } from '../identity/server-proof.ts';
 
-/** Of messages in either direction; a network table of 10,000 services stays well below. */
+/** The size limit for messages in either direction. A network table of 10,000 services is well below it. */
 const messageBytesMax = 64 * 2 ** 20;
-/** From the connection to `welcome`. */
+/** The timeout from the connection to `welcome`. */
 const welcomeMs = 3000;
-/** A server from which nothing was heard for so long is given up; it answers each heartbeat. */
+/** The session is closed after this long without a message. The server acknowledges every heartbeat. */
 const silenceMs = 1200;
 
 export type ServerWord = NonNullable<agentV1.ServerMessage['message']>;
@@ -18,7 +18,7 @@ export type SessionEnd =
   | { readonly kind: 'refused'; readonly reason: string }
   /** An older agent has the identity of this node. */
   | { readonly kind: 'duplicate'; readonly reason: string }
-  /** This node was removed from the cluster: no server will ever take this identity again. */
+  /** This node was removed from the cluster, and its identity is permanently revoked. */
   | { readonly kind: 'removed'; readonly reason: string };
 
 export interface ServerSessionOptions {
@@ -26,14 +26,14 @@ export interface ServerSessionOptions {
   readonly address: string;
   readonly identity: NodeIdentity;
   readonly hello: agentV1.Hello;
-  /** To connect. */
+  /** The connection timeout. */
   readonly connectMs: number;
   readonly world: World;
-  /** Before anything else the server says is heard. */
+  /** Called before any other message is delivered. */
   readonly onWelcome: (welcome: agentV1.Welcome, session: ServerSession) => void;
   /** Every message after `welcome`, in order. */
   readonly onMessage: (word: ServerWord, session: ServerSession) => void;
-  /** The connection can take more. */
+  /** Called when the connection is writable again. */
   readonly onDrain: () => void;
 }
 
@@ -72,7 +72,7 @@ export class ServerSession {
     this.send({ $case: 'hello', value: options.hello });
   }
 
-  /** Rejects when the session ends before. */
+  /** Rejects if the session closes first. */
   get welcome(): Promise<agentV1.Welcome> {
     return this.#welcome.promise;
   }
@@ -81,7 +81,7 @@ export class ServerSession {
     return this.#ended.promise;
   }
 
-  /** False while the connection has more to send than it can. */
+  /** False while the send buffer is full. */
   get writable(): boolean {
     return !this.#full;
   }
@@ -91,12 +91,14 @@ export class ServerSession {
     this.#full = !this.#call.write({ message });
   }
 
-  /** Ends it from our side. */
+  /** Closes the session from the agent's side. */
   close(): void {
     this.#end({ kind: 'lost', reason: 'closed by the agent' });
   }
 
-  /** `client.waitForReady` would do, but for opening another connection when this one is given up. */
+  /**
+   * Like `client.waitForReady`, which cannot be used because it opens another connection when this one is abandoned.
+   */
   #watchConnection(): void {
     if (this.#welcomed || this.#over) return;
     const channel = this.client.getChannel();
@@ -117,7 +119,7 @@ export class ServerSession {
       return;
     }
     if (message.$case !== 'welcome') {
-      this.#giveUp(`the first word of the server was ${message.$case}, not welcome`);
+      this.#giveUp(`the server's first message was ${message.$case}, not welcome`);
       return;
     }
     this.#welcomed = true;
@@ -132,12 +134,12 @@ export class ServerSession {
     let lastMs = clock.monotonicMs();
     const beat = () => {
       const nowMs = clock.monotonicMs();
-      // The time that we stood still ourselves is no silence: what the server said meanwhile is yet to be read.
+      // A stall of this process does not count towards the timeout, because the server's messages are still unread.
       const lateMs = nowMs - lastMs - intervalMs;
       if (lateMs > intervalMs) this.#heardMs = Math.min(nowMs, this.#heardMs + lateMs);
       lastMs = nowMs;
       if (nowMs - this.#heardMs > Math.max(silenceMs, 4 * intervalMs)) {
-        this.#giveUp('the server has fallen silent');
+        this.#giveUp('the server stopped responding to heartbeats');
         return;
       }
       this.#sequence += 1;
@@ -174,7 +176,7 @@ const sessionChannel = channelOptions({
   // A session has a connection of its own, so that closing one never touches another.
   'grpc.use_local_subchannel_pool': 1,
   'grpc.enable_retries': 0,
-  // Any name will do, since names are not compared; an address must not stand there (RFC 6066).
+  // Any name works, because names are not checked, but SNI must not be an IP address (RFC 6066).
   'grpc.ssl_target_name_override': 'server.berth.dev',
 });
 

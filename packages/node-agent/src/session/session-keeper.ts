@@ -9,31 +9,33 @@ import type { ServerBook } from './server-book.ts';
 import { ServerRotation } from './server-rotation.ts';
 import { type AgentWord, ServerSession, type ServerWord, type SessionEnd } from './server-session.ts';
 
-/** After every known server was tried once in vain. */
+/** The backoff after every known server has failed once. */
 const pauseMsMin = 50;
 const pauseMsMax = 2000;
-/** A server that refuses us is not asked again at once. */
+/** The delay after a server has rejected this node. */
 const refusedPauseMs = 5000;
-/** So long a server may take for an answer. */
+/** The timeout for unary calls. */
 const answerMs = 5000;
-/** Sessions that break sooner count as failures from the second on: somebody may be taking our place again and again. */
+/** Repeated sessions shorter than this count as failures, because another agent may keep displacing this one. */
 const shortMs = 2000;
 
 /**
- * A machine that is gone does not even say so. The others wait for their turn, hence little patience at first; more in later rounds, for
- * the machine may just be busy or far away.
+ * A host that is down does not even refuse the connection. The first timeout is short, so that the other servers are
+ * tried soon. It grows in later rounds, because the host may just be busy or far away.
  */
 const connectMsMin = 1000;
 const connectMsMax = 8000;
 
-/** An agent whose server is impaired asks the servers of the command line only after so many rounds: elections are over sooner. */
+/**
+ * With an impaired server, the command line's servers are tried only after this many rounds. Elections finish sooner.
+ */
 const impairedRoundsMax = 5;
 
 /** The session that the agent uses. */
 interface CurrentSession {
   readonly session: ServerSession;
   readonly sinceMs: number;
-  /** `impaired` can be taken back by the server, `leaving` cannot. In both the agent looks for another server. */
+  /** The server can revoke `impaired`, but not `leaving`. In both states the agent looks for another server. */
   state: 'healthy' | 'impaired' | 'leaving';
 }
 
@@ -46,22 +48,26 @@ export interface SessionKeeperOptions {
   readonly world: World;
   readonly log: Log;
   readonly reports: ReportQueue;
-  /** A session begins: all that the server says from here to `synced` is everything. */
+  /** Called when a session begins. The messages from here to `synced` are the full state. */
   readonly onWelcome: (welcome: agentV1.Welcome) => void;
   readonly onMessage: (word: ServerWord, session: ServerSession) => void;
-  /** Every known server was asked in vain. */
+  /** Called when every known server has failed. */
   readonly onUnreachable: () => void;
-  /** Whom to trust from now on, PEM; the first one signs the certificates of nodes. */
+  /** Called with the new CA bundle in PEM. Its first CA signs node certificates. */
   readonly onAuthorities: (authorities: string) => void;
-  /** This node was removed from the cluster: nothing of it may go on. Once, until a server takes it again. */
+  /**
+   * Called when this node was removed from the cluster and must stop its pods. Called once until a server accepts it
+   * again.
+   */
   readonly onRemoved: (reason: string) => void;
   /** An older agent has the identity of this node. Called once: this process never gets a session again. */
   readonly onDuplicate?: () => void;
 }
 
 /**
- * Keeps a session with one of the servers. When it breaks the next server is tried at once; only after all have failed in a row is there
- * a pause, which grows and has a random part. A server that says goodbye or is impaired is left after another has said welcome.
+ * Maintains a session with one of the servers. If it breaks, the next server is tried at once. Exponential backoff with
+ * jitter applies only after all have failed. A server that is shutting down or impaired is left only after another has
+ * sent `welcome`.
  */
 export class SessionKeeper implements AsyncDisposable {
   readonly #options: SessionKeeperOptions;
@@ -69,7 +75,7 @@ export class SessionKeeper implements AsyncDisposable {
   readonly #running: Promise<void>;
   readonly #rotation: ServerRotation;
   #current: CurrentSession | undefined;
-  /** The last session that was asked for and has not been welcomed. */
+  /** The latest session that is still waiting for `welcome`. */
   #opening: ServerSession | undefined;
   /** Aborted, and replaced, whenever the current session or its state changes. */
   #change = new AbortController();
@@ -79,7 +85,7 @@ export class SessionKeeper implements AsyncDisposable {
   #isRemoved = false;
   #wasWelcomed = false;
   #rejection: string | undefined;
-  /** Addresses of servers whose certificate was reported as outside its dates. */
+  /** The addresses of servers for which an expired or not yet valid certificate was already logged. */
   readonly #outOfDate = new Set<string>();
   readonly #startedMs: number;
 
@@ -114,7 +120,7 @@ export class SessionKeeper implements AsyncDisposable {
     return this.#current?.session.address;
   }
 
-  /** Tells what waits, as far as the connection takes it. */
+  /** Sends queued reports until the connection applies backpressure. */
   flush(): void {
     const session = this.#current?.session;
     while (session?.writable === true && session === this.#current?.session) {
@@ -124,7 +130,7 @@ export class SessionKeeper implements AsyncDisposable {
     }
   }
 
-  /** A token for a volume of a pod, from the server that holds our session; rejects with a sentence. */
+  /** Requests a service account token for a pod's volume from the current server. Rejects with a readable message. */
   async issueToken(request: agentV1.PodTokenRequest): Promise<string> {
     const answer = await this.#ask<agentV1.PodToken>((client, options, done) =>
       client.issuePodToken(request, new Metadata(), options, done),
@@ -132,7 +138,7 @@ export class SessionKeeper implements AsyncDisposable {
     return answer.token;
   }
 
-  /** Makes that server ask a signer for the certificate of a pod; resolves to the name of the request. */
+  /** Has the current server request a pod certificate from a signer. Resolves to the name of the request. */
   async requestCertificate(proof: agentV1.PodKeyProof): Promise<string> {
     const answer = await this.#ask<agentV1.RequestedPodCertificate>((client, options, done) =>
       client.requestPodCertificate(proof, new Metadata(), options, done),
@@ -165,7 +171,7 @@ export class SessionKeeper implements AsyncDisposable {
     else
       call(this.#current.session.client, { deadline }, (error, answer) => {
         if (error === null) resolve(answer);
-        else if (error.code === status.UNIMPLEMENTED) reject(new Error('the server is of a version that issues none'));
+        else if (error.code === status.UNIMPLEMENTED) reject(new Error("the server's version does not support this request"));
         else reject(new Error(error.details));
       });
     return promise;
@@ -196,7 +202,7 @@ export class SessionKeeper implements AsyncDisposable {
     await timers.sleep(spreadPauseMs(random, leastMs), this.#change.signal).catch(() => undefined);
   }
 
-  /** Asks the next server in turn for a session. Resolves to true when every server has now been asked in vain. */
+  /** Tries to open a session with the next server. Resolves to true if every server has now failed. */
   async #attempt(): Promise<boolean> {
     const { log, onUnreachable } = this.#options;
     const impaired = this.#current?.state === 'impaired' ? this.#current.session : undefined;
@@ -204,7 +210,7 @@ export class SessionKeeper implements AsyncDisposable {
     const end = address === undefined ? noServer : await this.#open(address, impaired !== undefined);
     if (end === undefined || this.#stop.signal.aborted || this.#current?.state === 'healthy') return false;
     log.debug({ server: address, reason: end.reason }, 'no session with this server');
-    if (end.kind === 'refused') log.error({ server: address, reason: end.reason }, 'the server refuses this node');
+    if (end.kind === 'refused') log.error({ server: address, reason: end.reason }, 'the server rejected this node');
     if (end.kind === 'removed') this.#removed(end.reason);
     if (end.kind === 'duplicate') this.#rejected(end.reason);
     if (address !== undefined) this.#reportDates(address, end.reason);
@@ -214,7 +220,7 @@ export class SessionKeeper implements AsyncDisposable {
     return end.kind === 'lost';
   }
 
-  /** Resolves when the server has said welcome, or to the reason why it has not. */
+  /** Resolves to undefined once the server has sent `welcome`, or to the reason for the failure. */
   async #open(address: string, hasSession: boolean): Promise<SessionEnd | undefined> {
     const { identity, hello, world } = this.#options;
     const session = new ServerSession({
@@ -231,7 +237,7 @@ export class SessionKeeper implements AsyncDisposable {
       world,
       onWelcome: (welcome, from) => this.#begin(welcome, from),
       onMessage: (word, from) => {
-        // What an old server still says counts no longer once a new one speaks.
+        // Ignore messages from the previous server once a new session is established.
         if (from === this.#current?.session) this.#take(word, this.#current);
       },
       onDrain: () => this.flush(),
@@ -243,7 +249,7 @@ export class SessionKeeper implements AsyncDisposable {
     );
   }
 
-  /** With a clock that is far off, no session comes about in which a server could measure it. */
+  /** With a large clock skew no session can be established, so the server cannot measure and report the skew. */
   #reportDates(server: string, reason: string): void {
     if (!/certificate (has expired|is not yet valid)/.test(reason) || this.#outOfDate.has(server)) return;
     this.#outOfDate.add(server);
@@ -296,7 +302,7 @@ export class SessionKeeper implements AsyncDisposable {
       servers.learn(word.value.servers);
       if (word.value.authorities !== '') onAuthorities(word.value.authorities);
     } else if (word.$case === 'goodbye') {
-      log.info({ address, reason: word.value.reason }, 'the server says goodbye');
+      log.info({ address, reason: word.value.reason }, 'the server is closing the session');
       current.state = 'leaving';
       this.#changed();
     } else if (word.$case === 'impairment') this.#impaired(current, word.value.reason);

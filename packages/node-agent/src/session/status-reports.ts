@@ -2,12 +2,12 @@ import type { Pod, PodStatus } from '@berth/api';
 import type { World } from '@berth/world';
 import type { ReportQueue } from './report-queue.ts';
 
-/** Brings statuses of pods into the queue, and measures how long pods take to run. */
+/** Queues pod statuses and measures pod start latency. */
 export class StatusReports {
   readonly #reports: ReportQueue;
   readonly #world: World;
   readonly #onStarted: (seconds: number) => void;
-  /** When a pod was heard of first; absent once it has run. */
+  /** When each pod was first seen. Removed once it runs. */
   readonly #waitingSinceMs = new Map<string, number>();
   readonly #seen = new Set<string>();
 
@@ -27,7 +27,7 @@ export class StatusReports {
     const nowMs = this.#world.clock.monotonicMs();
     if (!this.#seen.has(uid)) {
       this.#seen.add(uid);
-      // A pod that runs when it is heard of first was started by an agent before this one.
+      // A pod that is already running when first seen was started by an earlier agent.
       if (status.phase === 'Pending') this.#waitingSinceMs.set(uid, nowMs);
       return;
     }
@@ -37,7 +37,7 @@ export class StatusReports {
     this.#onStarted((nowMs - sinceMs) / 1000);
   }
 
-  /** Nothing of the pod is left; `pod` is what was last known of it. */
+  /** Reports that the pod is fully cleaned up. `pod` is its last known object. */
   gone(uid: string, pod: Pod | undefined): void {
     this.#waitingSinceMs.delete(uid);
     this.#seen.delete(uid);

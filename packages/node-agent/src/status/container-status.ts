@@ -14,7 +14,9 @@ import { currentMember, isBeingDeleted, type PodSituation } from '../pod/pod-sit
 import { hasSize } from '../pod/resize-plan.ts';
 import { freshFailureMs } from '../pod/run-plan.ts';
 
-/** One entry of `status.containerStatuses` or `status.initContainerStatuses`, in the kubelet's words. */
+/**
+ * One entry of `status.containerStatuses` or `status.initContainerStatuses`, with the kubelet's reasons and messages.
+ */
 export function containerStatus(
   situation: PodSituation,
   pod: Pod,
@@ -36,19 +38,19 @@ export function containerStatus(
     lastState: ended === undefined ? {} : { terminated: ended },
     ready:
       container.role === 'init' && !container.sidecar ? hasSucceeded(container) : isReady(pod, container, progress),
-    // A container that is made but has not started yet does not count.
+    // A container that was created but has not started yet does not count.
     restartCount: Math.max(0, previous?.restartCount ?? 0, newest?.state.kind === 'created' ? 0 : known.attempt),
     image: spec.image ?? '',
     imageID: newest?.imageDigest ?? newest?.imageId ?? previous?.imageID ?? '',
     ...(newest === undefined || newest.state.kind === 'created'
       ? keptId(previous)
       : { containerID: engineId(newest.id) }),
-    // Of an init container it is its end that counts, not its start.
+    // For a regular init container, completion counts instead of its start.
     started: (container.role === 'container' || container.sidecar) && progress.kind === 'running' && progress.started,
   };
 }
 
-/** Its end may never have been reported, or an agent of an earlier release has taken the report back. */
+/** The completion may never have been reported, or an agent of an earlier release may have overwritten it. */
 function completedWithoutRecord(
   pod: Pod,
   container: TrackedContainer,
@@ -72,7 +74,7 @@ function completedWithoutRecord(
   };
 }
 
-/** What is set aside for the container, and what the engine holds it to. */
+/** The container's allocated resources, and those that the engine currently enforces. */
 function sizeTold(
   pod: Pod,
   { progress, role, spec }: TrackedContainer,
@@ -87,7 +89,7 @@ function sizeTold(
   };
 }
 
-/** Its containers will not run again: when their records are removed, what was told of them stays true, as it does of init containers that are done. */
+/** Its containers will not run again, so their reported state stays valid after they are removed from the engine. */
 function isEnding(pod: Pod): boolean {
   return isBeingDeleted(pod) || isFinalPhase(pod.status?.phase);
 }
@@ -128,7 +130,7 @@ function currentState(
   return { waiting: { reason: hasInit ? 'PodInitializing' : 'ContainerCreating' } };
 }
 
-/** A fresh failure is shown as such; while the next try waits, it is a back-off. */
+/** A recent pull failure is reported as is, and afterwards as a backoff until the next attempt. */
 function imageTrouble(failure: Failure, image: string | undefined, nowMs: number): Pick<Failure, 'reason' | 'message'> {
   if (failure.reason !== 'ErrImagePull' || nowMs < failure.atMs + freshFailureMs) return failure;
   return { reason: 'ImagePullBackOff', message: `Back-off pulling image "${image}": ErrImagePull: ${failure.message}` };
@@ -158,7 +160,9 @@ function terminationReason(state: ExitedMember['state']): string {
   return state.exitCode === 0 ? 'Completed' : 'Error';
 }
 
-/** The end before the one that `state` shows: from the engine while it has the record, else as we reported it. */
+/**
+ * The termination before the current `state`: from the engine if it still has the container, else from the last status.
+ */
 function lastEnded(
   situation: PodSituation,
   newest: ObservedMember | undefined,

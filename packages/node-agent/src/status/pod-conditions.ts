@@ -27,14 +27,14 @@ export interface ConditionFacts {
   readonly mainStatuses: readonly ContainerStatus[];
   readonly previous: readonly PodCondition[];
   readonly wallMs: number;
-  /** Whether everything has the size that the pod was granted. */
+  /** Whether the pod and its containers have their allocated resources. */
   readonly isSized: boolean;
   readonly memory: Pick<PodMemoryView, 'files' | 'resizeFailure' | 'resizeRefusal'>;
 }
 
 /**
- * The conditions that a node decides, in the kubelet's order and words; all others (PodScheduled, Disconnected, readiness gates) are somebody
- * else's. A transition time moves only when the status does.
+ * The conditions that the node owns, with the kubelet's order and messages. Other components own the rest
+ * (PodScheduled, Disconnected, readiness gates). A transition time changes only when the status does.
  */
 export function podConditions(facts: ConditionFacts): readonly PodCondition[] {
   const containersReady = containersReadyVerdict(facts);
@@ -56,7 +56,7 @@ export function podConditions(facts: ConditionFacts): readonly PodCondition[] {
   });
 }
 
-/** Only there while the pod does not have the size that it wants. */
+/** Present only while a resize is pending or in progress. */
 function resizeVerdicts({ isSized, memory, phase }: ConditionFacts): readonly Verdict[] {
   if (isFinalPhase(phase)) return [];
   const { resizeFailure, resizeRefusal } = memory;
@@ -67,14 +67,14 @@ function resizeVerdicts({ isSized, memory, phase }: ConditionFacts): readonly Ve
   ];
 }
 
-/** Tells controllers that the pod has not failed by itself. */
+/** Lets controllers distinguish an eviction from a failure of the pod itself. */
 function evictionVerdicts({ pod: { status } }: ConditionFacts): readonly Verdict[] {
   if (status?.reason !== evicted) return [];
   const message = status.message === undefined ? {} : { message: status.message };
   return [{ type: 'DisruptionTarget', status: 'True', reason: 'TerminationByKubelet', ...message }];
 }
 
-/** Once true, it stays: a pod that has ended mounts nothing again. */
+/** Stays true once set, because a finished pod never mounts its volumes again. */
 function unmountVerdicts({ memory, previous }: ConditionFacts): readonly Verdict[] {
   const type = volumesUnmountedCondition;
   const isSo = memory.files.kind === 'unmounted' || previous.some((known) => known.type === type);

@@ -4,7 +4,9 @@ import type { PodProgress } from '../pod/pod-progress.ts';
 /** Kubernetes' five phases without `Unknown`, which no node reports of itself. */
 export type PodPhase = 'Pending' | 'Running' | 'Succeeded' | 'Failed';
 
-/** `ended`: the pod is being deleted and nothing of it runs any more, so its containers will not run again. `idle`: nor is one being started. */
+/**
+ * `ended` means that the pod is being deleted and no container runs. `idle` means that none is being started either.
+ */
 export function podPhase(
   progress: PodProgress,
   statuses: readonly ContainerStatus[],

@@ -10,8 +10,8 @@ import { podPhase } from './pod-phase.ts';
 export type HostIps = readonly string[];
 
 /**
- * The status that a node reports of a pod. `previous` is what was reported last (or what the server had when this process first heard of the
- * pod): from it come start time, transition times and the ends of containers that the engine has forgotten.
+ * Computes the status that the node reports for a pod. `previous` is the last reported status, or initially the
+ * server's. It supplies the start time, transition times, and terminations of containers that the engine no longer has.
  */
 export function podStatus(situation: PodSituation, pod: Pod, previous: PodStatus, hostIps: HostIps): PodStatus {
   const progress = podProgress(situation, pod);
@@ -61,12 +61,12 @@ export function podStatus(situation: PodSituation, pod: Pod, previous: PodStatus
     ...(initStatuses.length === 0 ? {} : { initContainerStatuses: initStatuses }),
     containerStatuses: mainStatuses,
     ...(debugStatuses.length === 0 ? {} : { ephemeralContainerStatuses: debugStatuses }),
-    // The server's answer where it gave one: it never changes.
+    // Prefer the server's value, which never changes.
     qosClass: pod.status?.qosClass ?? qosClass(pod.spec),
   };
 }
 
-/** Of a pod that says what it needs as a whole. */
+/** The status of pod-level resources. */
 function wholeTold(
   { spec: { resources } }: Pod,
   isInForce: boolean,
@@ -90,7 +90,7 @@ function statusesOf(
   });
 }
 
-/** A sandbox that was reported ready stays so while a new agent process looks after its wire. */
+/** A sandbox that was reported ready stays ready while a restarted agent verifies its network. */
 function isSandboxReady(situation: PodSituation, pod: Pod, previous: PodStatus): boolean {
   const live = liveSandbox(situation);
   if (live === undefined) return false;
@@ -99,7 +99,7 @@ function isSandboxReady(situation: PodSituation, pod: Pod, previous: PodStatus):
   return reported?.status === 'True' && previous.podIP === live.identity.podIp;
 }
 
-/** The address stays in the status after the sandbox has gone: it tells who had it. */
+/** The pod IP stays in the status after the sandbox is gone, as a record of which pod had it. */
 function addresses(
   situation: PodSituation,
   pod: Pod,

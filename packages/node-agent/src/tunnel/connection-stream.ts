@@ -4,7 +4,7 @@ import { type ChannelSocket, channel, drained } from '@berth/wire';
 
 const success = Buffer.from(JSON.stringify({ metadata: {}, status: 'Success' }));
 
-/** Passes on what goes over a connection to a program, each direction until it ends by itself; then both are closed. */
+/** Proxies a client to a connection, with half-close in both directions, and then closes both. */
 export async function serveConnection(client: ChannelSocket, target: Duplex): Promise<void> {
   target.allowHalfOpen = true;
   target.on('error', () => undefined);
@@ -27,7 +27,7 @@ export async function serveConnection(client: ChannelSocket, target: Duplex): Pr
   }
 }
 
-/** Rejects when the client has left without an end. */
+/** Rejects if the client disconnects without closing the stream. */
 async function feed(client: ChannelSocket, target: Duplex): Promise<void> {
   for await (const { channel: number, bytes } of client.messages) {
     if (number === channel.closed) target.end();

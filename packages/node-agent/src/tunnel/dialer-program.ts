@@ -2,8 +2,8 @@ import { connect, type Socket } from 'node:net';
 import type { DialAnswer, DialQuestion } from './network-dialer.ts';
 
 /**
- * A process of its own: only a process as a whole can be in a pod's network. It makes connections to `localhost` there and hands them to the agent,
- * which has brought it up; what goes over them does not pass here. It ends with the agent.
+ * A helper process, because only a whole process can enter a pod's network namespace. It connects to `localhost` there
+ * and passes the sockets to the agent, so no data flows through it. It exits with the agent.
  */
 const addresses = ['127.0.0.1', '::1'] as const;
 
@@ -19,7 +19,7 @@ function answer(word: DialAnswer, socket?: Socket): void {
   process.send?.(word, socket, {}, () => undefined);
 }
 
-/** What the first address says counts when none answers. */
+/** If all addresses fail, the first one's error is reported. */
 async function dial(port: number): Promise<Socket> {
   const faults: unknown[] = [];
   for (const host of addresses) {
@@ -35,7 +35,7 @@ async function dial(port: number): Promise<Socket> {
 function dialAddress(host: string, port: number): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const socket = connect({ host, port, noDelay: true });
-    // What the other side says at once is the agent's to read.
+    // Leave any early data for the agent to read.
     socket.pause();
     socket.once('error', reject);
     socket.once('connect', () => resolve(socket));

@@ -9,8 +9,8 @@ export interface LogWish {
 }
 
 /**
- * Which run of a container a reader of logs means; throws an `ApiError` in the kubelet's words when there is none. `members` are the runs of that
- * container, newest first.
+ * Selects the container run for a log request. Throws an `ApiError` with the kubelet's message if there is none.
+ * `members` are the container's runs, newest first.
  */
 export function logSource(
   pod: Pod,
@@ -36,7 +36,7 @@ export function logSource(
     const reason = waiting?.reason ?? 'ContainerCreating';
     throw badRequest(`container "${container}" in pod "${name}" is waiting to start: ${waiting?.message ?? reason}`);
   }
-  // While it waits to be started again, its last run is the one before the one to come.
+  // While the container waits for a restart, `previous` means its last run.
   const before =
     newest?.state.kind === 'exited' && waiting !== undefined
       ? newest
@@ -47,7 +47,7 @@ export function logSource(
   return before;
 }
 
-/** The Status to send for whatever went wrong. */
+/** Encodes an error as a Status. */
 export function statusBytes(error: unknown): Buffer {
   const known = error instanceof ApiError ? error : new ApiError('InternalError', messageOf(error));
   return Buffer.from(JSON.stringify(known.status));

@@ -8,7 +8,7 @@ import type { Log } from '../logging/log.ts';
 import type { ObservedMember } from '../pod/observed-container.ts';
 import { logSource, statusBytes } from './log-source.ts';
 
-/** Frames stay well below what gRPC takes at once. */
+/** Well below gRPC's message size limit. */
 const frameBytesMax = 64 * 1024;
 
 export interface LogTunnelOptions {
@@ -21,7 +21,7 @@ export interface LogTunnelOptions {
 
 type Call = ClientDuplexStream<agentV1.TunnelFrame, agentV1.TunnelFrame>;
 
-/** Serves one request for logs over a tunnel of its own; resolves when it is done, however it ended. */
+/** Serves one log request over its own tunnel. Resolves when it is done, whatever the outcome. */
 export async function serveLogs(
   options: LogTunnelOptions,
   client: agentV1.AgentGatewayClient,
@@ -41,14 +41,14 @@ export async function serveLogs(
     end(call, Buffer.alloc(0));
   } catch (error) {
     options.log.debug({ error: messageOf(error), pod: request.podUid }, 'a log could not be served');
-    // The first frame names the tunnel; in a later one the name does no harm.
+    // The first frame must carry the tunnel ID. In a later frame it is harmless.
     if (!stop.signal.aborted) end(call, statusBytes(error), tunnelId);
   } finally {
     stop.abort();
   }
 }
 
-/** Answers a request that is not served; resolves when the answer is on its way. */
+/** Rejects a request with an error. Resolves when the response has been sent. */
 export async function refuseTunnel(
   client: agentV1.AgentGatewayClient,
   tunnelId: string,
@@ -76,13 +76,13 @@ async function copyLog(output: AsyncIterable<LogChunk>, call: Call, signal: Abor
     for (let start = 0; start < bytes.length; start += frameBytesMax) {
       const part = Buffer.from(bytes.subarray(start, start + frameBytesMax));
       const frame = { $case: 'data', value: { channel: stream === 'stdout' ? 1 : 2, bytes: part } } as const;
-      // The reader sets the pace.
+      // Respect backpressure from the reader.
       if (!call.write({ tunnelId: '', frame })) await once(call, 'drain', { signal });
     }
   }
 }
 
-/** What a container has written, as asked for. Throws an `ApiError` at once when there is nothing to read from. */
+/** Opens the requested container log. Throws an `ApiError` synchronously if there is none. */
 export function openLog(
   options: LogTunnelOptions,
   request: agentV1.LogsRequest,

@@ -16,13 +16,13 @@ export interface DialAnswer {
   readonly fault?: string;
 }
 
-/** The network that a container holds, by way of its first process. */
+/** A container's network namespace, identified by its first process. */
 export interface PodNetwork {
   readonly containerId: string;
   readonly pid: number;
 }
 
-/** A dialer that has had nothing to do for so long ends; each takes as much memory as a small program. */
+/** An idle dialer exits after this long, because each one is a separate process. */
 const idleMs = 30_000;
 const answerMs = 10_000;
 const program = fileURLToPath(new URL('./dialer-program.ts', import.meta.url));
@@ -38,7 +38,9 @@ export interface NetworkDialerOptions {
   readonly world: World;
 }
 
-/** Connections to `localhost` as the programs of a pod see it, where also those listen that nobody outside can reach. */
+/**
+ * Connects to `localhost` inside a pod's network namespace, which also reaches ports that are bound only to loopback.
+ */
 export class NetworkDialer implements Disposable {
   readonly #options: NetworkDialerOptions;
   readonly #dialers = new Map<string, Dialer>();
@@ -48,7 +50,7 @@ export class NetworkDialer implements Disposable {
     this.#options = options;
   }
 
-  /** Rejects with an `ApiError` that has the words of the kernel. */
+  /** Rejects with an `ApiError` that contains the kernel's error. */
   async dial(network: PodNetwork, port: number): Promise<Socket> {
     const dialer = this.#dialers.get(network.containerId) ?? this.#open(network);
     dialer.idle?.[Symbol.dispose]();
@@ -57,7 +59,7 @@ export class NetworkDialer implements Disposable {
     const id = ++this.#questions;
     dialer.waiting.set(id, answer);
     const { timers } = this.#options.world;
-    using _limit = timers.after(answerMs, () => answer.reject(new Error(`no answer within ${answerMs / 1000} s`)));
+    using _limit = timers.after(answerMs, () => answer.reject(new Error(`no response within ${answerMs / 1000} s`)));
     const question: DialQuestion = { id, port };
     dialer.child.send(question, (error) => {
       if (error !== null) answer.reject(error);
@@ -82,7 +84,7 @@ export class NetworkDialer implements Disposable {
     const dialer: Dialer = { child, waiting: new Map(), idle: undefined };
     const ended = (): void => {
       if (this.#dialers.get(containerId) === dialer) this.#dismiss(containerId);
-      for (const { reject } of dialer.waiting.values()) reject(new Error('its network cannot be entered'));
+      for (const { reject } of dialer.waiting.values()) reject(new Error('cannot enter its network namespace'));
     };
     child.once('error', ended);
     child.once('disconnect', ended);
@@ -90,13 +92,13 @@ export class NetworkDialer implements Disposable {
       const asked = dialer.waiting.get(id);
       if (asked !== undefined && socket !== undefined) asked.resolve(socket);
       else socket?.destroy();
-      asked?.reject(new Error(fault ?? 'the connection broke off'));
+      asked?.reject(new Error(fault ?? 'the connection was closed'));
     });
     this.#dialers.set(containerId, dialer);
     return dialer;
   }
 
-  /** The program ends by itself once it is alone; connections that it has made stay. */
+  /** The dialer exits once it is disconnected. The connections that it opened stay open. */
   #dismiss(containerId: string): void {
     const dialer = this.#dialers.get(containerId);
     this.#dialers.delete(containerId);

@@ -4,9 +4,9 @@ import type { LiveProcess, TerminalSize } from '../engine/engine.ts';
 export const success: Buffer = Buffer.from(JSON.stringify({ metadata: {}, status: 'Success' }));
 
 /**
- * Ties a program to a client until either is gone. The first word says that it runs, the last one how it ended. The client is listened to from the
- * beginning: one that leaves while the program is being started is not to leave it behind. After an orderly close, a program without a
- * terminal gets all of its input and runs to its end.
+ * Connects a process to a client until either is gone. The first status message confirms the start, and the last
+ * reports the exit. The client is watched from the beginning, so that a disconnect during the start leaks no process.
+ * After a clean close, a process without a terminal gets all of its input and runs to completion.
  */
 export async function serveProcess(client: ChannelSocket, starting: Promise<LiveProcess>): Promise<void> {
   let isOver = false;
@@ -54,7 +54,7 @@ async function feed(client: ChannelSocket, starting: Promise<LiveProcess>): Prom
   return isOrderly ? 'orderly' : 'lost';
 }
 
-/** Undefined for what is no size: a terminal without one is better than none. */
+/** Returns undefined for an invalid size, which is ignored so that the terminal stays usable. */
 function sizeOf(bytes: Buffer): TerminalSize | undefined {
   try {
     const { Width: columns, Height: rows } = JSON.parse(bytes.toString()) as Readonly<Record<string, unknown>>;

@@ -6,10 +6,10 @@ import { serverFault } from '../identity/server-proof.ts';
 import { StartLimiter } from '../pod/start-limiter.ts';
 
 const connectMs = 30_000;
-/** Connections that are being made to one server at once. The others wait in order: all at once, none would be there in time. */
+/** The limit of concurrent connection attempts per server. Without a queue, a burst would make all of them time out. */
 export const connectingMax = 8;
 
-/** The ways to servers at which clients wait. One that does not answer holds up nobody who waits at another. */
+/** Opens stream connections to servers. Each server has its own queue, so an unresponsive one does not block others. */
 export class ServerStreams {
   readonly #turns = new Map<string, StartLimiter>();
 
@@ -22,8 +22,8 @@ export class ServerStreams {
 }
 
 /**
- * A connection of its own to the server at which a client waits (see `OpenTunnel.server_address`): no other stream, nor the node's session, waits
- * behind what goes over it. Undefined when nobody waits there any more.
+ * Opens a dedicated connection to the server where a client is waiting (see `OpenTunnel.server_address`), so that its
+ * traffic blocks neither other streams nor the session. Returns undefined if the client is no longer waiting.
  */
 function openServerStream(
   { caCertificate, certificate, privateKey }: NodeIdentity,
@@ -51,9 +51,9 @@ function openServerStream(
   call.once('response', (answer) => {
     answer.resume();
     if (answer.statusCode === 404) resolve(undefined);
-    else reject(new Error(`${serverAddress} answered with status ${answer.statusCode}`));
+    else reject(new Error(`${serverAddress} responded with status ${answer.statusCode}`));
   });
-  call.once('timeout', () => call.destroy(new Error(`${serverAddress} did not answer within ${connectMs / 1000} s`)));
+  call.once('timeout', () => call.destroy(new Error(`${serverAddress} did not respond within ${connectMs / 1000} s`)));
   call.on('error', reject);
   call.end();
   return promise;

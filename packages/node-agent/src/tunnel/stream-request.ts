@@ -14,9 +14,9 @@ import type { NetworkDialer, PodNetwork } from './network-dialer.ts';
 import { serveProcess, success } from './process-stream.ts';
 import type { ServerStreams } from './server-stream.ts';
 
-/** Written this often, so that a client that has left is noticed even while nothing else is to be said or heard. */
+/** The keepalive interval, so that a disconnected client is noticed on an idle stream. */
 const presenceMs = 5_000;
-/** The machine's own network, which its first process is always in. */
+/** The host's network namespace, reached through PID 1. */
 const machineNetwork: PodNetwork = { containerId: '', pid: 1 };
 
 export type StreamRequest = NonNullable<agentV1.OpenTunnel['request']>;
@@ -31,7 +31,7 @@ export interface StreamRequestOptions extends LogTunnelOptions {
   readonly network: (uid: string) => PodNetwork | undefined;
 }
 
-/** Serves a client that waits at `serverAddress`, from the connection to the end; whatever goes wrong is told there, and so is a `refusal`. */
+/** Serves a client that waits at `serverAddress`. Any error, including `rejection`, is sent to the client. */
 export async function serveStream(
   options: StreamRequestOptions,
   { tunnelId, serverAddress }: Pick<agentV1.OpenTunnel, 'tunnelId' | 'serverAddress'>,
@@ -43,7 +43,7 @@ export async function serveStream(
   try {
     client = await servers.open(identity, serverAddress ?? '', tunnelId);
   } catch (error) {
-    log.warn({ error: messageOf(error), server: serverAddress }, 'a client at a server could not be reached');
+    log.warn({ error: messageOf(error), server: serverAddress }, 'cannot open a stream to the server where a client is waiting');
     return;
   }
   if (client === undefined) return;
@@ -69,7 +69,7 @@ async function answer(options: StreamRequestOptions, client: ChannelSocket, requ
       const { podUid, port } = request.value;
       if (podUid === '' && port === 0) return serveConnection(client, connectionTo(options.pages));
       const network = podUid === '' ? machineNetwork : options.network(podUid);
-      if (network === undefined) throw new ApiError('NotFound', 'the pod does not run on this node');
+      if (network === undefined) throw new ApiError('NotFound', 'the pod is not running on this node');
       return serveConnection(client, await dialer.dial(network, port));
     }
     case 'logs':
@@ -92,7 +92,7 @@ async function serveLog(client: ChannelSocket, open: (signal: AbortSignal) => As
   client.end();
 }
 
-/** As if it had come from the network. */
+/** An in-memory connection to the server. */
 function connectionTo(server: Server): Duplex {
   const [near, far] = duplexPair();
   server.emit('connection', far);
@@ -104,6 +104,6 @@ function runningId(
   { podUid, container }: Pick<agentV1.ExecRequest, 'podUid' | 'container'>,
 ): string {
   const running = members(podUid, container).find(isRunningMember);
-  if (running === undefined) throw badRequest(`container "${container}" does not run`);
+  if (running === undefined) throw badRequest(`container "${container}" is not running`);
   return running.id;
 }

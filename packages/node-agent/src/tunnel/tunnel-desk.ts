@@ -5,12 +5,14 @@ import { refuseTunnel, serveLogs } from './log-tunnel.ts';
 import { ServerStreams } from './server-stream.ts';
 import { type StreamRequest, type StreamRequestOptions, serveStream } from './stream-request.ts';
 
-/** Requests served at once; one more is refused. */
+/** The limit of concurrent requests. Further requests are rejected. */
 export const tunnelsMax = 1_000;
 /** A namespace gets this many even when other namespaces have reached the limit. */
 const tunnelsPerNamespace = 32;
 
-/** Serves what servers ask of this node, each request over a tunnel of its own; what is not served gets an answer that says why. */
+/**
+ * Serves the servers' requests to this node, each over its own tunnel. Rejected requests get an error with the reason.
+ */
 export class TunnelDesk {
   readonly #source: StreamRequestOptions;
   readonly #slots = new SharedSlots({ shared: tunnelsMax, guaranteed: tunnelsPerNamespace });
@@ -22,7 +24,7 @@ export class TunnelDesk {
   open(asked: agentV1.OpenTunnel, client: agentV1.AgentGatewayClient): void {
     const { tunnelId, request } = asked;
     if (request === undefined) {
-      const refusal = new ApiError('BadRequest', 'the agent of this node does not know this request');
+      const refusal = new ApiError('BadRequest', 'the agent of this node does not support this request');
       void refuseTunnel(client, tunnelId, refusal);
     } else void this.#serve(asked, request, client);
   }
@@ -39,6 +41,6 @@ export class TunnelDesk {
 }
 
 function tooMany(): ApiError {
-  const message = `the agent of this node serves ${tunnelsMax} requests at once, and all are taken: try again later`;
+  const message = `the agent of this node has reached its limit of ${tunnelsMax} concurrent requests: try again later`;
   return new ApiError('TooManyRequests', message);
 }

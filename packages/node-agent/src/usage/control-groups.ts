@@ -1,22 +1,22 @@
 import { join } from 'node:path';
 
-/** What the kernel counts, or limits, of a group of processes. */
+/** A cgroup controller. */
 export type Counted = 'cpu' | 'cpuacct' | 'memory' | 'blkio' | 'pids';
 
 const counted: readonly string[] = ['cpu', 'cpuacct', 'memory', 'blkio', 'pids'] satisfies readonly Counted[];
 
-/** A hierarchy of control groups, as `/proc/PID/mountinfo` tells of it. */
+/** A cgroup hierarchy from `/proc/PID/mountinfo`. */
 export interface GroupMount {
-  /** Of version 1 those that are counted here; version 2 has one hierarchy for all. */
+  /** For cgroup v1, the relevant controllers of the hierarchy. cgroup v2 has one hierarchy for all. */
   readonly counts: readonly Counted[] | 'all';
-  /** Group that is seen at the mount point. */
+  /** The cgroup that is visible at the mount point. */
   readonly root: string;
   readonly mountPoint: string;
 }
 
 export interface GroupFolder {
   readonly version: 1 | 2;
-  /** On the machine. */
+  /** The path on the host. */
   readonly path: string;
 }
 
@@ -33,7 +33,7 @@ export function groupMounts(mountInfo: string): readonly GroupMount[] {
   });
 }
 
-/** The folder that counts for a process, from the text of its `/proc/PID/cgroup`; undefined when nothing does. */
+/** A process's cgroup directory for a controller, from its `/proc/PID/cgroup`. Undefined if it has none. */
 export function groupFolder(
   mounts: readonly GroupMount[],
   processGroups: string,
@@ -43,7 +43,7 @@ export function groupFolder(
     const [, controllers = '', ...path] = line.split(':');
     return { controllers: controllers.split(','), path: path.join(':') };
   });
-  // Where both versions are mounted, only the old one counts.
+  // If both versions are mounted, v1 takes precedence.
   for (const version of [1, 2] as const) {
     const mount = mounts.find(({ counts }) =>
       version === 1 ? counts !== 'all' && counts.includes(wanted) : counts === 'all',
@@ -55,7 +55,7 @@ export function groupFolder(
   return undefined;
 }
 
-/** A container sees its own part of the hierarchy only: what stands above it is no part of the path. */
+/** A container sees only its own subtree of the hierarchy, so strip the part above it. */
 function belowRoot(root: string, path: string): string {
   if (root === '/' || (path !== root && !path.startsWith(`${root}/`))) return path;
   return path.slice(root.length);

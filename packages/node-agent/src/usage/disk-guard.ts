@@ -6,7 +6,7 @@ import { type DiskUse, diskExcess, hasContainerLimit, hasVolumeLimit } from './d
 
 /** As often as the kubelet. */
 const lookEveryMs = 10_000;
-/** Counting files costs the disk time: it takes a tenth of it at most. */
+/** Measuring causes disk I/O, so it is limited to a tenth of the time. */
 const restPerWork = 9;
 
 export interface DiskGuardOptions {
@@ -17,7 +17,7 @@ export interface DiskGuardOptions {
   readonly log: Log;
 }
 
-/** Ends pods that write more to the disk of their node than they may: others need it too. */
+/** Evicts pods that exceed their ephemeral storage limits. */
 export class DiskGuard implements Disposable {
   readonly #options: DiskGuardOptions;
   #timer: Disposable | undefined;
@@ -49,7 +49,7 @@ export class DiskGuard implements Disposable {
       } catch (error) {
         log.warn(
           { error: messageOf(error), pod: pod.metadata.name },
-          'what a pod has on the disk could not be measured',
+          'cannot measure the disk usage of a pod',
         );
       }
     }

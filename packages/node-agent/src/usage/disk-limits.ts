@@ -2,15 +2,15 @@ import { formatQuantity, type Pod, podAmounts, wholeAmount } from '@berth/api';
 
 const resource = 'ephemeral-storage';
 
-/** What a pod has on the disk of its node, in bytes. */
+/** A pod's ephemeral storage usage in bytes. */
 export interface DiskUse {
-  /** By volume: folders that began empty. */
+  /** By emptyDir volume. */
   readonly volumes: ReadonlyMap<string, number>;
-  /** By container: what it has written beside its volumes, and its output. */
+  /** By container: its writable layer and its logs. */
   readonly containers: ReadonlyMap<string, number>;
 }
 
-/** The volumes that count: folders that begin empty and lie on the disk. */
+/** The disk-backed emptyDir volumes, which count as ephemeral storage. */
 export function diskVolumes({ spec }: Pod): readonly string[] {
   return (spec.volumes ?? []).flatMap(({ emptyDir, name }) =>
     emptyDir === undefined || emptyDir.medium === 'Memory' ? [] : [name],
@@ -25,7 +25,7 @@ export function hasContainerLimit({ spec }: Pod): boolean {
   return podAmounts(spec, 'limits').has(resource);
 }
 
-/** The limit that a pod has exceeded, as a sentence; undefined when it keeps to all of them. */
+/** The eviction message for the first exceeded limit. Undefined if the pod is within all limits. */
 export function diskExcess({ spec }: Pod, { containers, volumes }: DiskUse): string | undefined {
   for (const { emptyDir, name } of spec.volumes ?? []) {
     const limit = emptyDir?.sizeLimit;
@@ -43,7 +43,7 @@ export function diskExcess({ spec }: Pod, { containers, volumes }: DiskUse): str
   return `containers and volumes have written more to the disk than the limit of all containers together, ${limit}`;
 }
 
-/** Zero is none. */
+/** Zero means no limit. */
 function isLimit(text: string | undefined): text is string {
   return text !== undefined && wholeAmount(text) > 0;
 }

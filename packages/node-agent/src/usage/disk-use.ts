@@ -7,16 +7,16 @@ import { type DiskUse, diskVolumes, hasContainerLimit } from './disk-limits.ts';
 
 export interface DiskUseSource {
   readonly engine: Pick<Engine, 'writtenBytes'>;
-  /** Where the engine keeps everything. */
+  /** The engine's data root. */
   readonly engineFolder: string;
   readonly commands: Pick<HostCommands, 'runOnMachine'>;
   readonly folders: Pick<PodFolders, 'volumeOnDisk'>;
 }
 
-/** Files come and go while they are counted: what is left out for that reason is no fault. */
+/** Ignores errors, because files can disappear while they are counted. */
 const count = 'du -skx "$@" 2>/dev/null || true';
 
-/** Measures what a pod has on the disk. What its containers have written takes the engine long to tell: it is asked only where a limit wants to know. */
+/** Measures a pod's disk usage. Writable layers are slow to measure, so they are included only if a limit applies. */
 export async function diskUse(
   { commands, engine, engineFolder, folders }: DiskUseSource,
   pod: Pod,

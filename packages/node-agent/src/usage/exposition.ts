@@ -1,9 +1,9 @@
-/** One value that a program tells of itself. */
+/** One sample from an application's metrics endpoint. */
 export interface Sample {
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly value: number;
-  /** It only grows, from 0 at the start of the program. */
+  /** A counter starts at 0 and only increases. */
   readonly isCounter: boolean;
 }
 
@@ -11,8 +11,8 @@ const line = /^([a-zA-Z_:][a-zA-Z0-9_:]*)(?:\{(.*)\})?\s+(\S+)/;
 const label = /([a-zA-Z_][a-zA-Z0-9_]*)\s*=\s*"((?:[^"\\]|\\.)*)"/g;
 
 /**
- * Reads the text format of Prometheus, and of OpenMetrics as far as it is the same. Of histograms and summaries only the sums and counts are taken: their
- * parts are many, and nobody scales by one. Lines that are none are left out.
+ * Parses the Prometheus text format and the compatible part of OpenMetrics. Of histograms and summaries it keeps only
+ * sums and counts, because buckets and quantiles are numerous and not used for scaling. Invalid lines are skipped.
  */
 export function* readExposition(text: string): Generator<Sample> {
   const types = new Map<string, string>();

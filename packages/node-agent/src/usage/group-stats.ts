@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { GroupFolder } from './control-groups.ts';
 import { type ContainerGroups, lineValue, machineReading, nanosPerTick } from './usage-source.ts';
 
-/** What the kernel counts for a container or the machine. A value that it does not provide is NaN. */
+/** The kernel's counters for a container or the host. Unavailable values are NaN. */
 export interface GroupStats {
   readonly cpuSeconds: number;
   readonly cpuUserSeconds: number;
@@ -38,7 +38,10 @@ export interface DeviceStats {
 
 const unknown = Number.NaN;
 
-/** Reads the control groups of a container, of either version. `deviceNames`: by `MAJOR:MINOR`. Undefined when the container has ended. */
+/**
+ * Reads a container's cgroups (v1 or v2). `deviceNames` is keyed by `MAJOR:MINOR`. Undefined if the container has
+ * exited.
+ */
 export async function containerStats(
   filePrefix: string,
   groups: ContainerGroups,

@@ -31,12 +31,12 @@ export interface PodStats {
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
-  /** Undefined while it does not run. */
+  /** Undefined if the sandbox is not running. */
   readonly sandbox: ObservedContainer | undefined;
   readonly containers: readonly ContainerStats[];
-  /** Includes what containers had used when they were read last, so that it does not fall when one of them ends. */
+  /** Includes the last readings of exited containers, so that the counter never decreases. */
   readonly cpuSeconds: number;
-  /** None for a pod in the network of its node. */
+  /** Empty for a `hostNetwork` pod. */
   readonly interfaces: readonly InterfaceStats[];
 }
 
@@ -45,19 +45,19 @@ export interface NodeStats {
   readonly bootedAtMs: number;
   readonly machine: GroupStats;
   readonly interfaces: readonly InterfaceStats[];
-  /** Those with a running container. */
+  /** The pods with a running container. */
   readonly pods: readonly PodStats[];
 }
 
 export interface NodeStatsOptions {
   readonly containers: () => readonly ObservedContainer[];
   readonly groups: Pick<GroupUsage, 'groups'>;
-  /** What stands before a path of the machine for this process. */
+  /** The prefix through which this process reaches host paths. */
   readonly filePrefix: string;
   readonly clock: Clock;
 }
 
-/** Reads the kernel's counters for the node and its containers. It works only when it is asked. */
+/** Reads the kernel's counters for the node and its containers, on demand. */
 export class NodeStatsReader {
   readonly #options: NodeStatsOptions;
   #last: { readonly stats: Promise<NodeStats>; untilMs: number } | undefined;

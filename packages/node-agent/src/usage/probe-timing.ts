@@ -7,15 +7,15 @@ export interface ProbeTimingOptions {
   /** Oldest first. */
   readonly answersOf: (uid: string, containerId: string) => readonly ProbeAnswer[];
   readonly processors: number;
-  /** Tasks that run, or wait for a processor or a disk, on average over a minute. */
+  /** The one-minute load average. */
   readonly load: () => number;
   readonly clock: Clock;
 }
 
-/** Of the processors: from here on a program may be slow for no fault of its own. */
+/** Above this CPU utilization, a slow probe may be caused by the host and not by the container. */
 const busyShare = 0.8;
 
-/** How long containers take to answer their probes, and whether the machine may be to blame. */
+/** Reports the probe latency of containers, and whether the host was busy at the time. */
 export class ProbeTiming {
   readonly #options: ProbeTimingOptions;
   #lastBusyMs = Number.NEGATIVE_INFINITY;
@@ -24,14 +24,14 @@ export class ProbeTiming {
     this.#options = options;
   }
 
-  /** What the machine has used since the last look. One that could not be measured counts as busy. */
+  /** Records the host's usage since the last measurement. An unknown usage counts as busy. */
   noteMachine(usage: agentV1.Usage | undefined): void {
     const { clock, load, processors } = this.#options;
     if (usage === undefined || Math.max(usage.cpuNanocores / 1e9, load()) >= processors * busyShare)
       this.#lastBusyMs = clock.monotonicMs();
   }
 
-  /** Undefined before the first good answer. */
+  /** Undefined before the first successful probe. */
   of({ id, identity }: ObservedContainer): agentV1.ProbeTimes | undefined {
     const answers = this.#options.answersOf(identity.uid, id);
     const [first] = answers;

@@ -4,13 +4,13 @@ import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
 import { readExposition, type Sample } from './exposition.ts';
 
-/** A pod that runs, with its address. */
+/** A running pod with its address. */
 export interface AddressedPod {
   readonly pod: Pod;
   readonly address: string;
 }
 
-/** The text that an address answers. Rejects when it does not, or when it is longer than `bytesMax`. */
+/** Fetches a URL as text. Rejects on failure, or if the body is longer than `bytesMax`. */
 export type FetchText = (
   url: string,
   limits: { readonly timeoutMs: number; readonly bytesMax: number },
@@ -22,18 +22,18 @@ export interface SeriesReaderOptions {
   readonly clock: World['clock'];
 }
 
-/** Limits of what the pods of a node can tell; the rest is left out. */
+/** Limits on the metrics that the pods of a node can report. The excess is dropped. */
 const answerBytesMax: number = 1024 * 1024;
 const answerTimeoutMs = 2_000;
 export const seriesPerPodMax = 200;
 export const seriesPerNodeMax = 2_000;
 const labelTextMax = 512;
-/** Of one namespace. */
+/** Concurrent scrapes per namespace. */
 const askedAtOnceMax = 8;
 /** No further pod is read after this time, so that the slow pods of one namespace do not delay the values of the others. */
 const roundMsMax = 8_000;
 
-/** The growth of counters is an average over this time. */
+/** Counter rates are averaged over this time. */
 const rateWindowMs = 10_000;
 
 interface Target {
@@ -47,10 +47,10 @@ interface Point {
   readonly atMs: number;
 }
 
-/** By series: what a counter was at earlier looks, oldest first. */
+/** The earlier values of each counter series, oldest first. */
 type Counted = ReadonlyMap<string, readonly Point[]>;
 
-/** Reads what pods tell of themselves where they ask for it with the annotations that people have for Prometheus. */
+/** Scrapes the metrics of pods that have the `prometheus.io/scrape` annotation. */
 export class SeriesReader {
   readonly #options: SeriesReaderOptions;
   /** By the uid of the pod. */
@@ -60,7 +60,9 @@ export class SeriesReader {
     this.#options = options;
   }
 
-  /** Never rejects: a pod that does not answer is missing. Each namespace is read on its own and has its share of the node's series. */
+  /**
+   * Never rejects; unresponsive pods are omitted. Each namespace is scraped separately and gets a fair share of series.
+   */
   async read(): Promise<readonly agentV1.PodSeries[]> {
     const targets = this.#options.pods().flatMap((pod): readonly Target[] => {
       const url = urlOf(pod);
@@ -123,7 +125,7 @@ export class SeriesReader {
   }
 }
 
-/** Divides `total` equally; what one does not want goes to the others. */
+/** Divides `total` with max-min fairness: an unused share goes to the others. */
 function fairShares(wanted: readonly number[], total: number): readonly number[] {
   const shares = wanted.map(() => 0);
   let left = total;
@@ -148,7 +150,7 @@ function rateName({ name }: Sample): string {
   return name.replace(/_total$/, '');
 }
 
-/** Undefined after the first look. A program that was started again has counted from 0. */
+/** Undefined with only one point. A decrease is treated as a counter reset. */
 function growthPerSecond(points: readonly Point[]): number | undefined {
   const [first] = points;
   const last = points.at(-1);
@@ -161,7 +163,7 @@ function growthPerSecond(points: readonly Point[]): number | undefined {
   return (growth * 1_000) / (last.atMs - first.atMs);
 }
 
-/** Only ever the pod's own address: what it asks for leads nowhere else. */
+/** Always uses the pod's own address, so that annotations cannot direct the scrape to another host. */
 function urlOf({ address, pod }: AddressedPod): string | undefined {
   const { annotations = {} } = pod.metadata;
   if (annotations['prometheus.io/scrape'] !== 'true') return undefined;
@@ -186,12 +188,12 @@ export const fetchText: FetchText = (url, { bytesMax, timeoutMs }) => {
     answer.on('error', reject);
     answer.on('data', (part: Buffer) => {
       length += part.length;
-      if (length > bytesMax) request.destroy(new Error(`${url} answers more than ${bytesMax} bytes`));
+      if (length > bytesMax) request.destroy(new Error(`${url} returned more than ${bytesMax} bytes`));
       parts.push(part);
     });
     answer.on('end', () => {
       if (answer.statusCode === 200) resolve(Buffer.concat(parts).toString());
-      else reject(new Error(`${url} answers ${answer.statusCode}`));
+      else reject(new Error(`${url} responded with status ${answer.statusCode}`));
     });
   });
   request.on('error', reject);

@@ -1,5 +1,5 @@
 export interface SlotLimits {
-  /** Slots that are given to anybody. */
+  /** Slots that any owner can take. */
   readonly shared: number;
   /** Once those are taken, an owner that holds fewer than this still gets one, up to twice `shared` in total. */
   readonly guaranteed: number;

@@ -13,7 +13,7 @@ const freshMs = 60_000;
 const restPerWork = 9;
 /** A scrape waits this long for values that were never measured. Later scrapes get the last value at once. */
 const firstValueWaitMs = 2_000;
-/** Values that nobody has asked for in this time are dropped. */
+/** Values that were not requested for this long are dropped. */
 const forgetMs = 600_000;
 
 export interface FileSystemStats {
@@ -36,7 +36,7 @@ export interface VolumeStats extends FileSystemStats {
 export interface StorageStatsOptions {
   readonly commands: Pick<HostCommands, 'runOnMachine'>;
   readonly engine: Pick<Engine, 'writtenBytes'>;
-  /** Where the engine keeps everything. */
+  /** The engine's data root. */
   readonly engineFolder: string;
   readonly folders: PodFolders;
   readonly config: ConfigView;
@@ -53,8 +53,8 @@ interface Measurement {
 }
 
 /**
- * Measures file systems when a scrape asks for them. Other processes do the work, so a dead NFS server blocks nothing here. Every method answers
- * undefined, or leaves out, what cannot be measured.
+ * Measures file systems on demand. Child processes do the work, so a dead NFS server blocks nothing here. Values that
+ * cannot be measured are undefined or omitted.
  */
 export class StorageStats {
   readonly #options: StorageStatsOptions;
@@ -66,7 +66,7 @@ export class StorageStats {
     this.#options = options;
   }
 
-  /** Of the file system that holds a path of the machine. */
+  /** The stats of the file system that contains a host path. */
   fileSystem(path: string): Promise<FileSystemStats | undefined> {
     return this.#cached(`file system ${path}`, () => this.#statFileSystem(path));
   }
@@ -143,7 +143,7 @@ export class StorageStats {
     const output = await this.#counting.run(() =>
       this.#options.commands.runOnMachine('sh', ['-c', 'du -skx "$0" 2>/dev/null || true', path]),
     );
-    if (!/^\d/.test(output)) throw new Error(`${path} cannot be counted`);
+    if (!/^\d/.test(output)) throw new Error(`cannot measure the size of ${path}`);
     return Number.parseInt(output, 10) * 1024;
   }
 

@@ -5,17 +5,17 @@ import { isMember, isRunningMember, type ObservedContainer } from '../pod/observ
 import type { ProbeTiming } from './probe-timing.ts';
 import type { UsageReading, UsageSource } from './usage-source.ts';
 
-/** From one measurement to the next, and so the age of what `kubectl top` shows. A higher load is known after two: one may have begun before it. */
+/** The measurement interval, and so the age of `kubectl top` data. A load increase shows fully after two intervals. */
 const usageEveryMs = 5_000;
-/** Over less time an average says nothing. */
+/** An average over a shorter window is not meaningful. */
 const windowMsMin = 1_000;
-/** Of a container that is not older, the use since its start is its first figure. */
+/** For a container younger than this, the first value is its average since it started. */
 const freshMs = 60_000;
 
 export interface UsageMeterOptions {
   readonly source: UsageSource;
   readonly containers: () => readonly ObservedContainer[];
-  /** What pods tell of themselves. */
+  /** The application metrics scraped from pods. */
   readonly series: () => Promise<readonly agentV1.PodSeries[]>;
   readonly probes?: ProbeTiming;
   readonly world: World;
@@ -28,10 +28,10 @@ interface Point {
   readonly atMs: number;
 }
 
-/** The machine, among the containers' ids. */
+/** The key of the whole host among the container IDs. */
 const wholeMachine = '';
 
-/** Measures what the node and its pods use, as averages between two looks. */
+/** Measures the usage of the node and its pods, averaged between consecutive measurements. */
 export class UsageMeter implements Disposable {
   readonly #options: UsageMeterOptions;
   readonly #timer: Disposable;
@@ -61,13 +61,13 @@ export class UsageMeter implements Disposable {
   }
 
   async look(): Promise<void> {
-    // A machine that takes longer than the interval is not asked twice at a time.
+    // Skip this round if the previous measurement is still running.
     if (this.#isLooking) return;
     this.#isLooking = true;
     try {
       await this.#look();
     } catch (error) {
-      this.#options.log.warn({ error }, 'what the node uses could not be measured');
+      this.#options.log.warn({ error }, "cannot measure the node's resource usage");
     } finally {
       this.#isLooking = false;
     }
@@ -91,14 +91,14 @@ export class UsageMeter implements Disposable {
       const known = members.flatMap(({ container, usage }) =>
         usage === undefined ? [] : [{ name: container.identity.container, usage, probe: probes?.of(container) }],
       );
-      // The sum of some would look like the sum of all.
+      // Omit the pod if a container is missing, because a partial sum would look complete.
       return known.length < members.length ? [] : [{ uid, containers: known }];
     });
     this.#measured = { takenAtMs: Math.round(world.clock.wallMs()), node, pods };
     this.#tell();
   }
 
-  /** Beside the measurement, which waits for no pod that answers late. */
+  /** Runs independently of the measurement, so that slow pods do not delay it. */
   async #read(): Promise<void> {
     if (this.#isReading) return;
     this.#isReading = true;
@@ -129,7 +129,7 @@ export class UsageMeter implements Disposable {
     const { cpuNanos, memoryBytes } = reading;
     points.set(id, { cpuNanos, atMs });
     const last = this.#points.get(id);
-    // One that was started again counts from nothing.
+    // A restarted container's counter starts at 0 again.
     const isSame = last !== undefined && last.cpuNanos <= cpuNanos;
     const before = isSame ? last : firstPoint(startedAtMs, clock.wallMs(), atMs);
     if (before === undefined || atMs - before.atMs < windowMsMin) return undefined;

@@ -3,15 +3,15 @@ import { join } from 'node:path';
 import type { HostCommands } from '../host/host-commands.ts';
 import { type GroupFolder, type GroupMount, groupFolder, groupMounts } from './control-groups.ts';
 
-/** What has been used up to now. */
+/** Cumulative CPU time and current memory usage. */
 export interface UsageReading {
-  /** Processor time since the start, all processors together. */
+  /** CPU time since the start, summed over all CPUs. */
   readonly cpuNanos: number;
-  /** Memory in use, without what the kernel could take back at any time. */
+  /** The working set: memory in use, excluding what the kernel can reclaim at any time. */
   readonly memoryBytes: number;
 }
 
-/** Where usage is read. Undefined: it cannot be told, e.g. since the process has just ended. */
+/** A source of usage readings. Undefined means unavailable, e.g. because the process has just exited. */
 export interface UsageSource {
   /** `pid`: the container's first process. */
   container(containerId: string, pid: number): Promise<UsageReading | undefined>;
@@ -22,7 +22,7 @@ export interface UsageSource {
 
 type GroupReader = Pick<HostCommands, 'filePrefix' | 'mountTable' | 'readGroups'>;
 
-/** The control groups of a container. Under version 2 they are all one. */
+/** The cgroups of a container. With cgroup v2 they are all the same. */
 export interface ContainerGroups {
   /** The path of the group within its hierarchy. */
   readonly id: string;
@@ -33,10 +33,10 @@ export interface ContainerGroups {
   readonly pids: GroupFolder | undefined;
 }
 
-/** Ticks of `/proc/stat`, the same on every machine that Node runs on (USER_HZ). */
+/** The tick length of `/proc/stat` (USER_HZ), which is the same on all platforms that Node.js supports. */
 export const nanosPerTick = 10_000_000;
 
-/** The control groups that the container engine has made, of either version, as the kubelet reads them. */
+/** Reads usage from the engine's cgroups (v1 or v2), as the kubelet does. */
 export class GroupUsage implements UsageSource {
   readonly #commands: GroupReader;
   readonly #folders = new Map<string, ContainerGroups>();
@@ -56,13 +56,13 @@ export class GroupUsage implements UsageSource {
       ]);
       return Number.isNaN(cpuNanos + memoryBytes) ? undefined : { cpuNanos, memoryBytes };
     } catch {
-      // It has ended, and its groups are gone; one that was started again may have others.
+      // The container has exited and its cgroups are gone. After a restart it may have different ones.
       this.#folders.delete(containerId);
       return undefined;
     }
   }
 
-  /** Rejects when the process has ended. */
+  /** Rejects if the process has exited. */
   async groups(containerId: string, pid: number): Promise<ContainerGroups | undefined> {
     const groups = this.#folders.get(containerId) ?? (await this.#groupsOf(pid));
     if (groups !== undefined) this.#folders.set(containerId, groups);
@@ -107,7 +107,7 @@ export class GroupUsage implements UsageSource {
   }
 }
 
-/** Memory that the processes of a group use, without what the kernel could take back at any time. */
+/** The working set of a cgroup: its memory usage minus inactive file pages. */
 export async function groupMemoryBytes(filePrefix: string, { version, path }: GroupFolder): Promise<number> {
   const [usage = '', stat = ''] = await Promise.all(
     [version === 1 ? 'memory.usage_in_bytes' : 'memory.current', 'memory.stat'].map((file) =>
@@ -128,7 +128,7 @@ export function machineReading(stat: string, memory: string): UsageReading | und
   return Number.isNaN(cpuNanos + memoryKib) ? undefined : { cpuNanos, memoryBytes: Math.max(0, memoryKib) * 1024 };
 }
 
-/** Of a file with a name and a number on each line. */
+/** Reads a value from a file with a name and a number on each line. */
 export function lineValue(text: string, name: string): number {
   return Number(new RegExp(`^${name} (\\d+)$`, 'm').exec(text)?.[1]);
 }

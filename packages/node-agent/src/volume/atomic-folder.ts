@@ -8,9 +8,9 @@ const current = '..data';
 const next = '..data_next';
 
 /**
- * Puts `payload` into `folder` so that readers see all of the old files or all of the new ones, never a mixture: the files lie in a hidden
- * directory named after their content, `..data` points there and is replaced in one step, and what users see are links through `..data`
- * (Kubernetes' layout, which programs that watch their configuration know). Nothing is touched when nothing has changed.
+ * Writes `payload` into a directory atomically, with Kubernetes' layout, which programs that watch their configuration
+ * expect. The files are in a hidden directory named after their content. The `..data` symlink points there and is
+ * replaced in one step, and the visible files are links through `..data`. Nothing is touched if nothing has changed.
  */
 export async function writeAtomically(folder: string, payload: Payload, group: number | undefined): Promise<void> {
   await makeDirectory(folder);
@@ -33,7 +33,7 @@ export async function writeAtomically(folder: string, payload: Payload, group: n
   }
 }
 
-/** Whether `writeAtomically` has ever come to its end there. */
+/** Whether `writeAtomically` has ever completed in this directory. */
 export async function hasFiles(folder: string): Promise<boolean> {
   await using volume = await OpenPath.trusted(folder).catch(() => undefined);
   return (await volume?.linkTarget(current)) !== undefined;
@@ -52,7 +52,7 @@ async function writeFile(
   // Two paths may name one file, such as `a` and `./a`. The last one counts.
   await directory.unlink(name);
   await using written = await directory.createFile(name, [file.bytes]);
-  // The group of the pod may read whatever its owner may (the kubelet's rule for volumes that are read only).
+  // With `fsGroup`, the owner and the group can always read, as with the kubelet's read-only volumes.
   await written.chmod(group === undefined ? file.mode : file.mode | 0o440);
   if (group !== undefined) await written.chown(0, group);
 }

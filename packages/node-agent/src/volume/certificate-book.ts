@@ -7,18 +7,18 @@ import { newPodKey, podKeyProof } from '../identity/pod-key.ts';
 import { type Credential, followed, type IssuedCertificate, lostMs, mustAsk } from './certificate-plan.ts';
 import { mountError } from './volume-payload.ts';
 
-/** Makes a server ask a signer; resolves to the name of the request, rejects with a sentence. */
+/** Requests a certificate through a server. Resolves to the request's name, or rejects with a readable message. */
 export type AskCertificate = (proof: agentV1.PodKeyProof) => Promise<string>;
 
 export interface CertificateBookOptions {
   readonly ask: AskCertificate;
   readonly config: ConfigView;
   readonly world: Pick<World, 'clock' | 'timers' | 'random'>;
-  /** Something has to be done about a certificate of this pod: its volumes have to be prepared again. */
+  /** Called when a certificate of this pod needs attention, so that its volumes must be prepared again. */
   readonly onDue: (podUid: string) => void;
 }
 
-/** By what the volume asks for. */
+/** Keyed by the volume's projection. */
 export type VolumeCertificates = ReadonlyMap<PodCertificateProjection, IssuedCertificate>;
 
 interface Kept {
@@ -27,14 +27,14 @@ interface Kept {
   timer: Disposable | undefined;
 }
 
-/** Nodes with many pods do not renew all certificates at once. */
+/** Jitter, so that a node with many pods does not renew all certificates at once. */
 const spreadMs = 5 * 60_000;
 /** Timers cannot wait for a month. */
 const dayMs = 24 * 3_600_000;
 
 /**
- * The certificates that pods of this node have in their volumes. Keys are made here, and kept in memory alone: an agent that starts anew asks
- * anew, and until there is an answer the files of its pods stay as they are.
+ * Manages the certificates in the volumes of this node's pods. Keys are generated here and kept only in memory. A
+ * restarted agent requests new certificates, and the pods keep their files until those are issued.
  */
 export class CertificateBook implements Disposable {
   readonly #options: CertificateBookOptions;
@@ -49,7 +49,7 @@ export class CertificateBook implements Disposable {
     this.#kept.clear();
   }
 
-  /** All that a volume asks for; rejects as long as one is missing. */
+  /** Returns all certificates that a volume projects. Rejects while one is missing. */
   async forVolume(pod: Pod, { name, projected }: Volume): Promise<VolumeCertificates> {
     const certificates = new Map<PodCertificateProjection, IssuedCertificate>();
     for (const [source, { podCertificate: wanted }] of (projected?.sources ?? []).entries()) {
@@ -58,7 +58,7 @@ export class CertificateBook implements Disposable {
     return certificates;
   }
 
-  /** Of a pod that is gone. */
+  /** Drops the certificates of a deleted pod. */
   forget(podUid: string): void {
     for (const [key, kept] of this.#kept) {
       if (kept.podUid !== podUid) continue;
@@ -83,7 +83,7 @@ export class CertificateBook implements Disposable {
         await this.#ask(kept, { podUid, volume, source }, wanted);
       } catch (error) {
         if (kept.credential.kind === 'none')
-          throw mountError(volume, `no signer could be asked for a certificate: ${messageOf(error)}`);
+          throw mountError(volume, `cannot request a certificate: ${messageOf(error)}`);
       }
       this.#follow(pod, kept);
     }
@@ -116,7 +116,7 @@ export class CertificateBook implements Disposable {
       credential.kind === 'issued' ? { kind: 'renewing', issued: credential.issued, asked } : { kind: 'asked', asked };
   }
 
-  /** Volumes that are not ready are prepared again anyway. */
+  /** Schedules the renewal. A pending certificate needs no timer, because its volume is retried anyway. */
   #wakeInTime(kept: Kept): void {
     const { onDue, random, timers, clock } = { ...this.#options, ...this.#options.world };
     kept.timer?.[Symbol.dispose]();

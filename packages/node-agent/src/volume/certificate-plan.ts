@@ -1,21 +1,21 @@
 import { type PodCertificateRequest, parseTime, pemBlocks, pemText, podCertificateAnswer } from '@berth/api';
 
-/** A key with what was certified for it, PEM. */
+/** A private key and its certificate chain, in PEM. */
 export interface IssuedCertificate {
   readonly privateKey: string;
   readonly chain: string;
   readonly renewAtMs: number;
 }
 
-/** A signer was asked, and may take his time. */
+/** A pending request to a signer. */
 export interface AskedCertificate {
   readonly privateKey: string;
-  /** Of the PodCertificateRequest. */
+  /** The name of the PodCertificateRequest. */
   readonly request: string;
   readonly askedAtMs: number;
 }
 
-/** What there is for one certificate that a volume wants. */
+/** The state of one certificate of a volume. */
 export type Credential =
   | { readonly kind: 'none' }
   | { readonly kind: 'asked'; readonly asked: AskedCertificate }
@@ -23,12 +23,12 @@ export type Credential =
   | { readonly kind: 'renewing'; readonly issued: IssuedCertificate; readonly asked: AskedCertificate }
   | { readonly kind: 'refused'; readonly why: string };
 
-/** A request that does not show up for so long was deleted. */
+/** A request that has not appeared after this long counts as deleted. */
 export const lostMs = 60_000;
 
 /**
- * What there is now that `request`, the one that was asked last, reads as it does; undefined while it is not known here. The answer of a signer is
- * final, as in Kubernetes: who is refused a renewal gets no other certificate.
+ * The next state, given the latest PodCertificateRequest (undefined while it has not arrived). As in Kubernetes, a
+ * signer's decision is final: after a denied renewal, no other certificate is requested.
  */
 export function followed(
   credential: Credential,
@@ -53,7 +53,7 @@ export function followed(
   return { kind: 'issued', issued: { privateKey: asked.privateKey, chain: chain.join(''), renewAtMs } };
 }
 
-/** Whether a signer has to be asked now. */
+/** Whether a certificate must be requested now. */
 export function mustAsk(credential: Credential, nowMs: number): boolean {
   return credential.kind === 'none' || (credential.kind === 'issued' && nowMs >= credential.issued.renewAtMs);
 }

@@ -1,7 +1,10 @@
 import type { ConfigKind, ObjectReference, PersistentVolume, VolumeAttachment } from '@berth/api';
 import type { ConfigObject, ConfigView } from '../container/config-store.ts';
 
-/** Pods know a volume, its attachment and its driver only by a claim: these are the claims that a change of the object concerns. */
+/**
+ * The claims affected by a change to a PersistentVolume, VolumeAttachment or CSIDriver, which pods reach only via
+ * claims.
+ */
 export function claimsBehind(kind: ConfigKind, object: ConfigObject, config: ConfigView): readonly ObjectReference[] {
   return volumesOf(kind, object, config).flatMap((volume) => volume?.spec?.claimRef ?? []);
 }

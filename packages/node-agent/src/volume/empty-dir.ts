@@ -8,12 +8,12 @@ import type { PodFolders } from './pod-folders.ts';
 export interface EmptyDirPlace {
   readonly folders: PodFolders;
   readonly mounts: MountTool;
-  /** On the machine. */
+  /** The path on the host. */
   readonly path: string;
   readonly group: number | undefined;
 }
 
-/** Makes the volume unless it exists; what is in it stays. */
+/** Creates the volume unless it exists. Its contents are kept. */
 export async function makeEmptyDir(place: EmptyDirPlace, source: EmptyDirVolumeSource): Promise<void> {
   const { folders, mounts, path, group } = place;
   const own = folders.own(path);

@@ -7,7 +7,7 @@ interface FileSystem {
   readonly hasQuotas: boolean;
 }
 
-/** Keeps folders to a size by project quotas, which ext4 and XFS have when they are mounted with `prjquota`. */
+/** Limits directory sizes with project quotas, which ext4 and XFS support when mounted with `prjquota`. */
 export class FolderQuota {
   readonly #commands: Pick<HostCommands, 'readMountTable' | 'runOnMachine'>;
 
@@ -15,7 +15,7 @@ export class FolderQuota {
     this.#commands = commands;
   }
 
-  /** From now on the folder takes no more than that. Resolves with half a sentence that says why not, where it cannot be had. */
+  /** Sets the directory's size limit. If that is not possible, resolves with the reason as a sentence fragment. */
   async limit(path: string, sizeBytes: number): Promise<string | undefined> {
     const project = String(projectOf(path));
     const kibibytes = String(Math.ceil(sizeBytes / 1024));
@@ -24,7 +24,7 @@ export class FolderQuota {
       const real = (await this.#commands.runOnMachine('readlink', ['-f', path])).trimEnd();
       const { hasQuotas, mountPoint } = await this.#fileSystemOf(real);
       if (!hasQuotas) return `the file system at ${mountPoint} has no project quotas (mount option prjquota)`;
-      // What is made in the folder is of its project, too.
+      // +P makes new files in the directory inherit its project.
       await this.#commands.runOnMachine('chattr', ['-p', project, '+P', path]);
       await this.#commands.runOnMachine('setquota', ['-P', project, '0', kibibytes, '0', '0', mountPoint]);
       return undefined;
@@ -33,7 +33,7 @@ export class FolderQuota {
     }
   }
 
-  /** The mount that a path lies on is the last one of the deepest mount point above it (proc(5)). */
+  /** A path is on the last mount at the deepest mount point above it (proc(5)). */
   async #fileSystemOf(path: string): Promise<FileSystem> {
     const table = await this.#commands.readMountTable();
     let found: FileSystem = { mountPoint: '/', hasQuotas: false };
@@ -49,7 +49,7 @@ export class FolderQuota {
   }
 }
 
-/** Always the same for a folder, and far from the small numbers that administrators give. */
+/** A stable project ID for a directory, far above the small IDs that administrators assign. */
 function projectOf(path: string): number {
   return 2 ** 30 + (createHash('sha256').update(path).digest().readUInt32BE() % 2 ** 30);
 }

@@ -16,7 +16,7 @@ import type { FolderQuota } from './folder-quota.ts';
 import type { PodFolders } from './pod-folders.ts';
 import type { VolumeDisk } from './volume-disk.ts';
 
-/** Pause before a folder that could not be removed is tried again. */
+/** The retry delay for a directory that could not be removed. */
 const retryMs = 10_000;
 
 export interface FolderVolumesOptions {
@@ -26,24 +26,27 @@ export interface FolderVolumesOptions {
   readonly quota: Pick<FolderQuota, 'limit'>;
   readonly world: Pick<World, 'timers'>;
   readonly log: Log;
-  /** Tells the servers what became of a folder. */
+  /** Reports to the servers that a volume's directory was created or removed. */
   readonly report: (report: agentV1.FolderReport) => void;
 }
 
 export interface OpenedFolder {
-  /** On the machine. */
+  /** The path on the host. */
   readonly path: string;
-  /** Why the folder may grow beyond the size of its volume; told once, when the folder is made. */
+  /** Why the volume's size is not enforced. Set only once, when the directory is created. */
   readonly unlimited?: string;
 }
 
-/** Persistent volumes that are folders of this node. They outlive pods, the agent and the machine's restarts, until a server orders otherwise. */
+/**
+ * Local persistent volumes, which are directories on this node. They survive pods, agent restarts and reboots, until a
+ * server requests their removal.
+ */
 export class FolderVolumes implements Disposable {
   readonly #options: FolderVolumesOptions;
   readonly #closing = new AbortController();
-  /** The size for which a quota was last asked, by name of the folder. */
+  /** The last requested quota, by directory name. */
   readonly #sizes = new Map<string, string>();
-  /** Uids of the volumes that are being removed. Each new session repeats the order. */
+  /** The UIDs of the volumes that are being removed. Each new session repeats the request. */
   readonly #removing = new Set<string>();
 
   constructor(options: FolderVolumesOptions) {
@@ -54,7 +57,7 @@ export class FolderVolumes implements Disposable {
     this.#closing.abort();
   }
 
-  /** The folder is made once: one that is missing later was lost, and an empty one in its place would hide that. */
+  /** Creates the directory only once. If it is missing later, its data was lost, and an empty one would hide that. */
   async open(volume: PersistentVolume): Promise<OpenedFolder> {
     const { disk, folders, log, report } = this.#options;
     const { name = '', uid = '', annotations } = volume.metadata;
@@ -64,17 +67,17 @@ export class FolderVolumes implements Disposable {
     const wasMade = annotations?.[folderMadeAnnotation] !== undefined;
     await disk.require();
     if (!wasMade) await disk.mark();
-    // Whoever the program runs as must be able to write; the folder above lets nobody else in.
+    // The container's user must be able to write. The parent directory keeps other users out.
     if (!wasMade) await makeOpenDirectory(own, undefined);
     else if (!(await exists(own)))
       throw new Error(
-        `the folder of volume ${name} is missing: ${path} held its data; was it removed, or its disk not mounted?`,
+        `the directory of volume ${name} is missing: its data was in ${path}. Check whether it was removed or its disk is not mounted`,
       );
     const { name: claimName = '', namespace: claimNamespace = '' } = volume.spec?.claimRef ?? {};
     await disk
       .noteClaim(folder, { claimName, claimNamespace })
       .catch((error: unknown) =>
-        log.warn({ volume: name, error: messageOf(error) }, 'the claim of a volume was not noted'),
+        log.warn({ volume: name, error: messageOf(error) }, 'cannot record the claim of a volume'),
       );
     const unlimited = await this.#limit(volume);
     if (wasMade) return { path };
@@ -82,7 +85,7 @@ export class FolderVolumes implements Disposable {
     return { path, ...(unlimited === undefined ? {} : { unlimited }) };
   }
 
-  /** The quota of a folder that is in use follows the size of its volume. */
+  /** Updates the quota of a directory in use to the size of its volume. */
   async grow(volume: PersistentVolume): Promise<void> {
     if (this.#sizes.get(volumeFolder(volume)?.folder ?? '') !== volume.spec?.capacity?.['storage'])
       await this.#limit(volume);
@@ -96,13 +99,13 @@ export class FolderVolumes implements Disposable {
     return await this.#options.quota.limit(this.#pathOf(folder), resourceAmount('storage', storage));
   }
 
-  /** Removes the data for good, and reports when nothing is left. It waits for as long as the disk is missing. */
+  /** Permanently deletes the data and reports when it is gone. Waits while the disk is missing. */
   async remove({ folder, name, uid }: agentV1.RemoveFolder): Promise<void> {
     const { disk, log, report, world } = this.#options;
     const { signal } = this.#closing;
     if (this.#removing.has(uid)) return;
     this.#removing.add(uid);
-    // The order may be withdrawn during the wait, for example by a change of the reclaim policy.
+    // The request may be withdrawn during the wait, for example by a change of the reclaim policy.
     const isStillOrdered = () => disk.volumes?.some((volume) => volume.uid === uid && volume.removing) ?? true;
     do {
       try {
@@ -140,7 +143,7 @@ export class FolderVolumes implements Disposable {
 
   #pathOf(folder: string): string {
     const fault = checkDnsSubdomain(folder);
-    if (fault !== undefined) throw new Error(`volumeHandle ${JSON.stringify(folder)} cannot name a folder: ${fault}`);
+    if (fault !== undefined) throw new Error(`volumeHandle ${JSON.stringify(folder)} is not a valid directory name: ${fault}`);
     return this.#options.folders.persistentVolume(folder);
   }
 }

@@ -14,7 +14,9 @@ const wantedKind: Readonly<Record<string, FileKind>> = {
   BlockDevice: 'block device',
 };
 
-/** Makes or checks a path of the machine, as its type says. Without a type a missing directory is made, as engines do. */
+/**
+ * Creates or checks a host path according to its type. Without a type, a missing directory is created, as Docker does.
+ */
 export async function prepareHostPath(
   { access, folders }: { readonly access: VolumeAccess; readonly folders: PodFolders },
   volume: string,

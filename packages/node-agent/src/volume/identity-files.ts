@@ -37,7 +37,7 @@ export function hostsFile(pod: Pod, podIp: string, clusterDomain: string): strin
   ].join('\n');
 }
 
-/** With the machine's network the machine's own names hold. */
+/** A `hostNetwork` pod gets the host's /etc/hosts. */
 export function machineHostsFile(pod: Pod, machineHosts: string): string {
   return ['# Kubernetes-managed hosts file (host network).', machineHosts.trimEnd(), ...aliasLines(pod), ''].join('\n');
 }

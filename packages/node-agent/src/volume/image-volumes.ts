@@ -26,7 +26,7 @@ const addedDirectories = ['dev/pts', 'dev/shm', 'dev', 'etc', 'proc', 'sys'];
 const partialSuffix = '.partial';
 
 export interface MountedImage {
-  /** Of the volume. */
+  /** The volume's name. */
   readonly name: string;
   readonly reference: string;
   readonly pullPolicy: string | undefined;
@@ -131,7 +131,7 @@ export class ImageVolumes {
     try {
       await using target = await root.directory(partial);
       const archive = await engine.imageFiles(imageId, '/', labels);
-      if (archive === undefined) throw new Error('the engine has no files of it');
+      if (archive === undefined) throw new Error('the engine returned no files for it');
       const place = (parts: readonly string[]) => (addedFiles.includes(parts.join('/')) ? undefined : parts);
       await unpackArchive(archive, target, { place, fileModeMask: 0o777 });
       for (const path of addedDirectories) await removeIfEmpty(target, path);

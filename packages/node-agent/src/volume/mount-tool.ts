@@ -3,7 +3,7 @@ import type { BindMount } from '../engine/container-spec.ts';
 import { messageOf } from '../engine/engine-error.ts';
 import type { HostCommands } from '../host/host-commands.ts';
 
-/** Mounts where the engine sees them. */
+/** Mounts file systems in the engine's mount namespace. */
 export class MountTool {
   readonly #commands: HostCommands;
 
@@ -33,10 +33,10 @@ export class MountTool {
     await this.#commands.runOnMachine('mount', [...options, source, path]);
   }
 
-  /** A folder of an NFS server. `path` exists. */
+  /** Mounts an NFS export at `path`, which must exist. */
   async mountNfs(source: NFSVolumeSource, path: string, options: readonly string[]): Promise<void> {
     const { path: folder, readOnly, server } = source;
-    // One attempt: the pod's volumes are tried again anyway, and its owner should hear why.
+    // Try only once: the pod's volumes are retried anyway, and the user should see the error.
     const all = ['retry=0', ...(readOnly === true ? ['ro'] : []), ...options].join(',');
     const from = `${server.includes(':') ? `[${server}]` : server}:${folder}`;
     try {
@@ -51,11 +51,13 @@ export class MountTool {
     }
   }
 
-  /** Afterwards nothing is mounted at or below `path`, or it rejects: whoever removes files there removes nobody else's. */
+  /**
+   * Unmounts everything at or below `path`, or rejects. Afterwards, deleting files there cannot affect other volumes.
+   */
   async unmountBelow(path: string): Promise<void> {
     const points = await this.below(path);
     if (points.length === 0) return;
-    // What lies inside of a shared mount would else be unmounted where it came from, too.
+    // Otherwise the unmount of a submount would propagate back to the source of a shared mount.
     for (const point of points.filter((outer) => points.some((inner) => inner.startsWith(`${outer}/`))))
       await this.#commands.runOnMachine('mount', ['-n', '--no-canonicalize', '--make-private', point]);
     // With -c and -i, `umount` does not access the file system, whose server may be unreachable.

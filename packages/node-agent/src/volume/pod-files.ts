@@ -19,7 +19,7 @@ import type { TokenBook } from './token-book.ts';
 import { isMounted, type VolumeMounter } from './volume-mounter.ts';
 import { mountError } from './volume-payload.ts';
 
-/** As much of a termination message as Kubernetes keeps. */
+/** Kubernetes' size limit for a termination message. */
 const terminationBytesMax = 4096;
 
 export interface MachinePodFilesOptions {
@@ -45,7 +45,7 @@ export class MachinePodFiles implements PodFiles {
     this.#options = options;
   }
 
-  /** One volume that is in trouble holds up no other. */
+  /** A failing volume does not block the others. */
   async prepare(pod: Pod): Promise<PodStepError | undefined> {
     let missing: PodStepError | undefined;
     let outdated: PodStepError | undefined;
@@ -59,7 +59,7 @@ export class MachinePodFiles implements PodFiles {
     return outdated;
   }
 
-  /** What was made or mounted before is good until there is something newer. */
+  /** Whether an earlier version of the volume exists, which stays usable until it can be updated. */
   async #isThere(pod: Pod, volume: Volume): Promise<boolean> {
     const { folders, mounts } = this.#options;
     if (isMounted(volume)) return await mounts.isMounted(volumePath(folders, pod, volume));
@@ -86,7 +86,7 @@ export class MachinePodFiles implements PodFiles {
           ...volume.hostPath,
           path: volumePath(folders, pod, volume),
         });
-      else return mountError(volume.name, 'this kind of volume is not served by this node');
+      else return mountError(volume.name, 'this volume type is not supported by this node');
       return undefined;
     } catch (error) {
       if (error instanceof PodStepError && ['FailedMount', 'VolumeResizeFailed'].includes(error.reason)) return error;
@@ -129,16 +129,16 @@ export class MachinePodFiles implements PodFiles {
 
   async release(uid: string): Promise<void> {
     const { folders, mounts } = this.#options;
-    // Before the notes of what drivers have mounted go with the rest.
+    // Unmount first, because the CSI mount records are deleted with the pod's directory.
     await this.unmount(uid);
     // A container with bidirectional propagation can leave mounts in an emptyDir volume.
     await mounts.unmountBelow(folders.podOnDisk(uid));
     for (const path of [folders.podInMemory(uid), folders.podOnDisk(uid)]) await removeTree(folders.own(path));
-    // A failure must not keep this pod from going. The release of the next pod tries again.
+    // A failure must not block this pod's deletion. The release of the next pod tries again.
     await this.#options.imageVolumes.removeUnused().catch(() => undefined);
   }
 
-  /** Pods of which files are left here. */
+  /** The UIDs of all pods that have files on this node. */
   async uids(): Promise<readonly string[]> {
     const { folders } = this.#options;
     const found = await Promise.all(
@@ -149,8 +149,8 @@ export class MachinePodFiles implements PodFiles {
 }
 
 /**
- * Where a volume lies on the machine. Secrets, and all that may hold one, never touch the disk; what outlives the pod is mounted where a restart
- * of the machine leaves nothing.
+ * The host path of a volume. Volumes that may contain Secrets never touch the disk. Volumes that outlive the pod are
+ * mounted on tmpfs, so that a reboot leaves no mount points behind.
  */
 export function volumePath(folders: PodFolders, pod: Pod, volume: Volume): string {
   const uid = pod.metadata.uid ?? '';
@@ -164,8 +164,8 @@ export function volumePath(folders: PodFolders, pod: Pod, volume: Volume): strin
 }
 
 /**
- * Whether the agent writes the volume's files, from objects of the cluster or from the pod's own. Containers may only read them: what root
- * writes into must not be theirs to rearrange.
+ * Whether the agent writes the volume's files from API objects. Such volumes are read-only, because containers must not
+ * be able to rearrange a directory that root writes into.
  */
 export function isMadeFromObjects({ configMap, secret, downwardAPI, projected }: Volume): boolean {
   return [configMap, secret, downwardAPI, projected].some((source) => source !== undefined);

@@ -2,8 +2,8 @@ import { join } from 'node:path';
 import { defaultLogDir } from '../container-logs/log-directory.ts';
 
 /**
- * Where the files of pods lie on the machine. Paths are as the engine sees them; the agent itself, when it runs in a container, reaches them
- * through `root` (`/proc/1/root`), so that nothing has to be mounted into it.
+ * The host paths of pod files, as the engine sees them. An agent in a container reaches them through `root`
+ * (`/proc/1/root`), so that nothing has to be mounted into it.
  */
 export class PodFolders {
   /** Prefix of the agent's own view of the machine's files; empty when they are the same. */
@@ -12,7 +12,7 @@ export class PodFolders {
   readonly #runtimeDir: string;
   readonly #logDir: string;
 
-  /** Both directories are absolute; `runtimeDir` must be on memory (tmpfs), since secrets are written below it. */
+  /** Both directories are absolute. `runtimeDir` must be a tmpfs, because Secrets are written below it. */
   constructor(options: {
     readonly root: string;
     readonly dataDir: string;
@@ -29,7 +29,7 @@ export class PodFolders {
     return join(this.#dataDir, 'pods');
   }
 
-  /** Of persistent volumes: they stay when pods go. */
+  /** The directory of local persistent volumes, which outlive pods. */
   get persistent(): string {
     return join(this.#dataDir, 'volumes');
   }
@@ -48,12 +48,15 @@ export class PodFolders {
     return join(this.#runtimeDir, 'pods');
   }
 
-  /** The agent's own path of a path on the machine. */
+  /** Maps a host path to the path at which the agent reaches it. */
   own(path: string): string {
     return this.root + path;
   }
 
-  /** Where a `hostPath` volume lies. Log shippers mount `/var/log`, and get this node's container logs even when they are kept elsewhere. */
+  /**
+   * The source of a `hostPath` volume. Log shippers that mount `/var/log` get this node's logs even if they are
+   * elsewhere.
+   */
   hostPath(path: string): string {
     const found = /^\/var\/log(\/(?:pods|containers)(?:\/.*)?|\/?)$/.exec(path);
     return found === null || this.#logDir === defaultLogDir ? path : join(this.#logDir, found[1] ?? '');
@@ -71,7 +74,7 @@ export class PodFolders {
     return join(this.podOnDisk(uid), 'volumes', volume);
   }
 
-  /** What storage drivers have mounted for a pod. */
+  /** The directory with the records of a pod's CSI mounts. */
   driverNotes(uid: string): string {
     return join(this.podOnDisk(uid), 'drivers');
   }
@@ -84,7 +87,7 @@ export class PodFolders {
     return join(this.podInMemory(uid), 'volumes', volume);
   }
 
-  /** Where the parts of volumes are mounted that a container's runs see; in memory, as mounts do not outlive the machine either. */
+  /** The mount points of a container's subPaths. They are on tmpfs, because mounts do not survive a reboot either. */
   subPaths(uid: string, container: string): string {
     return join(this.podInMemory(uid), 'sub-paths', container);
   }

@@ -20,7 +20,7 @@ import { keyedPayload, mountError, type Payload, type PayloadFile, safePath } fr
 export interface PayloadSources {
   readonly config: ConfigView;
   readonly facts: DownwardFacts;
-  /** Of the service account, for the volume that is made. */
+  /** The service account tokens for this volume. */
   readonly tokens: VolumeTokens;
   readonly certificates: VolumeCertificates;
 }

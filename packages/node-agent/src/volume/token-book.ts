@@ -4,7 +4,7 @@ import type { World } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
 import { mountError } from './volume-payload.ts';
 
-/** Asks a server for a token; rejects with a sentence when none can be had. */
+/** Requests a token from a server. Rejects with a readable message. */
 export type AskToken = (request: agentV1.PodTokenRequest) => Promise<string>;
 
 export interface TokenBookOptions {
@@ -14,12 +14,12 @@ export interface TokenBookOptions {
   readonly onDue: (podUid: string) => void;
 }
 
-/** By what the volume asks for. */
+/** Keyed by the volume's projection. */
 export type VolumeTokens = ReadonlyMap<ServiceAccountTokenProjection, string>;
 
 type WantedToken = Pick<ServiceAccountTokenProjection, 'audience' | 'expirationSeconds'>;
 
-/** As storage drivers read it. */
+/** The format that CSI drivers expect. */
 interface DatedToken {
   readonly token: string;
   readonly expirationTimestamp: string;
@@ -27,18 +27,18 @@ interface DatedToken {
 
 interface KeptToken extends DatedToken {
   readonly podUid: string;
-  /** Runs until it is to be renewed. */
+  /** Fires when the token is due for renewal. */
   timer: Disposable;
   isDue: boolean;
 }
 
 const secondsDefault = 3600;
-/** The longest that a token stays in a volume, whatever its life. */
+/** A token is renewed at least this often, regardless of its lifetime. */
 const dayMs = 24 * 3_600_000;
-/** When all have to be renewed, they are over this time. */
+/** A renewal of all tokens is spread over this time. */
 const spreadMs = 10_000;
 
-/** The tokens of service accounts that pods of this node have in their volumes, renewed at four fifths of their life. They are kept in memory alone. */
+/** Caches the service account tokens of this node's pods in memory, and renews them at 80% of their lifetime. */
 export class TokenBook implements Disposable {
   readonly #options: TokenBookOptions;
   readonly #tokens = new Map<string, KeptToken>();
@@ -52,7 +52,7 @@ export class TokenBook implements Disposable {
     this.#tokens.clear();
   }
 
-  /** Good tokens for all that a volume asks for; rejects when one cannot be had. */
+  /** Returns valid tokens for all projections of a volume. Rejects if one cannot be obtained. */
   async forVolume({ metadata: { uid = '' } }: Pod, { name, projected }: Volume): Promise<VolumeTokens> {
     const tokens = new Map<ServiceAccountTokenProjection, string>();
     for (const { serviceAccountToken: wanted } of projected?.sources ?? []) {
@@ -66,7 +66,7 @@ export class TokenBook implements Disposable {
     return tokens;
   }
 
-  /** Good tokens for all that a storage driver asks for, by audience. */
+  /** Returns valid tokens for a CSI driver's `tokenRequests`, by audience. */
   async forDriver(podUid: string, all: readonly WantedToken[]): Promise<Readonly<Record<string, DatedToken>>> {
     const tokens = new Map<string, DatedToken>();
     for (const wanted of all) {
@@ -76,7 +76,7 @@ export class TokenBook implements Disposable {
     return Object.fromEntries(tokens);
   }
 
-  /** Of a pod that is gone. */
+  /** Drops the tokens of a deleted pod. */
   forget(podUid: string): void {
     for (const [key, kept] of this.#tokens) {
       if (kept.podUid !== podUid) continue;
@@ -85,7 +85,7 @@ export class TokenBook implements Disposable {
     }
   }
 
-  /** The key that signed them is about to be replaced. */
+  /** Renews all tokens, because their signing key is being rotated. */
   renewAll(): void {
     const { random } = this.#options.world;
     for (const kept of this.#tokens.values()) {

@@ -95,7 +95,7 @@ export class VolumeDisk {
       return { problem: { reason: 'DiskError', message }, directories: [] };
     };
     const state = await this.#state().catch((error: unknown) => unreadable(messageOf(error)));
-    return state ?? unreadable('its file system does not answer');
+    return state ?? unreadable('its file system is not responding');
   }
 
   async #inspect(): Promise<DiskState> {
@@ -110,7 +110,7 @@ export class VolumeDisk {
     }
     if (!isRecorded && this.#volumes?.some(({ made }) => made) !== true) return { directories };
     const marker = join(this.#folders.persistent, markerName);
-    const message = `${marker} is missing, so the disk of the volumes is probably not mounted. Mount it. If its data is lost for good, create that file to continue with the present disk`;
+    const message = `${marker} is missing, so the disk of the volumes is probably not mounted. Mount it. If its data is permanently lost, create that file to continue with the present disk`;
     return { problem: { reason: 'DiskNotMounted', message }, directories };
   }
 

@@ -30,10 +30,10 @@ export interface VolumeMounterOptions {
   readonly events: EventSink;
 }
 
-/** A folder or device of the machine, or one that is mounted right at the pod's place. */
+/** A host directory or device to bind-mount, or an NFS export that is mounted directly at the pod's path. */
 type Origin = { readonly path: string; readonly isOwnable: boolean } | { readonly nfs: NFSVolumeSource };
 
-/** Mounts what outlives a pod (the volumes of its claims, folders of the network) at a place of the pod's own, which goes with it. */
+/** Mounts volumes that outlive a pod (claims and NFS) at a per-pod path, which is removed with the pod. */
 export class VolumeMounter {
   readonly #options: VolumeMounterOptions;
 
@@ -41,7 +41,7 @@ export class VolumeMounter {
     this.#options = options;
   }
 
-  /** Mounts the volume, or brings up to date what is mounted. Rejects with a sentence for the pod's owner. */
+  /** Mounts the volume, or updates an existing mount. Rejects with a message for the user. */
   async mount(pod: Pod, volume: Volume): Promise<void> {
     const { drivers, events, folders, folderVolumes, mounts } = this.#options;
     const claim = podClaims(pod).find((each) => each.volume === volume.name);
@@ -93,13 +93,13 @@ export class VolumeMounter {
     const claim = config.get('PersistentVolumeClaim', metadata.namespace ?? '', name);
     if (claim === undefined) throw new Error(`persistentvolumeclaim "${name}" not found`);
     if (isEphemeral && !isOwnedBy(claim, metadata.uid))
-      throw new Error(`persistentvolumeclaim "${name}" was not made for this pod`);
+      throw new Error(`persistentvolumeclaim "${name}" was not created for this pod`);
     const { volumeName } = claim.spec ?? {};
     const volume = volumeName === undefined ? undefined : config.get('PersistentVolume', '', volumeName);
     if (volume === undefined || claim.status?.phase !== 'Bound')
       throw new Error(`persistentvolumeclaim "${name}" has no volume yet`);
     if (volume.spec?.claimRef?.uid !== claim.metadata.uid)
-      throw new Error(`volume ${volumeName} belongs to another claim than "${name}"`);
+      throw new Error(`volume ${volumeName} is bound to a claim other than "${name}"`);
     return { claim, volume };
   }
 
@@ -124,12 +124,12 @@ export class VolumeMounter {
     }
     if (volume.spec?.csi !== undefined) return await drivers.mount(use);
     throw new Error(
-      `volume ${volume.metadata.name} is of a kind that this node cannot mount: served are csi, hostPath, local and nfs`,
+      `volume ${volume.metadata.name} has a type that this node cannot mount: the supported types are csi, hostPath, local and nfs`,
     );
   }
 
   #tellUnlimited(pod: Pod, { metadata, spec }: PersistentVolume, why: string): void {
-    const message = `the size of volume ${metadata.name}, ${spec?.capacity?.['storage']}, is not kept: ${why}`;
+    const message = `the size of volume ${metadata.name}, ${spec?.capacity?.['storage']}, is not enforced: ${why}`;
     const event = { type: 'Warning', container: '', role: 'container', reason: 'VolumeSizeNotKept', message } as const;
     this.#options.events.tell(pod, event);
   }
@@ -154,7 +154,7 @@ function checkVolumeMode({ pod, volume: { name } }: VolumeUse, behind: Persisten
       );
   }
   if (volumeMode === 'Block' && ((csi ?? local) === undefined || volumeFolder(behind) !== undefined))
-    throw new Error(`volume ${behind.metadata.name} has volumeMode Block: it must be local, or of a storage driver`);
+    throw new Error(`volume ${behind.metadata.name} has volumeMode Block: it must be a local or CSI volume`);
 }
 
 function isOwnedBy({ metadata }: PersistentVolumeClaim, uid: string | undefined): boolean {

@@ -37,7 +37,7 @@ export function keyedPayload(volume: string, source: KeyedSource): Payload {
     const bytes = data.get(key);
     if (bytes !== undefined) files.set(safePath(volume, path), { bytes, mode: mode ?? defaultMode });
     else if (!source.optional) {
-      // The words of the kubelet: tools look for them.
+      // The kubelet's message, which tools match on.
       const kind = source.what.startsWith('secret') ? 'secret' : 'config';
       throw mountError(volume, `references non-existent ${kind} key: ${key}`);
     }
@@ -45,7 +45,7 @@ export function keyedPayload(volume: string, source: KeyedSource): Payload {
   return files;
 }
 
-/** Refuses paths that would lead out of the volume or into its own bookkeeping. */
+/** Rejects paths that would leave the volume or collide with its internal `..` entries. */
 export function safePath(volume: string, path: string): string {
   const parts = path.split('/');
   const isBad = path === '' || path.startsWith('/') || parts.includes('..') || parts[0]?.startsWith('..') === true;

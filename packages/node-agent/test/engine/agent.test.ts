@@ -9,7 +9,7 @@ async function get(port: number | undefined, path: string): Promise<{ readonly c
   return { code: answer.status, text: await answer.text() };
 }
 
-test('an agent tells about itself on a loopback port, and to its server', async () => {
+test('an agent reports its state on a loopback port and to its server', async () => {
   await using node = await EngineNode.open({
     metricsListen: '127.0.0.1:0',
     labels: { 'topology.kubernetes.io/zone': 'z1' },
@@ -30,7 +30,7 @@ test('an agent tells about itself on a loopback port, and to its server', async 
     'it runs again',
     () => node.server.statusOf('counted')?.containerStatuses?.[0]?.restartCount === 1,
   );
-  // Counted when the engine has answered, which may be a moment after its event has told of the start.
+  // It is counted when the start call returns, which may be shortly after the start event.
   while (!/^berth_agent_container_restarts_total 1$/m.test((await get(port, '/metrics')).text));
   const hello = JSON.parse(node.server.hellos[0]?.node.toString() ?? '{}');
   expect(hello.metadata.labels).toMatchObject({
@@ -50,7 +50,7 @@ test('an agent tells about itself on a loopback port, and to its server', async 
   expect(await get(port, '/readyz')).toEqual({ code: 503, text: 'no server can be reached\n' });
 });
 
-test('started while no server can be reached, an agent goes on with what they said last', async () => {
+test('an agent that starts without a reachable server continues from its checkpoint', async () => {
   await using node = await EngineNode.open();
   node.server.synced();
   const pod = await node.run(node.pod('offline', { command: untilTerminated() }));
@@ -69,7 +69,7 @@ test('started while no server can be reached, an agent goes on with what they sa
   }
 });
 
-test('a node that has not joined says how to', async () => {
+test('a node that has not joined explains how to join', async () => {
   await using node = await EngineNode.open();
   await expect(startAgent({ ...node.options(), dataDir: `${node.folder}/other` })).rejects.toThrow(
     `node ${node.name} has not joined a cluster yet: give --server and --token (made by \`berth token create\`)`,
@@ -80,7 +80,7 @@ test('a node that has not joined says how to', async () => {
   await expect(startAgent(node.options())).rejects.toThrow('another agent is running with the data directory');
 });
 
-test('an image is removed with all its names, and keeps them all while anybody has a container of it', async () => {
+test('an image is removed with all its tags, and keeps them all while any container uses it', async () => {
   const name = `berth.test/unused-${process.pid}`;
   await engine.importImage(new Uint8Array(1024), `${name}:1`, { entrypoint: ['/none'], purpose: 'test' });
   const { id = '' } = (await engine.inspectImage(`${name}:1`)) ?? {};

@@ -46,7 +46,7 @@ function run(name: string, volume: object): Promise<Pod> {
   );
 }
 
-test('the folder of a claim outlives its pods, and goes when the servers say so', async () => {
+test('the directory of a claim outlives its pods, and is removed at the request of the servers', async () => {
   const csi = { driver: 'folder.berth.dev', volumeHandle: 'pvc-1', volumeAttributes: { node: node.name } };
   const folder = join(node.dataDir, 'volumes/pvc-1');
   const persistentVolumeClaim = { claimName: 'data' };
@@ -65,7 +65,7 @@ test('the folder of a claim outlives its pods, and goes when the servers say so'
   await expect.poll(() => existsSync(folder)).toBe(false);
 });
 
-test('a storage driver mounts a volume for the pod that asks for it, and takes it back', async () => {
+test('a CSI driver mounts a volume for a pod and unmounts it afterwards', async () => {
   const kubeletDir = join(node.folder, 'kubelet');
   const driver = new StorageDriver();
   driver.onPublish = (target) => {
@@ -87,9 +87,9 @@ test('a storage driver mounts a volume for the pod that asks for it, and takes i
   }
 });
 
-test('a local block volume is a device in the container, and is given back when the pod has ended', async () => {
+test('a local block volume is a device in the container, and is released when the pod has finished', async () => {
   const path = join(node.folder, 'disk');
-  // A number that is kept for experiments: the device is looked at, never opened.
+  // A device number that is reserved for experimental use. The device is only inspected, never opened.
   execFileSync('mknod', [path, 'b', '60', '9']);
   sendClaim({ local: { path }, volumeMode: 'Block' });
   const command = ['sh', '-c', 'stat -c "%F %t:%T" /dev/disk > /dev/termination-log'];

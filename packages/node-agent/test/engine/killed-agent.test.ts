@@ -8,7 +8,7 @@ import { json, ScriptedServer } from '../support/scripted-server.ts';
 
 const main = fileURLToPath(new URL('../../src/main.ts', import.meta.url));
 
-/** The agent of a node as a process of its own, which can be killed like one. */
+/** Runs the agent as a separate process, so that it can be killed. */
 function startProcess(node: EngineNode): ChildProcess {
   const { name, dataDir, runtimeDir, nodeIp } = node.options();
   const args = ['--name', name, '--data-dir', dataDir, '--runtime-dir', runtimeDir, '--node-ip', nodeIp ?? ''];
@@ -22,9 +22,9 @@ async function kill(agent: ChildProcess): Promise<void> {
   await ended;
 }
 
-test('killed and started again, an agent finds its containers untouched, and a server that joined after the node did', async () => {
+test('a killed and restarted agent finds its containers untouched, and knows a server that joined later', async () => {
   await using node = await EngineNode.open();
-  // From here on it is a process; all that its node knows of servers is the one it joined at.
+  // From here on the agent is a process. The node knows only the server through which it joined.
   await node.stop();
   await node.server.until('its session is over', () => node.server.sessions.length === 0);
   const first = node.server;
@@ -36,7 +36,7 @@ test('killed and started again, an agent finds its containers untouched, and a s
     const pod = await node.run(node.pod('kept', { command: untilTerminated() }));
     const id = node.containerId('kept');
     const status = first.statusOf('kept');
-    // As a server does: an agent that is slow to find the next one goes on with what it was told last.
+    // Like a real server. An agent that is slow to find the next server continues from its checkpoint.
     first.send({ $case: 'pod', value: { pod: json({ ...pod, status }) } });
     first.tellServers([first, second]);
     const files = new IdentityFiles(node.dataDir);

@@ -9,9 +9,9 @@ import { EngineNode, engine, testImage, untilTerminated } from '../support/engin
 import { json } from '../support/scripted-server.ts';
 
 /**
- * What people do to containers behind the agent's back, drawn from a seed. A longer run:
+  * Seeded random interference with the agent's containers. For a longer run:
  * `BERTH_MEDDLING_STEPS=500 BERTH_MEDDLING_SEED=7 npm test -- --project unit packages/node-agent/test/engine/meddling.test.ts`.
- * `npm run meddle` does it to a whole cluster, its engines and machines included.
+ * `npm run meddle` does the same to a whole cluster, including its engines and hosts.
  */
 const steps = Number(process.env['BERTH_MEDDLING_STEPS'] ?? 12);
 const seed = Number(process.env['BERTH_MEDDLING_SEED'] ?? 1);
@@ -43,7 +43,7 @@ async function bootAgain(node: EngineNode, pods: readonly Pod[]): Promise<void> 
   await node.boot();
 }
 
-test(`whatever people do to its containers, each pod ends up as desired, and nothing runs twice (seed ${seed})`, {
+test(`despite external interference with its containers, each pod converges, and nothing runs twice (seed ${seed})`, {
   timeout,
 }, async () => {
   await using node = await EngineNode.open();
@@ -66,7 +66,7 @@ test(`whatever people do to its containers, each pod ends up as desired, and not
       await bootAgain(node, pods);
     } else if (chosen !== undefined) {
       told.push(`${what} ${chosen.name}`);
-      // It may have ended or gone meanwhile, which is as good.
+      // The container may have exited or been removed in the meantime, which is fine.
       await meddle?.(docker.getContainer(chosen.id)).catch(() => undefined);
     }
   }
@@ -85,7 +85,7 @@ test(`whatever people do to its containers, each pod ends up as desired, and not
     .toEqual({ running: wanted, areReady: true });
 });
 
-/** A process in a control group with the name of a container, of which the engine knows nothing. */
+/** Starts a process in a cgroup named after a container, without the engine's knowledge. */
 function leaveProcess(containerId: string): ChildProcess {
   const group = `${existsSync('/sys/fs/cgroup/pids') ? '/sys/fs/cgroup/pids' : '/sys/fs/cgroup'}/${containerId}`;
   const child = spawn('sleep', ['infinity'], { stdio: 'ignore' });
@@ -100,7 +100,7 @@ function leaveProcess(containerId: string): ChildProcess {
   return child;
 }
 
-test('a process that the engine has left behind of an ended container is killed, and no other', async () => {
+test('an orphaned process of an exited container is killed, and no other process is', async () => {
   await using node = await EngineNode.open();
   node.server.synced();
   const pods = [

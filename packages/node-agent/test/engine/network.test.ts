@@ -79,7 +79,7 @@ async function routeBeside(others: agentV1.NodeRoute[], ...services: agentV1.Ser
 
 const uid = (pod: Pod) => pod.metadata.uid;
 
-test('pods reach each other and see each other’s own address; the machine reaches them too', async () => {
+test('pods reach each other without NAT, and the host reaches them too', async () => {
   const url = `http://${ipOf(server)}:8080${whoPath}`;
   expect(await runInNetwork(uid(client), ask(url))).toBe(`server ${ipOf(client)}`);
   expect(await runInNetwork(undefined, ask(url))).toMatch(/^server 10\.251\.\d+\.1$/);
@@ -93,7 +93,7 @@ test('a service spreads over its endpoints and keeps the client’s address', as
   expect(new Set(answers)).toEqual(new Set([`server ${ipOf(client)}`, `second ${ipOf(client)}`]));
 });
 
-test('a service that prefers near pods is answered by those of the zone, as long as there are any', async () => {
+test('a service with topology hints uses the endpoints of the zone while there are any', async () => {
   const answersOf = async (...places: agentV1.Endpoint[]): Promise<ReadonlySet<string>> => {
     await route(service({}, { endpoints: places }));
     const answers = await runInNetwork(uid(client), ask(`http://${node.block.serviceIp(10)}${whoPath}`, 20));
@@ -104,7 +104,7 @@ test('a service that prefers near pods is answered by those of the zone, as long
   expect(await answersOf(far)).toEqual(new Set(['second']));
 });
 
-test('a program of the machine reaches a service as well', async () => {
+test('a host process reaches a service', async () => {
   await route(service({}, { endpoints: [endpoint(server)] }));
   expect(await runInNetwork(undefined, ask(`http://${node.block.serviceIp(10)}${whoPath}`))).toMatch(/^server /);
 });
@@ -116,7 +116,7 @@ test('a pod reaches itself through its service', async () => {
   );
 });
 
-test('a node port answers on every address of the machine, loopback included, and for pods', async () => {
+test('a node port is served on every host address, including loopback, and for pods', async () => {
   await route(service({}, { nodePort: node.block.port(0), endpoints: [endpoint(server)] }));
   const bridge = ipOf(server).replace(/\d+$/, '1');
   const outer = Object.values(networkInterfaces())
@@ -132,12 +132,12 @@ test('a node port answers on every address of the machine, loopback included, an
   );
 });
 
-test('even a hostile pod cannot reach what listens on the machine’s loopback address', async () => {
+test('even a hostile pod cannot reach listeners on the loopback address of the host', async () => {
   const hostile = await node.run(node.pod('hostile', { command: untilTerminated() }));
   const listener = createServer((socket) => socket.end('secret'));
   await new Promise<void>((resolve) => listener.listen(0, '127.0.0.1', resolve));
   const { port } = listener.address() as AddressInfo;
-  // It gives up its own loopback address and sends what is for it to the machine.
+  // The pod drops its own loopback address and routes that traffic to the host.
   const attack = `
     import { execSync } from 'node:child_process';
     import { connect } from 'node:net';
@@ -150,14 +150,14 @@ test('even a hostile pod cannot reach what listens on the machine’s loopback a
   await node.delete(hostile);
 });
 
-test('without endpoints a service refuses at once, for pods and for the machine; so does a port it does not have', async () => {
+test('a service without endpoints, or an unknown service port, rejects connections from pods and the host at once', async () => {
   await route(service({}));
   expect(await runInNetwork(uid(client), ask(`http://${node.block.serviceIp(10)}${whoPath}`))).toBe('ECONNREFUSED');
   expect(await runInNetwork(undefined, ask(`http://${node.block.serviceIp(10)}${whoPath}`))).toBe('ECONNREFUSED');
   expect(await runInNetwork(uid(client), ask(`http://${node.block.serviceIp(10)}:81${whoPath}`))).toBe('ECONNREFUSED');
 });
 
-test('an endpoint that ends is left out as long as another one is ready, and serves when none is', async () => {
+test('a terminating endpoint is used only when no other is ready', async () => {
   const ending = { ready: false, serving: true, terminating: true };
   await route(service({}, { endpoints: [endpoint(server, 8080, ending), endpoint(second)] }));
   const answers = await runInNetwork(uid(client), ask(`http://${node.block.serviceIp(10)}${whoPath}`, 10));
@@ -168,7 +168,7 @@ test('an endpoint that ends is left out as long as another one is ready, and ser
   );
 });
 
-test('with ClientIP affinity a client stays where it is, also when the service changes', async () => {
+test('with ClientIP affinity a client keeps its endpoint, even when the service changes', async () => {
   await route(service({ affinitySeconds: 600 }, { endpoints: [endpoint(server), endpoint(second)] }));
   const first = new Set(
     (await runInNetwork(uid(client), ask(`http://${node.block.serviceIp(10)}${whoPath}`, 10))).split('\n'),
@@ -196,7 +196,7 @@ test('an external address and a local-only policy are honoured', async () => {
   expect(await runInNetwork(undefined, ask(`http://127.0.0.1:${node.block.port(1)}${whoPath}`))).toMatch(/^server /);
 });
 
-test('a load balancer answers at the node’s address, but not where a program of the machine listens', async () => {
+test('a load balancer is served at the node address, except where a host process listens', async () => {
   const listener = createServer((socket) => socket.end('HTTP/1.0 200 OK\r\n\r\nthe machine itself'));
   await new Promise<void>((resolve) => listener.listen(0, resolve));
   const { port: taken } = listener.address() as AddressInfo;
@@ -214,7 +214,7 @@ test('a load balancer answers at the node’s address, but not where a program o
   }
 });
 
-test('a node port at 127.0.0.1 is served by a pod of another machine, too', async () => {
+test('a node port at 127.0.0.1 can be served by a pod on another host', async () => {
   const program = `require('node:http').createServer((_, answer) => answer.end('far')).listen(8080, () => console.log('up'))`;
   await withOtherMachine(node.block, program, async (ip) => {
     const far = { ...endpoint(server), ip, nodeName: 'far', hostname: 'far' };
@@ -227,7 +227,7 @@ test('a node port at 127.0.0.1 is served by a pod of another machine, too', asyn
 /** The UDP flows that the kernel has seen, one a line. */
 const udpFlows = (...filter: readonly string[]): string => machine('conntrack', '-L', '-p', 'udp', ...filter);
 
-test('UDP reaches an endpoint and follows it when it moves, although the client goes on talking', async () => {
+test('a UDP flow follows its endpoint when it moves, although the client keeps sending', async () => {
   const echo = (name: string) => `
     import { createSocket } from 'node:dgram';
     const socket = createSocket('udp4');
@@ -272,7 +272,7 @@ test('UDP reaches an endpoint and follows it when it moves, although the client 
   await Promise.all(echoes);
 });
 
-test('a UDP client that was there before the first endpoint reaches it at the node port, too', async () => {
+test('a UDP client that started before the first endpoint reaches it through the node port', async () => {
   const ports = { protocol: 'UDP', port: 53, nodePort: node.block.port(5) };
   const udp = { name: 'late', clusterIp: node.block.serviceIp(13) };
   await route(service(udp, ports));
@@ -299,7 +299,7 @@ test('a UDP client that was there before the first endpoint reaches it at the no
   await echo;
 });
 
-test('names: services, ports, pods behind headless services, aliases, and what does not exist', async () => {
+test('DNS: services, ports, pods behind headless services, aliases and unknown names', async () => {
   await route(
     service({}, { endpoints: [endpoint(server)] }),
     service({ name: 'bare', clusterIp: '' }, { endpoints: [endpoint(server), endpoint(second)] }),
@@ -332,7 +332,7 @@ test('names: services, ports, pods behind headless services, aliases, and what d
   expect(await node.exec('client', ['nslookup', 'web.default.svc.cluster.local'])).toContain(node.block.serviceIp(10));
 });
 
-test('a host port leads to its pod and is closed with it', async () => {
+test('a host port is forwarded to its pod and closed when the pod is deleted', async () => {
   const ports = [{ containerPort: 8080, hostPort: node.block.port(2) }];
   const pod = await node.run(
     node.pod('hostport', {
@@ -346,13 +346,13 @@ test('a host port leads to its pod and is closed with it', async () => {
     await runInNetwork(uid(client), ask(`http://${ipOf(client).replace(/\d+$/, '1')}:${node.block.port(2)}${whoPath}`)),
   ).toBe(`hostport ${ipOf(client)}`);
   await node.delete(pod);
-  // The rule is taken out beside the removal of the pod, not before its end is told.
+  // The rule is removed concurrently with the pod, and may outlast the report of its deletion.
   await expect
     .poll(() => runInNetwork(undefined, ask(`http://127.0.0.1:${node.block.port(2)}${whoPath}`)))
     .toBe('ECONNREFUSED');
 });
 
-test('a program of another user in the machine’s network finds no socket of the agent', async () => {
+test('a process of another user in the host network finds no socket of the agent', async () => {
   const knock = `
     const { readFileSync } = require('node:fs');
     const own = /@?\\S*berth(?!-test)\\S*$/;
@@ -362,7 +362,7 @@ test('a program of another user in the machine’s network finds no socket of th
   expect(execFileSync(process.execPath, ['-e', knock], { encoding: 'utf8', uid: 65_534 })).toBe('');
 });
 
-test('agents that share a machine keep one table: another takes over when its owner goes', async () => {
+test('agents on one host share one table, and another takes over when its owner stops', async () => {
   await using other = await EngineNode.open({}, { node });
   other.server.synced();
   const table = (at: number, services: agentV1.ServiceEntry[]): agentV1.NetworkTable => ({

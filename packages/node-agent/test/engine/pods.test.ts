@@ -44,7 +44,7 @@ test('containers of a pod share network, IPC and hostname, and nothing else', as
   expect(await engine.list({ 'berth.dev/uid': pod.metadata.uid ?? '' })).toEqual([]);
 });
 
-test('a pod with the machine’s network and process space sees the machine', async () => {
+test('a pod with hostNetwork and hostPID sees the host', async () => {
   const pod = await node.run(node.pod('host', { command: untilTerminated() }, { hostNetwork: true, hostPID: true }));
   expect(node.server.statusOf('host')?.podIP).toBe('127.0.0.1');
   const links = await node.exec('host', ['ip', '-o', 'link']);
@@ -100,7 +100,7 @@ test('environment, arguments and working directory are as specified', async () =
   await node.delete(pod);
 });
 
-test('a killed container is running again in a moment; removed ones come back too', async () => {
+test('a killed or removed container is restarted promptly', async () => {
   const pod = await node.run(node.pod('killed', { command: untilTerminated() }));
   const first = node.containerId('killed');
   await engine.signal(first, 'SIGKILL');
@@ -111,7 +111,7 @@ test('a killed container is running again in a moment; removed ones come back to
     exitCode: 137,
     containerID: `docker://${first}`,
   });
-  // A second crash would wait; what somebody removes does not.
+  // A second crash would cause a backoff, but an external removal does not.
   await engine.remove(second);
   await node.server.until('it was made anew', () => restarts('killed') === 2 && isReady('killed'));
   const { state, lastState } = node.server.statusOf('killed')?.containerStatuses?.[0] ?? {};
@@ -120,7 +120,7 @@ test('a killed container is running again in a moment; removed ones come back to
   await node.delete(pod);
 });
 
-test('a killed sandbox is replaced with all that was in it', async () => {
+test('a killed sandbox is replaced together with its containers', async () => {
   const pod = await node.run(node.pod('boxed', { command: untilTerminated() }));
   const before = node.server.statusOf('boxed')?.podIP;
   const [sandbox] = await engine.list({ 'berth.dev/uid': pod.metadata.uid ?? '', 'berth.dev/role': 'sandbox' });
@@ -130,7 +130,7 @@ test('a killed sandbox is replaced with all that was in it', async () => {
   await node.delete(pod);
 });
 
-test('an agent that is gone for a while leaves its containers alone and finds them again', async () => {
+test('containers keep running while the agent is down, and are adopted afterwards', async () => {
   const pod = await node.run(node.pod('adopted', { command: untilTerminated() }));
   const id = node.containerId('adopted');
   const status = node.server.statusOf('adopted');
@@ -145,7 +145,7 @@ test('an agent that is gone for a while leaves its containers alone and finds th
   await node.delete(pod);
 });
 
-test('an end is told with its exit code and the message the program left', async () => {
+test('a termination is reported with its exit code and termination message', async () => {
   const command = ['/bin/sh', '-c', 'echo "out of ideas" > /dev/termination-log; exit 3'];
   const pod = node.pod('ended', { command }, { restartPolicy: 'Never' });
   node.server.assign(pod);
@@ -158,7 +158,7 @@ test('an end is told with its exit code and the message the program left', async
   await node.delete(pod);
 });
 
-test('without a message the last lines of the log stand in, when asked for', async () => {
+test('with FallbackToLogsOnError, the last log lines replace a missing termination message', async () => {
   const container = {
     command: ['/bin/sh', '-c', 'echo last words; exit 1'],
     terminationMessagePolicy: 'FallbackToLogsOnError',
@@ -170,7 +170,7 @@ test('without a message the last lines of the log stand in, when asked for', asy
   await node.delete(pod);
 });
 
-test('memory and CPU limits are the kernel’s; too much memory is fatal and named so', async () => {
+test('memory and CPU limits are enforced, and exceeding the memory limit is reported as OOMKilled', async () => {
   const resources = { limits: { memory: '32Mi', cpu: '250m' }, requests: { memory: '32Mi', cpu: '100m' } };
   const modest = await node.run(node.pod('modest', { command: untilTerminated(), resources }));
   const told = '{{.HostConfig.Memory}} {{.HostConfig.CpuQuota}}/{{.HostConfig.CpuPeriod}} {{.HostConfig.CpuShares}}';
@@ -178,7 +178,7 @@ test('memory and CPU limits are the kernel’s; too much memory is fatal and nam
     '33554432 25000/100000 102\n',
   );
   await node.delete(modest);
-  // The engine listens for the kernel's word on memory only once it has started the program: who is killed before just has an error.
+  // The engine watches for OOM events only after the start. An earlier kill is reported as a plain error.
   const hog = 'until test -e /signs/eat; do sleep 0.1; done; exec dd if=/dev/zero of=/dev/null bs=64M count=1';
   const signs = `${node.folder}/signs`;
   mkdirSync(signs);
@@ -195,7 +195,7 @@ test('memory and CPU limits are the kernel’s; too much memory is fatal and nam
   await node.delete(pod);
 });
 
-test('the security context decides about user, groups, rights and the root file system', async () => {
+test('the security context sets the user, groups, capabilities and read-only root file system', async () => {
   const securityContext = {
     runAsUser: 1234,
     runAsGroup: 2345,
@@ -218,7 +218,7 @@ test('the security context decides about user, groups, rights and the root file 
   await node.delete(pod);
 });
 
-test('an image that is nowhere is reported in the words of the engine', async () => {
+test('a missing image is reported with the error of the engine', async () => {
   const pod = node.pod('nowhere', { image: 'berth.test/missing:1', imagePullPolicy: 'Never' });
   node.server.assign(pod);
   const waiting = await node.server.until(
@@ -229,13 +229,13 @@ test('an image that is nowhere is reported in the words of the engine', async ()
   await node.delete(pod);
 });
 
-test('logs: all, the end of it, since when, with times, cut off, followed, and of the run before', async () => {
+test('logs: all, tail, since, timestamps, byte limit, follow and previous', async () => {
   const command = [
     '/bin/sh',
     '-c',
     "trap 'exit 0' TERM; echo one; echo two; echo three; while :; do sleep 3600 & wait $!; done",
   ];
-  // Which of two streams the engine reads first is its own business: errors come from a container of their own.
+  // The engine does not guarantee the order between streams, so stderr comes from a separate container.
   const complain = [
     '/bin/sh',
     '-c',
@@ -251,7 +251,7 @@ test('logs: all, the end of it, since when, with times, cut off, followed, and o
     while ((await node.server.logs({ ...source, container })) !== words);
   };
   await whole('web', 'one\ntwo\nthree\n');
-  // A byte that is no text stays the one it was.
+  // A non-UTF-8 byte is preserved.
   await whole('sad', '\ufffdoh no\n');
   expect(await node.server.logs({ ...source, container: 'sad', limitBytes: 2 })).toBe('\ufffdo');
   expect(await node.server.logs({ ...source, tailLines: 1 })).toBe('three\n');
@@ -275,7 +275,7 @@ test('logs: all, the end of it, since when, with times, cut off, followed, and o
   await node.delete(pod);
 });
 
-test('clean-up removes every trace of a node and may be called twice', async () => {
+test('cleanup removes every trace of a node and is idempotent', async () => {
   const other = await EngineNode.open();
   other.server.synced();
   await other.run(other.pod('left', { command: untilTerminated() }));

@@ -15,7 +15,7 @@ function web(name: string) {
   return node.server.statusOf(name)?.containerStatuses?.[0];
 }
 
-test.concurrent('readiness comes and goes with its probe, over HTTP, TCP and commands, without a restart', async () => {
+test.concurrent('readiness follows HTTP, TCP and exec probes without a restart', async () => {
   const container = (name: string, readinessProbe: object) => ({
     name,
     image: testImage,
@@ -80,7 +80,7 @@ test.concurrent('a container whose liveness probe fails is restarted, but not be
   await node.delete(pod);
 });
 
-test.concurrent('a command that hangs is a failure, and is not left behind', async () => {
+test.concurrent('a hanging exec probe fails and its process is killed', async () => {
   const readinessProbe = {
     exec: { command: ['sleep', '4711'] },
     periodSeconds: 1,
@@ -98,12 +98,12 @@ test.concurrent('a command that hangs is a failure, and is not left behind', asy
       .catch((error: Error) => error.message);
     return processes.split('sleep 4711').length - 1;
   };
-  // The one at work may have just taken over from one that is being killed; were they left behind, there would be ever more.
+  // A new probe may overlap one that is being killed. If they leaked, their number would keep growing.
   while ((await sleepers()) > 1);
   await node.delete(pod);
 });
 
-test.concurrent('hooks run at start and before the end, then the program is asked to end', async () => {
+test.concurrent('postStart and preStop hooks run, and the stop signal follows', async () => {
   const lifecycle = {
     postStart: { exec: { command: ['sh', '-c', 'echo started >> /shared/story'] } },
     preStop: { exec: { command: ['sh', '-c', 'echo stopping >> /shared/story'] } },
@@ -124,7 +124,7 @@ test.concurrent('hooks run at start and before the end, then the program is aske
       { volumes },
     ),
   );
-  // Long enough for a hook on a busy machine; a program that listens ends at once.
+  // Long enough for a hook on a busy host. A container that handles the signal exits at once.
   await node.delete(pod, 30);
   expect(readFileSync(`${node.folder}/story/story`, 'utf8')).toBe('started\nstopping\nasked\n');
 });

@@ -103,7 +103,7 @@ function deadFileSystem(path: string): Disposable {
   };
 }
 
-test('pods start and are removed while other pods wait for a file system that does not answer', async () => {
+test('pods start and are removed while other pods wait for a file system that is unresponsive', async () => {
   const path = join(node.folder, 'dead');
   const container = { command: untilTerminated(), volumeMounts: [{ name: 'v', mountPath: '/v', subPath: 'part' }] };
   const waiting = [1, 2, 3, 4, 5].map((at) =>
@@ -118,7 +118,7 @@ test('pods start and are removed while other pods wait for a file system that do
   await Promise.all(waiting.map((pod) => node.delete(pod)));
 });
 
-test('pods share the read-only files of an image volume, which go with the last of them', async () => {
+test('pods share the read-only files of an image volume, which are removed with the last pod', async () => {
   const volumeMounts = [
     { name: 'v', mountPath: '/whole' },
     { name: 'v', mountPath: '/part', subPath: 'run' },

@@ -16,7 +16,7 @@ function settings(data: Record<string, string>): ConfigMap {
   return { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'settings', namespace: 'default' }, data };
 }
 
-test('an emptyDir is shared by the containers, outlives them, and goes with the pod', async () => {
+test('an emptyDir is shared by the containers, outlives them, and is removed with the pod', async () => {
   const volumeMounts = [
     { name: 'disk', mountPath: '/disk' },
     { name: 'memory', mountPath: '/memory' },
@@ -52,7 +52,7 @@ test('an emptyDir is shared by the containers, outlives them, and goes with the 
   expect(readFileSync('/proc/self/mountinfo', 'utf8')).not.toContain(pod.metadata.uid);
 });
 
-test('pods that write more to the disk than they may are evicted', async () => {
+test('pods that exceed their ephemeral storage limits are evicted', async () => {
   const writing = (file: string) => ['sh', '-c', `dd if=/dev/zero of=${file} bs=1M count=3 && exec sleep 1000`];
   const volume = { volumes: [{ name: 'cache', emptyDir: { sizeLimit: '2Mi' } }] };
   const pods = [
@@ -63,7 +63,7 @@ test('pods that write more to the disk than they may are evicted', async () => {
     ),
     node.pod('full-container', { command: writing('/big'), resources: { limits: { 'ephemeral-storage': '2Mi' } } }),
   ];
-  // They may be evicted before they were ever said to be ready.
+  // They may be evicted before they are ever reported ready.
   for (const pod of pods) node.server.assign(pod);
   const statuses = ['full-volume', 'full-container'].map((name) =>
     node.server.until(`${name} is evicted`, () => {
@@ -77,7 +77,7 @@ test('pods that write more to the disk than they may are evicted', async () => {
   ]);
 });
 
-test('files of a ConfigMap change all at once when the object does; a single mounted file does not', async () => {
+test('the files of a ConfigMap volume are updated atomically, but a subPath mount is not updated', async () => {
   node.server.config('ConfigMap', settings({ a: '1', b: '1' }));
   const volumeMounts = [
     { name: 'settings', mountPath: '/etc/settings' },
@@ -98,7 +98,7 @@ test('files of a ConfigMap change all at once when the object does; a single mou
   await node.delete(pod);
 });
 
-test('secrets stay in memory, with the modes and the group that were asked for', async () => {
+test('Secret volumes are on tmpfs, with the requested modes and group', async () => {
   const data = { token: 'aHVudGVyMg==' };
   node.server.config('Secret', {
     apiVersion: 'v1',
@@ -120,7 +120,7 @@ test('secrets stay in memory, with the modes and the group that were asked for',
   await node.delete(pod);
 });
 
-test('a pod waits for an object that is missing, says so, and starts when it comes', async () => {
+test('a pod waits for a missing object, reports that, and starts when it arrives', async () => {
   const volumes = [{ name: 'late', configMap: { name: 'late' } }];
   const pod = node.pod(
     'late',
@@ -174,7 +174,7 @@ test('labels in a downward volume follow the object; a projected volume joins se
   await node.delete(relabelled);
 });
 
-test('certificates of signers and trust bundles come as files, and follow what is said later', async () => {
+test('pod certificates and trust bundles are projected as files and follow updates', async () => {
   const signerName = 'example.com/mesh';
   const pem = (body: string): string => `-----BEGIN CERTIFICATE-----\n${body}\n-----END CERTIFICATE-----\n`;
   const trust = (name: string, body: string): void =>
@@ -208,7 +208,7 @@ test('certificates of signers and trust bundles come as files, and follow what i
   await node.delete(pod);
 });
 
-test('paths of the machine are made or checked as their type says', async () => {
+test('hostPath volumes are created or checked according to their type', async () => {
   const folder = join(node.folder, 'machine');
   mkdirSync(folder);
   writeFileSync(join(folder, 'file'), 'hello');
@@ -238,7 +238,7 @@ test('paths of the machine are made or checked as their type says', async () => 
   await node.delete(wrong);
 });
 
-test('nobody writes into volumes that are made of objects, whatever the pod says', async () => {
+test('volumes made from API objects are read-only regardless of the pod spec', async () => {
   node.server.config('ConfigMap', settings({ a: '1' }));
   const source = { configMap: { name: 'settings' } };
   const items = [{ path: 'name', fieldRef: { fieldPath: 'metadata.name' } }];
@@ -257,7 +257,7 @@ test('nobody writes into volumes that are made of objects, whatever the pod says
   await node.delete(pod);
 });
 
-test('a subPath is made when it is missing, may use variables, and cannot lead out of its volume', async () => {
+test('a subPath is created if missing, can use variables, and cannot escape its volume', async () => {
   const volumes = [{ name: 'v', emptyDir: {} }];
   const env = [{ name: 'NAME', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } }];
   const inner = { name: 'v', mountPath: '/inner', subPathExpr: 'logs/$(NAME)' };

@@ -1,7 +1,7 @@
-/** A whole number from 0 to `limit - 1`. */
+/** Returns an integer from 0 to `limit - 1`. */
 export type Dice = (limit: number) => number;
 
-/** Throws the same for the same seed (a linear congruential generator). */
+/** A seeded linear congruential generator. */
 export function dice(seed: number): Dice {
   let state = seed;
   return (limit) => {

@@ -2,7 +2,7 @@ import { existsSync, renameSync, writeFileSync } from 'node:fs';
 
 let pieces = 0;
 
-/** As Docker's driver `local` does: a piece of a line has a message of its own that says whether it is the last one. */
+/** Encodes an entry like Docker's `local` driver. A fragment carries metadata that marks whether it is the last one. */
 export function recordEntry(log: string | Buffer, stream: string, timeMs: number): Buffer {
   const bytes = Buffer.from(log);
   const isLineEnd = bytes.at(-1) === 0x0a;

@@ -51,7 +51,7 @@ const applets = [
 
 export const engine: DockerEngine = new DockerEngine({ socketPath: engineSocket, world: realWorld });
 
-/** The tests need a real engine; without one they must fail, not pass unseen. */
+/** The tests need a real engine. Without one they must fail instead of being skipped. */
 async function ensureTestImage(): Promise<void> {
   try {
     await engine.info();
@@ -72,7 +72,7 @@ async function ensureTestImage(): Promise<void> {
 const networkBlock = claimNetworkBlock();
 let nodesMade = 0;
 
-/** One agent with a scripted server before it and a real engine below it. */
+/** A real agent with a scripted server and a real engine. */
 export class EngineNode implements AsyncDisposable {
   readonly name: string;
   readonly clusterId: string;
@@ -236,7 +236,7 @@ export class EngineNode implements AsyncDisposable {
   }
 }
 
-/** A shell program that ends at once when asked to. */
+/** A shell command that exits at once on SIGTERM. */
 export function untilTerminated(before = ''): readonly string[] {
   return ['/bin/sh', '-c', `trap 'exit 0' TERM; ${before} while :; do sleep 3600 & wait $!; done`];
 }

@@ -15,23 +15,23 @@ import { RestartableEngine } from './restartable-engine.ts';
 
 export const scope: NodeScope = { clusterId: 'cluster', nodeName: 'n1' };
 
-/** A node with a fake engine and nothing around it: pods go in, statuses and events come out. */
+/** The pod manager on a fake engine, without other components. Tests assign pods and read statuses and events. */
 export class FakeNode implements AsyncDisposable {
   readonly world: FakeWorld;
   readonly engine: RestartableEngine;
   readonly statuses: Map<string, PodStatus> = new Map();
   readTermination: () => Promise<string> = async () => '';
   readonly gone: string[] = [];
-  /** Containers of which whatever still runs was killed. */
+  /** The containers that were reported as lost. */
   readonly lost: string[] = [];
   readonly events: PodEvent[] = [];
   readonly hooks: string[] = [];
-  /** Addresses that services lead to. */
+  /** The addresses that are service endpoints. */
   readonly served: Set<string> = new Set();
   restarts = 0;
-  /** What each container uses. */
+  /** The memory usage of every container. */
   memoryBytes = 0;
-  /** Volumes are not given up while there is one. */
+  /** While set, unmounting fails with this error. */
   unmountRefusal: Error | undefined;
   lastPass: PodSituation | undefined;
   #keeper: PodKeeper | undefined;
@@ -52,7 +52,7 @@ export class FakeNode implements AsyncDisposable {
     return this.#table;
   }
 
-  /** Starts an agent process; an earlier one has to be killed before. */
+  /** Starts an agent. Kill an earlier one first. */
   async boot(ports: Partial<PodPorts> = {}): Promise<void> {
     const { world, engine } = this;
     this.#table = await ContainerTable.open({
@@ -86,7 +86,7 @@ export class FakeNode implements AsyncDisposable {
     return pod;
   }
 
-  /** SIGKILL: no farewell, the engine goes on. */
+  /** Simulates SIGKILL: there is no graceful shutdown, and the engine keeps running. */
   async kill(): Promise<void> {
     this.#keeper?.[Symbol.dispose]();
     await this.#table?.[Symbol.asyncDispose]();
@@ -212,7 +212,7 @@ export function bareSpec(name: string, image: string, labels: Readonly<Record<st
   };
 }
 
-/** A pod of one container `web`, unless told otherwise. */
+/** A pod with one container `web` by default. */
 export function aPod(spec: Partial<PodSpec> = {}, metadata: Partial<Pod['metadata']> = {}): Pod {
   const containers: readonly Container[] = [{ name: 'web', image: 'web' }];
   return {

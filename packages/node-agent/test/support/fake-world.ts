@@ -16,7 +16,7 @@ export class FakeWorld implements World {
   readonly #alarms = new Set<Alarm>();
   #drawn = 0;
 
-  /** How far somebody has set the clock on the wall wrong. */
+  /** The offset of the wall clock from the true time. */
   wallErrorMs = 0;
 
   readonly clock: Clock = {
@@ -55,7 +55,7 @@ export class FakeWorld implements World {
     },
   };
 
-  /** Lets everything happen that is due until then, in order. */
+  /** Advances the time and runs all due timers in order. */
   async advance(ms: number): Promise<void> {
     const endMs = this.#nowMs + ms;
     await settle();
@@ -82,7 +82,7 @@ export class FakeWorld implements World {
   }
 }
 
-/** Lets all promises that can go on do so. */
+/** Lets pending promise callbacks run. */
 async function settle(): Promise<void> {
   for (let turn = 0; turn < 3; turn += 1) await new Promise((resolve) => setImmediate(resolve));
 }

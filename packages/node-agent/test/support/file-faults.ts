@@ -3,7 +3,7 @@ import { syncBuiltinESMExports } from 'node:module';
 
 type Call = keyof typeof files;
 
-/** Stands in for a call; `real` carries it out. */
+/** Replaces a call. `real` runs the original. */
 type StandIn = (path: string, real: () => Promise<unknown>) => Promise<unknown>;
 
 /** Until it is disposed of, every such call of this process goes to `standIn`. */
@@ -32,7 +32,7 @@ export function beforeEveryCall(before: () => void): Disposable {
   return stack;
 }
 
-/** Such calls fail for paths that hold `part`, as they do when the process has too many files open. */
+/** Makes such calls fail with EMFILE for paths that contain `part`. */
 export function failing(call: Call, part = ''): Disposable {
   const error = Object.assign(new Error('EMFILE: too many open files'), { code: 'EMFILE' });
   return intercept(call, (path, real) => (path.includes(part) ? Promise.reject(error) : real()));
@@ -41,7 +41,9 @@ export function failing(call: Call, part = ''): Disposable {
 /** Keeps the stopped work reachable, because Node warns when it collects an open file. */
 const never = new Promise<never>(() => undefined);
 
-/** Runs `work` as a process that is killed right before its first such call for a path that holds `part`: it never goes on. */
+/**
+ * Runs `work` and suspends it forever, as if killed, right before its first such call for a path that contains `part`.
+ */
 export async function killedAt(call: Call, part: string, work: () => Promise<unknown>): Promise<void> {
   const reached = Promise.withResolvers<void>();
   using _call = intercept(call, (path, real) => {

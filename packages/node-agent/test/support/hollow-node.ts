@@ -9,15 +9,15 @@ import { SessionKeeper } from '../../src/session/session-keeper.ts';
 
 export interface HollowNodeOptions {
   readonly identity: NodeIdentity;
-  /** Of the node, as quantities by resource. */
+  /** The node's capacity, as quantities by resource. */
   readonly room: Readonly<Record<string, string>>;
-  /** The servers do not want this node. */
+  /** Called when the node was removed from the cluster. */
   readonly onRemoved: (reason: string) => void;
 }
 
 /**
- * A node without a machine: every pod runs and is ready as soon as it is assigned, and is gone as soon as it is deleted. Its session is
- * that of a real agent, so it comes back by itself and tells again what runs on it. Resolves with the first welcome.
+ * A node without a host: every pod is ready as soon as it is assigned, and gone as soon as it is deleted. It uses the
+ * real session client, so it reconnects and reports its pods again. Resolves on the first welcome.
  */
 export async function openHollowNode(options: HollowNodeOptions): Promise<AsyncDisposable> {
   const { identity, onRemoved, room } = options;
@@ -56,9 +56,9 @@ export async function openHollowNode(options: HollowNodeOptions): Promise<AsyncD
 class HollowPods {
   readonly #reports: ReportQueue;
   readonly #running = new Set<string>();
-  /** By the session that lasts, up to `synced`. */
+  /** The pods that the current session has listed, up to `synced`. */
   #named = new Set<string>();
-  /** The first three numbers of the node's block. */
+  /** The first three octets of the node's pod CIDR. */
   #block = '';
   #made = 0;
 

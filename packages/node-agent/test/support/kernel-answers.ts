@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 
-/** Stands for all pods, and prints for each of its arguments at whose address a connection to it arrives. */
+/** Acts as all pods, and prints the address at which a connection to each of its arguments arrives. */
 const caller = `
   const net = require('node:net');
   const pods = net.createServer((socket) => socket.end(socket.localAddress)).listen(8080, '0.0.0.0', async () => {
@@ -17,7 +17,7 @@ const caller = `
     pods.close();
   });`;
 
-/** Who answers at these places in a network of its own with these addresses and tables. */
+/** Where connections to these targets arrive, in a new network namespace with these addresses and tables. */
 export function answersAt(addresses: readonly string[], tables: readonly string[], places: readonly string[]): unknown {
   const folder = mkdtempSync(join(tmpdir(), 'berth-tables-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));

@@ -7,7 +7,7 @@ const blocksMax = 64;
  * overlap, and tests run side by side.
  */
 export interface NetworkBlock {
-  /** Of pods: four nodes. */
+  /** Large enough for four nodes. */
   readonly podCidr: string;
   readonly serviceCidr: string;
   nodeCidr(index: number): string;
@@ -19,7 +19,7 @@ export interface NetworkBlock {
   port(number: number): number;
 }
 
-/** Takes the first free block; it is given back when the process ends, however it ends. */
+/** Claims the first free block. It is released when the process exits. */
 export async function claimNetworkBlock(): Promise<NetworkBlock> {
   for (let index = 0; index < blocksMax; index += 1)
     if (await holdName(`\0berth-test-network-${index}`)) return block(index);
@@ -37,7 +37,7 @@ function block(index: number): NetworkBlock {
   };
 }
 
-/** True when nobody else listens at this abstract address of the kernel. */
+/** Listens on an abstract socket. Returns false if another process already does. */
 function holdName(name: string): Promise<boolean> {
   const holder = createServer();
   return new Promise((resolve) => {

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { machine } from './engine-node.ts';
 import type { NetworkBlock } from './network-block.ts';
 
-/** A network namespace that is wired to the machine, and a program in it. */
+/** Runs a program in a network namespace that is connected to the host by a veth pair. */
 export async function withOtherMachine(
   block: NetworkBlock,
   program: string,

@@ -38,7 +38,9 @@ async function sandboxPid(uid: string): Promise<number> {
   return running.state.pid;
 }
 
-/** Asks `url` `times` times, each on a connection of its own, and prints the answers or error codes, one a line. */
+/**
+ * A script that requests `url` `times` times on separate connections, and prints one response or error code per line.
+ */
 export function ask(url: string, times = 1): string {
   return `
     import { request } from 'node:http';

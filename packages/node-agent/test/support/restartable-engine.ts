@@ -9,7 +9,10 @@ export const interruptibleCalls = ['create', 'start', 'inspect', 'signal', 'remo
 type Call = (typeof interruptibleCalls)[number];
 type Options = FakeEngineOptions & { readonly world: FakeWorld };
 
-/** An engine that is restarted in the middle of a call: the call has its effect, but its answer is lost, and so are all events until it is back. */
+/**
+ * An engine that restarts during a call. The call takes effect, but its response and all events are lost until it is
+ * back.
+ */
 export class RestartableEngine extends FakeEngine {
   readonly #options: Options;
   #planned: { readonly call: Call; readonly awayMs: number } | undefined;
@@ -20,7 +23,7 @@ export class RestartableEngine extends FakeEngine {
     this.#options = options;
   }
 
-  /** During the next call of this kind. Containers run on, as with `live-restore`. */
+  /** Restarts during the next call of this kind. Containers keep running, as with `live-restore`. */
   restartDuring(call: Call, awayMs: number): void {
     this.#planned = { call, awayMs };
   }
@@ -29,7 +32,7 @@ export class RestartableEngine extends FakeEngine {
     return !this.#session.signal.aborted;
   }
 
-  /** What it really has, whatever the agent knows: `web/0 running`, sorted. */
+  /** The engine's actual containers, sorted, e.g. `web/0 running`. */
   async contents(): Promise<readonly string[]> {
     const listing = super.list({});
     await this.#options.world.advance(this.#options.latencyMs ?? 0);
@@ -90,4 +93,4 @@ export class RestartableEngine extends FakeEngine {
   }
 }
 
-const away = (): EngineError => new EngineError('unreachable', 'the engine does not answer');
+const away = (): EngineError => new EngineError('unreachable', 'the engine is not responding');

@@ -14,33 +14,33 @@ export interface SeenStatus {
   readonly gone: boolean;
 }
 
-/** A server that says what a test tells it to, over real gRPC with mutual TLS. */
+/** A server that a test controls, over real gRPC with mutual TLS. */
 export class ScriptedServer implements AsyncDisposable {
   readonly name: string;
   readonly sessions: Session[] = [];
   readonly hellos: agentV1.Hello[] = [];
-  /** Last word about each pod, by name. */
+  /** The last status of each pod, by name. */
   readonly seen: Map<string, SeenStatus> = new Map();
   /** Every status of every pod, in order. */
   readonly history: { readonly name: string; readonly status: PodStatus }[] = [];
   readonly events: agentV1.AgentEvent[] = [];
   readonly nodeStatuses: unknown[] = [];
   heartbeats = 0;
-  /** Issued so far. */
+  /** The number of tokens issued so far. */
   tokens = 0;
   /** Requests for certificates of pods; the first is called `req-1`. */
   readonly proofs: agentV1.PodKeyProof[] = [];
-  /** Hears, but answers nothing any more. */
+  /** Receives heartbeats but no longer acknowledges them. */
   mute = false;
-  /** Agents that come are welcomed only when it resolves. */
+  /** New agents are welcomed only after this resolves. */
   welcoming: Promise<void> | undefined;
   networkApplied = 0;
-  /** How often somebody was turned away. */
+  /** The number of rejected messages. */
   refused = 0;
   #refusal: Partial<StatusObject> | undefined;
   /** Sent to every session right after welcome. */
   opening: Word[] = [];
-  /** The servers of the cluster, told right after welcome; only itself when empty. */
+  /** The server list that is sent after the welcome. Defaults to this server alone. */
   cluster: readonly ScriptedServer[] = [];
   readonly #server = new Server();
   readonly #watchers = new Set<() => void>();
@@ -88,7 +88,7 @@ export class ScriptedServer implements AsyncDisposable {
     return `127.0.0.1:${this.#port}`;
   }
 
-  /** As if killed: connections break off. */
+  /** Drops all connections, as if the server was killed. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#server.forceShutdown();
   }
@@ -109,14 +109,14 @@ export class ScriptedServer implements AsyncDisposable {
     this.send({ $case: 'config', value: { kind, object: json(object) } });
   }
 
-  /** Ends every session, and every later one, with this; undefined ends the refusals. */
+  /** Fails all current and future sessions with this status. Undefined stops that. */
   refuseAll(refusal: Partial<StatusObject> | undefined): void {
     this.#refusal = refusal;
     if (refusal === undefined) return;
     for (const session of this.sessions) session.emit('error', refusal);
   }
 
-  /** Tells which servers the cluster has now. */
+  /** Sends a new server list. */
   tellServers(servers: readonly ScriptedServer[]): void {
     this.cluster = servers;
     this.send({ $case: 'servers', value: { servers: serverAddresses(servers), authorities: '' } });
@@ -134,7 +134,7 @@ export class ScriptedServer implements AsyncDisposable {
     return this.ask({ $case: 'logs', value: logs });
   }
 
-  /** Asks for whatever it is over a tunnel, like `logs`. */
+  /** Sends any request over a tunnel, like `logs`. */
   ask(request: agentV1.OpenTunnel['request']): Promise<string> {
     const tunnelId = `t${this.#tunnels.size + 1}`;
     const { promise, resolve, reject } = Promise.withResolvers<string>();
@@ -155,14 +155,14 @@ export class ScriptedServer implements AsyncDisposable {
     return promise;
   }
 
-  /** Resolves as soon as `condition` holds; it is asked again after every word of an agent. */
+  /** Resolves as soon as `condition` holds. It is checked again after every message from an agent. */
   async until<T>(what: string, condition: () => T | undefined | false, timeoutMs = 120_000): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<T>();
     const look = () => {
       const found = condition();
       if (found !== undefined && found !== false) resolve(found);
     };
-    const timer = setTimeout(() => reject(new Error(`waited ${timeoutMs} ms in vain until ${what}`)), timeoutMs);
+    const timer = setTimeout(() => reject(new Error(`timed out after ${timeoutMs} ms waiting until ${what}`)), timeoutMs);
     this.#watchers.add(look);
     look();
     return promise.finally(() => {

@@ -6,7 +6,7 @@ import type { DriverMount } from '../../src/csi/driver-volumes.ts';
 
 export const driverName = 'disk.example.com';
 
-/** The same volume of this driver, as a pod wants it. */
+/** The mount parameters of this driver's one volume for a pod. */
 export function driverMount(podUid: string): DriverMount {
   return {
     podUid,
@@ -28,15 +28,15 @@ export function driverMount(podUid: string): DriverMount {
   };
 }
 
-/** A driver: one socket to register, one to work; it writes down what it is asked. */
+/** A fake CSI driver with a registration socket and a service socket. It records its calls. */
 export class StorageDriver {
   readonly name: string = driverName;
   readonly asked: string[] = [];
-  /** The latest question of each kind, whole. */
+  /** The latest full request of each kind. */
   readonly last: Record<string, object> = {};
   capabilities: readonly csiV1.RPC_Type[] = [csiV1.RPC_Type.STAGE_UNSTAGE_VOLUME, csiV1.RPC_Type.EXPAND_VOLUME];
   refusalCode: status = status.INTERNAL;
-  /** The next question is refused with these words. */
+  /** If set, the next call fails with this message. */
   refusal: string | undefined;
   /** Mounts a volume at a path; by default nothing. */
   onPublish: (target: string) => void = () => undefined;

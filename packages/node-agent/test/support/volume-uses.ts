@@ -2,7 +2,7 @@ import type { PersistentVolume, PersistentVolumeClaim } from '@berth/api';
 import type { VolumeUse } from '../../src/csi/driver-mounter.ts';
 import { driverName } from './storage-driver.ts';
 
-/** A volume that its pod describes. */
+/** A CSI inline volume. */
 export function inline(uid = 'a'): VolumeUse {
   const pod = {
     apiVersion: 'v1',

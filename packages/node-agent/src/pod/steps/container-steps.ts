@@ -6,7 +6,7 @@ import { failureOf, knownPod, type StepContext, tellContainer } from './step-con
 
 type Step<K extends PodAction['kind']> = Extract<PodAction, { kind: K }>;
 
-/** A hook that starts with the container may take its time; Kubernetes knows no limit, we do. */
+/** The timeout for postStart hooks. Kubernetes has none. */
 const postStartLimitMs = 120_000;
 
 export async function ensureImage(context: StepContext, step: Step<'ensure-image'>): Promise<void> {
@@ -47,7 +47,7 @@ export async function createContainer(context: StepContext, step: Step<'create-c
     const id = await ports.engine.create(spec);
     memory.changeContainer(name, { failure: undefined });
     await ports.containers.refresh(id);
-    // Not before we have seen it: a second try has to meet this one's name.
+    // Record the attempt only after the refresh, so that a retry conflicts with this container's name.
     memory.sawAttempt(name, attempt);
     tellContainer(context, container, { type: 'Normal', reason: 'Created', message: `Created container: ${name}` });
   } catch (error) {
@@ -55,7 +55,7 @@ export async function createContainer(context: StepContext, step: Step<'create-c
   }
 }
 
-/** The container whose processes a debugging container is to see; undefined when it has asked for none. */
+/** The target container of an ephemeral container. Undefined if it has no `targetContainerName`. */
 function targetOf(
   { ports, uid }: StepContext,
   { spec }: Step<'create-container'>['container'],
@@ -76,9 +76,10 @@ async function refuseContainer(context: StepContext, step: Step<'create-containe
   const { name } = container.spec;
   if (error instanceof EngineError) {
     if (isUnreachable(error)) throw error;
-    // The image went away after we looked for it: look again.
+    // The image was removed after it was checked, so check again.
     if (isNotFound(error)) memory.changeContainer(name, { image: { kind: 'unknown' } });
-    // A call whose answer was lost has made it: we go on with that one, or, when the engine does not show it, with the next number.
+    // An earlier call created it but its response was lost. Use that container or, if it is not listed, the next
+    // attempt.
     if (error.code === 'conflict') {
       await ports.containers.relist();
       memory.sawAttempt(name, attempt);
@@ -108,7 +109,8 @@ export async function startContainer(context: StepContext, step: Step<'start-con
   await ports.containers.refresh(containerId);
   const started = ports.containers.get(containerId);
   if (started?.state.kind === 'running') await ports.processes.endTogether(started.state.pid);
-  // Refused for what it was made of, such as a file that is gone: the next one is made of what is there now.
+  // The start failed because of the container's configuration, such as a missing file. Remove it so that it is
+  // recreated.
   if (refusal === undefined || started?.state.kind !== 'created' || started.removed) return;
   memory.makingFailed(name, failureOf(context, refusal, 'RunContainerError'));
   await ports.engine.remove(containerId);

@@ -6,7 +6,7 @@ import { failureOf, knownPod, type StepContext, tellPod } from './step-context.t
 
 type Step<K extends PodAction['kind']> = Extract<PodAction, { kind: K }>;
 
-/** As much as Kubernetes shows of it. */
+/** Kubernetes' limits for a termination message that is taken from the log. */
 const terminationLogBytes = 2048;
 const terminationLogLines = 80;
 
@@ -15,12 +15,12 @@ export async function prepareFiles(context: StepContext): Promise<void> {
   const before = memory.files;
   try {
     const trouble = await ports.files.prepare(knownPod(context));
-    // Asked for again meanwhile: then it is not ready yet.
+    // A refresh was requested in the meantime, so the volumes are not ready yet.
     if (memory.files !== before) return;
     if (trouble === undefined) memory.files = { kind: 'ready' };
     else noteTrouble(context, 'outdated', trouble);
   } catch (error) {
-    // What was missing may have come meanwhile.
+    // The missing object may have arrived in the meantime.
     if (memory.files !== before) return;
     noteTrouble(context, 'failed', error);
     if (!(error instanceof PodStepError)) ports.log.error({ error, uid: context.uid }, 'volumes could not be prepared');
@@ -74,9 +74,9 @@ export async function releasePod(context: StepContext): Promise<void> {
   if (pod === undefined || groupLimits(pod) !== undefined) await ports.groups.remove(uid);
 }
 
-/** The step is tried again every second; each reason is told once. */
+/** The step is retried every second, but each distinct error is reported only once. */
 function failUnmount(context: StepContext, error: unknown): never {
-  const message = `the volumes of the pod cannot be given up yet: ${messageOf(error)}`;
+  const message = `cannot unmount the pod's volumes yet: ${messageOf(error)}`;
   if (context.memory.unmountTrouble !== message)
     tellPod(context, { type: 'Warning', reason: 'FailedUnmount', message });
   context.memory.unmountTrouble = message;

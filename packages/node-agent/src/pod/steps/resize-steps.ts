@@ -4,7 +4,7 @@ import { failureOf, type StepContext, tellContainer, tellPod } from './step-cont
 
 type Step<K extends PodAction['kind']> = Extract<PodAction, { kind: K }>;
 
-/** Sets what all containers of the pod may use together. */
+/** Sets the limits of the pod's cgroup. */
 export async function limitPod(context: StepContext, step: Step<'limit-pod'>): Promise<void> {
   const { ports, memory } = context;
   const { containerId, limits } = step;
@@ -39,7 +39,7 @@ export async function resizeContainer(context: StepContext, step: Step<'resize-c
   await ports.containers.refresh(containerId);
 }
 
-/** With less memory than it uses the kernel would end the program. */
+/** A memory limit below the current usage would get the container OOM-killed. */
 async function refuseTooLittle({ ports }: StepContext, step: Step<'resize-container'>, pid: number): Promise<void> {
   const { container, limits } = step;
   const used = await ports.groups.memoryInUse(pid);

@@ -6,7 +6,7 @@ import { attachNetwork, createSandbox, startSandbox } from './sandbox-steps.ts';
 import type { StepContext } from './step-context.ts';
 import { beginStop, removeContainer, sendSignal } from './stop-steps.ts';
 
-/** Carries out one action of a plan. What the pod's owner should know goes into memory and events; only the unexpected rejects. */
+/** Executes one action. Expected failures go into the worker's state and events; only unexpected ones reject. */
 export function runStep(context: StepContext, action: PodAction): Promise<void> {
   switch (action.kind) {
     case 'prepare-files':

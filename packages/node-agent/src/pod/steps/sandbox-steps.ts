@@ -23,11 +23,11 @@ export async function createSandbox(context: StepContext, { attempt }: Step<'cre
       return ports.engine.create(spec);
     });
     await ports.containers.refresh(id);
-    // Not before we have seen it: a second try has to meet this one's name.
+    // Record the attempt only after the refresh, so that a retry conflicts with this sandbox's name.
     memory.sandboxAttempt = Math.max(memory.sandboxAttempt, attempt);
   } catch (error) {
     if (isUnreachable(error)) throw error;
-    // A call whose answer was lost has made it: we go on with that one, or, when the engine does not show it, with the next number.
+    // An earlier call created it but its response was lost. Use that sandbox or, if it is not listed, the next attempt.
     if (error instanceof EngineError && error.code === 'conflict') {
       await ports.containers.relist();
       memory.sandboxAttempt = Math.max(memory.sandboxAttempt, attempt);
@@ -64,7 +64,7 @@ export async function attachNetwork(context: StepContext, { containerId }: Step<
     memory.wiredSandboxes.add(containerId);
     memory.sandboxFailure = undefined;
   } catch (error) {
-    // Gone while we wired it: the engine's event says the rest.
+    // If the sandbox exited during the attach, the engine's event handles that.
     await ports.containers.refresh(containerId);
     if (ports.containers.get(containerId)?.state.kind !== 'running') return;
     await discard(context, containerId);
@@ -72,7 +72,9 @@ export async function attachNetwork(context: StepContext, { containerId }: Step<
   }
 }
 
-/** Somebody may have started the sandbox again while no agent looked: then its containers run in the network of before. */
+/**
+ * If the sandbox was restarted externally while no agent ran, its containers are still in the old network namespace.
+ */
 async function isSandboxOfMembers({ ports, uid }: StepContext, containerId: string, pid: number): Promise<boolean> {
   for (const { identity, state } of ports.containers.ofPod(uid)) {
     if (identity.role === 'sandbox' || identity.sandboxId !== containerId || state.kind !== 'running') continue;

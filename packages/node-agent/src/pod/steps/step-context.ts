@@ -5,10 +5,10 @@ import type { PodMemoryBook } from '../pod-memory-book.ts';
 import { type PodEvent, type PodPorts, PodStepError } from '../pod-ports.ts';
 import type { SpecifiedContainer } from '../pod-situation.ts';
 
-/** What every step of one pod's worker has at hand. */
+/** The context of the steps of one pod worker. */
 export interface StepContext {
   readonly uid: string;
-  /** As last known; absent only for leftovers of a pod that this process never heard of. */
+  /** The last known pod. Undefined only for leftovers of a pod that this process never saw. */
   readonly pod: Pod | undefined;
   readonly memory: PodMemoryBook;
   readonly ports: PodPorts;
@@ -17,7 +17,7 @@ export interface StepContext {
 }
 
 export function knownPod({ pod, uid }: StepContext): Pod {
-  if (pod === undefined) throw new Error(`no specification is known of pod ${uid}`);
+  if (pod === undefined) throw new Error(`the spec of pod ${uid} is not known`);
   return pod;
 }
 

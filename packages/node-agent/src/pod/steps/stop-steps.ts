@@ -6,7 +6,7 @@ import { failureOf, type StepContext, tellContainer, tellPod } from './step-cont
 
 type Step<K extends PodAction['kind']> = Extract<PodAction, { kind: K }>;
 
-/** Tells why, and runs the stop hook, if there is one, within the grace period. */
+/** Emits the `Killing` event and runs the preStop hook, if any, within the grace period. */
 export async function beginStop(context: StepContext, step: Step<'begin-stop'>): Promise<void> {
   const { ports, memory, pod } = context;
   const { containerId, name, graceMs, preStop, reason: message } = step;
@@ -37,7 +37,7 @@ export async function sendSignal(context: StepContext, step: Step<'signal'>): Pr
   const atMs = ports.world.clock.monotonicMs();
   memory.changeStop(containerId, final ? { killedAtMs: atMs } : { signalledAtMs: atMs });
   await ports.engine.signal(containerId, signal);
-  // It may have ended before the signal came, and its event with it.
+  // The container may have exited before the signal, so that no further event follows.
   await ports.containers.refresh(containerId);
 }
 

@@ -62,7 +62,7 @@ async function stage(volume: OpenPath, name: string, openArchive: FillSource['op
   await volume.makeDirectory(name, 0o700);
   try {
     await using directory = await volume.directory(name);
-    // A node that wins after this second look finds the new directory and discards it.
+    // A node that wins after this second check finds the new directory and discards it.
     if ((await survey(volume)).state !== 'empty') return;
     const archive = await openArchive();
     if (archive === undefined) return;

@@ -68,7 +68,7 @@ export class OpenPath implements AsyncDisposable {
     return this.#handle.stat();
   }
 
-  /** Resolves when the file system has answered. Unlike `stat`, a network file system does not answer from its cache. */
+  /** Resolves when the file system has responded. Unlike `stat`, this bypasses the cache of a network file system. */
   async contactFileSystem(): Promise<void> {
     await statfs(this.#self()).catch(() => undefined);
   }

@@ -77,7 +77,7 @@ async function setAttributes(entry: OpenPath, header: Header, modeMask: number):
 
 function safeParts(name: string): readonly string[] {
   const parts = partsOf(name);
-  if (parts.includes('..')) throw new Error(`the archive has a file ${JSON.stringify(name)}`);
+  if (parts.includes('..')) throw new Error(`the archive contains an unsafe path ${JSON.stringify(name)}`);
   return parts;
 }
 

@@ -33,7 +33,7 @@ export type OperationInput<N extends OperationName> = Part<N, 'input'>;
 export type OperationCallback<N extends OperationName> = Part<N, 'callback'>;
 export type OperationResult<N extends OperationName> = Part<N, 'result'>;
 
-/** Runs operations on volumes, which may lie on a server that does not answer. */
+/** Runs operations on volumes, which may be on an unresponsive server. */
 export interface VolumeAccess {
   /** `path` is the agent's own path of a volume. No pod can change it, but pods can change everything below it. */
   run<N extends OperationName>(
@@ -83,7 +83,7 @@ const operations: { readonly [N in OperationName]: (call: Call<N>) => Promise<Op
   },
 };
 
-/** Runs operations in this process. `onProgress` is called whenever a file system has answered. */
+/** Runs operations in this process. `onProgress` is called whenever a file system has responded. */
 export function directAccess(onProgress: () => void = () => {}): VolumeAccess {
   return {
     run: <N extends OperationName>(name: N, path: string, input?: OperationInput<N>, callback?: OperationCallback<N>) =>

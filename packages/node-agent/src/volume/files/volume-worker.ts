@@ -9,7 +9,7 @@ import type {
   VolumeAccess,
 } from './volume-operations.ts';
 
-/** An operation on a volume fails when its file system has not answered for this long. The pod's step is tried again. */
+/** An operation fails if its file system has not responded for this long. The pod's step is then retried. */
 const volumeSilenceLimitMs = 30_000;
 /** A process without work is stopped after this long, to free its memory. */
 const idleLimitMs = 15_000;
@@ -176,7 +176,7 @@ class WorkerProcess {
     operation.timer = this.#options.world.timers.after(volumeSilenceLimitMs, () => {
       this.isRetired = true;
       this.#onTimeout(operation.path);
-      const message = `the file system at ${operation.path} has not answered for ${volumeSilenceLimitMs / 1000} s; check its server or disk`;
+      const message = `the file system at ${operation.path} has not responded for ${volumeSilenceLimitMs / 1000} s; check its server or disk`;
       operation.result.reject(new Error(message));
     });
   }
