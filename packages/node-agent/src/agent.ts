@@ -10,22 +10,22 @@ import { processLog } from './logging/process-log.ts';
 import { type Machine, openMachine } from './machine.ts';
 import { agentMetrics } from './metrics/agent-metrics.ts';
 import { KubeletPort } from './metrics/kubelet-port.ts';
-import { agentPages, MetricsServer } from './metrics/metrics-server.ts';
+import { agentEndpoints, MetricsServer } from './metrics/metrics-server.ts';
 import { bridgeName } from './network/interface-names.ts';
 import { addNodeAddress } from './network/node-bridge.ts';
 import { addressTowards } from './network/own-address.ts';
 import { describeNode } from './node/node-facts.ts';
 import type { NodeFacts } from './node/node-status.ts';
-import { nodePages } from './node-pages.ts';
+import { nodeEndpoints } from './node-endpoints.ts';
 import { writeNodeRecord } from './node-record.ts';
 import { type NodeWork, openNodeWork } from './node-work.ts';
 import type { NodeScope } from './pod/container-identity.ts';
 import { ensureSandboxImage } from './sandbox/sandbox-image.ts';
 import { openServerLink, type ServerLink } from './server-link.ts';
-import { ServerBook } from './session/server-book.ts';
-import { ServerSearch } from './session/server-search.ts';
-import type { AskCertificate } from './volume/certificate-book.ts';
-import type { AskToken } from './volume/token-book.ts';
+import { KnownServers } from './session/known-servers.ts';
+import { ServerDiscovery } from './session/server-discovery.ts';
+import type { RequestCertificate } from './volume/pod-certificate-manager.ts';
+import type { RequestToken } from './volume/token-manager.ts';
 
 /** A running agent. Disposing of it stops the agent alone: containers and services of the node go on. */
 export interface Agent extends AsyncDisposable {
@@ -50,7 +50,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   await loadOwnIdentity(options, files);
   starting.use(await lockDataDirectory(options.dataDir));
   const member: Member = { current: await findIdentity(options, { files, world, log, signal: stop.signal }) };
-  const servers = starting.use(await ServerBook.open(files, member.current.servers, log));
+  const servers = starting.use(await KnownServers.open(files, member.current.servers, log));
   const machine = await openMachine(options, world, log, stop.signal);
   const { nodeName, clusterId } = member.current;
   const scope = { clusterId, nodeName };
@@ -70,8 +70,8 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     if (late.link === undefined) throw new Error('no server can be reached');
     return late.link;
   };
-  const askToken: AskToken = async (request) => await linked().issueToken(request);
-  const askCertificate: AskCertificate = async (proof) => await linked().requestCertificate(proof);
+  const askToken: RequestToken = async (request) => await linked().issueToken(request);
+  const askCertificate: RequestCertificate = async (proof) => await linked().requestCertificate(proof);
   const [nodeIp = ''] = facts.addresses;
   const kubeletAddresses = options.kubeletPort === undefined ? [] : [{ ip: nodeIp, port: options.kubeletPort }];
   const work = starting.use(
@@ -98,13 +98,13 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
       .catch((error: unknown) => log.error({ error: messageOf(error) }, 'the removal could not be written down'));
   const notReady = () => [...work.notReady(), ...(late.link?.notReady() ?? [])];
   const images = { engine: machine.engine, provide: work.images.provide.bind(work.images) };
-  const kubelet = nodePages({ options, work, metrics, identity: () => member.current, world });
-  const pages = agentPages({ registry: metrics.registry, kubelet, notReady, images });
+  const kubelet = nodeEndpoints({ options, work, metrics, identity: () => member.current, world });
+  const pages = agentEndpoints({ registry: metrics.registry, kubelet, notReady, images });
   const link = starting.use(
     openServerLink({
       identity: () => member.current,
       servers,
-      onAuthorities(authorities) {
+      onCaBundle(authorities) {
         if (keeper.trust(authorities)) work.tokens.renewAll();
       },
       onRemoved,
@@ -168,13 +168,13 @@ async function settleIn(
 interface IdentityMeans {
   readonly member: Member;
   readonly files: IdentityFiles;
-  readonly servers: ServerBook;
+  readonly servers: KnownServers;
   readonly world: World;
   readonly log: Log;
 }
 
 interface KeptIdentity extends AsyncDisposable {
-  readonly search: ServerSearch;
+  readonly search: ServerDiscovery;
   /** Takes over whom the servers say is to be trusted; false when it is so already. */
   readonly trust: (authorities: string) => boolean;
 }
@@ -183,13 +183,13 @@ interface KeptIdentity extends AsyncDisposable {
 function keepIdentity(options: AgentOptions, { member, files, servers, world, log }: IdentityMeans): KeptIdentity {
   const stop = new AbortController();
   let changed = Promise.withResolvers<void>();
-  const means = {
+  const dependencies = {
     identity: () => member.current,
     onRenewed: (renewed: NodeIdentity) => {
       member.current = renewed;
     },
     onServers: (known: readonly KnownServer[]) => servers.learn(known),
-    authoritiesChanged: () => changed.promise,
+    caBundleChanged: () => changed.promise,
     files,
     world,
     log,
@@ -199,9 +199,9 @@ function keepIdentity(options: AgentOptions, { member, files, servers, world, lo
     const { current, former } = servers.list;
     return [...[...current, ...former].map(({ apiAddress }) => `https://${apiAddress}`), ...options.servers];
   };
-  const keeping = keepCertificateFresh({ ...means, servers: known, token: options.token });
-  const ask = (urls: readonly string[]) => renew(means, urls);
-  const search = new ServerSearch({ urls: options.servers, book: servers, ask, world, log });
+  const keeping = keepCertificateFresh({ ...dependencies, servers: known, token: options.token });
+  const ask = (urls: readonly string[]) => renew(dependencies, urls);
+  const search = new ServerDiscovery({ urls: options.servers, knownServers: servers, ask, world, log });
   return {
     search,
     trust(authorities) {

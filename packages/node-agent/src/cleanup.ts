@@ -8,17 +8,17 @@ import { IdentityFiles } from './identity/node-identity.ts';
 import { leaveFirewalld } from './network/firewalld.ts';
 import { withdrawForwarding } from './network/forward-rules.ts';
 import { bridgeName, nodeTableName, routeProtocol, serviceTableName } from './network/interface-names.ts';
-import { isNetworkKept } from './network/network-ownership.ts';
+import { hasNetworkOwner } from './network/network-ownership.ts';
 import { leaveNetworkd } from './network/networkd.ts';
 import { NftTool } from './network/nft-tool.ts';
 import { closeLoopback } from './network/node-routes.ts';
-import { SharedFolder } from './network/shared-folder.ts';
+import { SharedDirectory } from './network/shared-directory.ts';
 import { readNodeRecord } from './node-record.ts';
 import { type NodeScope, scopeLabels } from './pod/container-identity.ts';
 import { listNames, removeFile } from './volume/files/agent-files.ts';
 import { removeTree } from './volume/files/remove-tree.ts';
 import { MountTool } from './volume/mount-tool.ts';
-import { PodFolders } from './volume/pod-folders.ts';
+import { PodDirectories } from './volume/pod-directories.ts';
 
 export interface CleanupOptions {
   readonly nodeName: string;
@@ -43,14 +43,14 @@ export async function cleanup({ nodeName, dataDir, machinePid }: CleanupOptions)
   const identity = await new IdentityFiles(dataDir).load();
   const scope = { clusterId, nodeName };
   const commands = new HostCommands(machinePid ?? record.machinePid);
-  const folders = new PodFolders({ root: commands.filePrefix, dataDir, runtimeDir });
+  const directories = new PodDirectories({ root: commands.filePrefix, dataDir, runtimeDir });
   const mounts = new MountTool(commands);
   await removeContainers(engineSocket, scopeLabels(scope)).catch((cause: unknown) => {
     const advice =
       'Its containers may still be running, so their files and network were kept. Start the container engine and try again';
     throw new Error(`node ${nodeName} was not cleaned up: ${messageOf(cause)}. ${advice}`, { cause });
   });
-  const pids = await processesOfPods(await listNames(folders.own(folders.onDisk)));
+  const pids = await processesOfPods(await listNames(directories.own(directories.onDisk)));
   if (pids.length > 0) {
     const advice = 'Their files and network were kept. Stop these processes and try again';
     throw new Error(
@@ -65,17 +65,17 @@ export async function cleanup({ nodeName, dataDir, machinePid }: CleanupOptions)
       failures.push(error);
     }
   };
-  await attempt(() => removeNetwork(commands, folders.own(runtimeDir), scope, identity?.settings.podCidr));
+  await attempt(() => removeNetwork(commands, directories.own(runtimeDir), scope, identity?.settings.podCidr));
   await attempt(async () => {
-    await new LogRecords(folders, dataDir).removeAll();
+    await new LogRecords(directories, dataDir).removeAll();
     if (record.containerLogDir !== undefined)
-      await new LogDirectory(record.containerLogDir, folders.root).removeIfEmpty();
+      await new LogDirectory(record.containerLogDir, directories.root).removeIfEmpty();
   });
-  for (const path of [runtimeDir, folders.onDisk, folders.imageVolumes]) {
+  for (const path of [runtimeDir, directories.onDisk, directories.imageVolumes]) {
     await attempt(async () => {
       // Unmount first, so that files mounted from elsewhere are never deleted.
       await mounts.unmountBelow(path);
-      await removeTree(folders.own(path));
+      await removeTree(directories.own(path));
     });
   }
   if (failures.length > 0)
@@ -100,7 +100,7 @@ async function removeContainers(socketPath: string, labels: Readonly<Record<stri
 
 async function removeNetwork(
   commands: HostCommands,
-  folder: string,
+  directory: string,
   scope: NodeScope,
   podCidr: string | undefined,
 ): Promise<void> {
@@ -109,11 +109,11 @@ async function removeNetwork(
   await leaveFirewalld(commands, bridge);
   await leaveNetworkd(commands, bridge);
   await commands.run('ip', ['link', 'delete', 'dev', bridge]).catch(() => undefined);
-  const nft = new NftTool(commands, folder);
+  const nft = new NftTool(commands, directory);
   await nft.deleteTable(nodeTableName(scope));
   // The last node of the cluster on this host removes the shared state.
-  const shared = SharedFolder.of(scope.clusterId, commands.filePrefix);
-  if (await isNetworkKept(shared)) return;
+  const shared = SharedDirectory.of(scope.clusterId, commands.filePrefix);
+  if (await hasNetworkOwner(shared)) return;
   await closeLoopback(commands);
   await nft.deleteTable(serviceTableName(scope.clusterId));
   await shared.remove();

@@ -1,10 +1,10 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import type { ConfigStore } from './container/config-store.ts';
-import { MachineComposer } from './container/machine-composer.ts';
-import { DeviceBook, type DeviceHolder } from './device/device-book.ts';
+import { ContainerSpecBuilder } from './container/container-spec-builder.ts';
+import { DeviceAllocator, type DeviceHolder } from './device/device-allocator.ts';
 import { ContainerProcesses } from './host/container-processes.ts';
-import { MachineGroups } from './host/machine-groups.ts';
+import { HostPodCgroups } from './host/pod-cgroups.ts';
 import { ownerOfPod } from './image/image-ownership.ts';
 import { defaultPodPidsMax } from './node/node-resources.ts';
 import type { NodeNetwork } from './node-network.ts';
@@ -48,7 +48,7 @@ function devicesOfOthers({ containers, podOf }: OpenedParts, uid: string): reado
 /** The implementations of the pod workers' ports on a real host. */
 export function machinePodPorts(parts: NodeWorkOptions, opened: OpenedParts): PodPorts {
   const { machine, identity, scope, facts, sandboxImage, metrics, world, log } = parts;
-  const { engine, folders, mounts, engineInfo, devices } = machine;
+  const { engine, directories, mounts, engineInfo, devices } = machine;
   const { containers, config, network, files, events, checker } = opened;
   const { name: nodeName, addresses: hostIps, allocatable } = facts;
   return {
@@ -61,25 +61,25 @@ export function machinePodPorts(parts: NodeWorkOptions, opened: OpenedParts): Po
     files,
     network: network.pods,
     processes: new ContainerProcesses(machine.commands),
-    groups: new MachineGroups(machine.commands, engineInfo.groupKeeper),
-    devices: new DeviceBook({ inventory: devices, given: (uid) => devicesOfOthers(opened, uid) }),
+    groups: new HostPodCgroups(machine.commands, engineInfo.cgroupDriver),
+    devices: new DeviceAllocator({ inventory: devices, given: (uid) => devicesOfOthers(opened, uid) }),
     served: network.cluster,
     images: opened.images,
     handOver: (pod, container) => handOver(engine, pod, container, ownerOfPod(pod, config)),
     hooks: new LifecycleHooks({ checker, world, hostIps: () => hostIps }),
-    composer: new MachineComposer({
+    composer: new ContainerSpecBuilder({
       engine,
       scope,
       sandboxImage,
-      folders,
+      directories,
       mounts,
       access: opened.storage.access,
       imageVolumes: opened.storage.imageVolumes,
       config,
-      groupKeeper: engineInfo.groupKeeper,
+      cgroupDriver: engineInfo.cgroupDriver,
       inventory: devices,
       profiles: {
-        seccompDirectory: folders.own(join(parts.options.kubeletDir, 'seccomp')),
+        seccompDirectory: directories.own(join(parts.options.kubeletDir, 'seccomp')),
         features: engineInfo.securityFeatures,
       },
       podPidsMax: parts.options.podPidsMax ?? defaultPodPidsMax(machine.pidsMax),

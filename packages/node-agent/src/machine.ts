@@ -2,23 +2,23 @@ import { mkdir } from 'node:fs/promises';
 import type { World } from '@berth/world';
 import type { AgentOptions } from './agent-options.ts';
 import { type DeviceInventory, deviceInventory } from './device/device-inventory.ts';
-import { DockerEngine, snapHindrance } from './engine/docker-engine.ts';
+import { DockerEngine, snapIncompatibility } from './engine/docker-engine.ts';
 import type { Engine, EngineInfo } from './engine/engine.ts';
 import { messageOf } from './engine/engine-error.ts';
 import { HostCommands } from './host/host-commands.ts';
-import { ensureRuntimeFolder } from './host/runtime-folder.ts';
+import { ensureRuntimeDirectory } from './host/runtime-directory.ts';
 import type { Log } from './logging/log.ts';
 import { NftTool } from './network/nft-tool.ts';
 import { imageDirectoryOf, machinePidsMax } from './node/machine-facts.ts';
 import { MountTool } from './volume/mount-tool.ts';
-import { PodFolders } from './volume/pod-folders.ts';
+import { PodDirectories } from './volume/pod-directories.ts';
 
 /** The host resources that the agent uses. */
 export interface Machine {
   readonly engine: Engine;
   readonly engineInfo: EngineInfo;
   readonly commands: HostCommands;
-  readonly folders: PodFolders;
+  readonly directories: PodDirectories;
   readonly mounts: MountTool;
   readonly nft: NftTool;
   readonly devices: DeviceInventory;
@@ -28,7 +28,7 @@ export interface Machine {
   readonly pidsMax: number;
 }
 
-const lookAgainMs = 1000;
+const pollIntervalMs = 1000;
 
 /** Creates the agent's directories and waits until the container engine responds. */
 export async function openMachine(
@@ -40,32 +40,35 @@ export async function openMachine(
   const { containerLogDir, dataDir, runtimeDir, engineSocket } = options;
   const commands = new HostCommands(options.machinePid);
   await commands.require(['ip', 'nft', 'nsenter', 'flock', 'mount', 'umount', 'sh'], 'iproute2, nftables, util-linux');
-  const folders = new PodFolders({ root: commands.filePrefix, dataDir, runtimeDir, containerLogDir });
+  const directories = new PodDirectories({ root: commands.filePrefix, dataDir, runtimeDir, containerLogDir });
   const mounts = new MountTool(commands);
   await mkdir(dataDir, { recursive: true });
   // Mode 0700 does not affect containers, which reach their volumes through mounts.
-  for (const path of [folders.onDisk, folders.persistent])
-    await mkdir(folders.own(path), { recursive: true, mode: 0o700 });
-  await ensureRuntimeFolder(folders, mounts, runtimeDir);
+  for (const path of [directories.onDisk, directories.persistent])
+    await mkdir(directories.own(path), { recursive: true, mode: 0o700 });
+  await ensureRuntimeDirectory(directories, mounts, runtimeDir);
   const engine = new DockerEngine({ socketPath: engineSocket, filePrefix: commands.filePrefix, world });
   const engineInfo = await waitForEngine(engine, world, log, signal);
   // The snap does see some other directories, such as /home.
-  const hindrances = engineInfo.hindrances.filter((text) => text !== snapHindrance || dataDir.startsWith('/var/lib/'));
+  const hindrances = engineInfo.hindrances.filter(
+    (text) => text !== snapIncompatibility || dataDir.startsWith('/var/lib/'),
+  );
   if (hindrances.length > 0)
     throw new Error(`the container engine at ${engineSocket} cannot run pods: ${hindrances.join('; ')}`);
-  const nft = new NftTool(commands, folders.own(runtimeDir));
+  const nft = new NftTool(commands, directories.own(runtimeDir));
   const devices = await deviceInventory({
     named: options.devices,
     engine: engineInfo,
     filePrefix: commands.filePrefix,
-    onMissing: ({ resource }, path) => log.warn({ resource, path }, 'a path given with --device does not exist; the device is not advertised'),
+    onMissing: ({ resource }, path) =>
+      log.warn({ resource, path }, 'a path given with --device does not exist; the device is not advertised'),
   });
   const imageDirectory = await imageDirectoryOf(engineInfo, commands.filePrefix);
   return {
     engine,
     engineInfo,
     commands,
-    folders,
+    directories,
     mounts,
     nft,
     devices,
@@ -75,12 +78,12 @@ export async function openMachine(
 }
 
 async function waitForEngine(engine: Engine, world: World, log: Log, signal: AbortSignal): Promise<EngineInfo> {
-  for (let told = false; ; told = true) {
+  for (let logged = false; ; logged = true) {
     try {
       return await engine.info();
     } catch (error) {
-      if (!told) log.warn({ error: messageOf(error) }, 'waiting for the container engine');
-      await world.timers.sleep(lookAgainMs, signal);
+      if (!logged) log.warn({ error: messageOf(error) }, 'waiting for the container engine');
+      await world.timers.sleep(pollIntervalMs, signal);
     }
   }
 }

@@ -12,11 +12,11 @@ export function openNodeWatch(
   storage: NodeStorage,
   onChange: NodeWatchOptions['onChange'],
 ): NodeWatch {
-  const { engine, engineInfo, folders, imageDirectory } = machine;
+  const { engine, engineInfo, directories, imageDirectory } = machine;
   const disks = [
     { path: options.dataDir, holds: "the agent's data" },
-    { path: folders.onDisk, holds: 'emptyDir volumes' },
-    { path: folders.persistent, holds: 'persistent volumes' },
+    { path: directories.onDisk, holds: 'emptyDir volumes' },
+    { path: directories.persistent, holds: 'persistent volumes' },
     { path: options.runtimeDir, holds: 'Secret volumes' },
     { path: engineInfo.rootDirectory, holds: 'containers and their logs' },
     ...(imageDirectory === engineInfo.rootDirectory ? [] : [{ path: imageDirectory, holds: 'images' }]),
@@ -24,7 +24,7 @@ export function openNodeWatch(
   return new NodeWatch({
     engine,
     world,
-    disks: new DiskWatch(disks, (path) => diskSpace(folders.own(path)), world.timers),
+    disks: new DiskWatch(disks, (path) => diskSpace(directories.own(path)), world.timers),
     memoryAvailableBytes,
     pidsFreeShare: async () => 1 - (await pidsInUse()) / machine.pidsMax,
     volumeProblems: () => storage.disk.problems(),

@@ -4,7 +4,7 @@ import { ClusterZone } from './dns/cluster-zone.ts';
 import { DnsForwarder } from './dns/dns-forwarder.ts';
 import { DnsResponder } from './dns/dns-responder.ts';
 import { DnsServer } from './dns/dns-server.ts';
-import { machineResolver } from './dns/machine-resolver.ts';
+import { hostResolver } from './dns/host-resolver.ts';
 import { clusterNameServers, configuredServers, dnsPort, parseNameServer } from './dns/upstream-servers.ts';
 import { messageOf } from './engine/engine-error.ts';
 import type { NodeIdentity } from './identity/node-identity.ts';
@@ -21,9 +21,9 @@ import type { EventSink } from './pod/pod-ports.ts';
 
 const retryMs = 1000;
 /** How often to verify our rules and routes, which other programs may remove. */
-const lookMs = 5000;
+const checkIntervalMs = 5000;
 /** Every so many checks also verify the bridge, the forwarding rules and the host's addresses. */
-const wholeEvery = 12;
+const fullCheckEvery = 12;
 
 export interface NodeNetworkOptions extends Required<Pick<ClusterNetworkOptions, 'reservedAddresses'>> {
   readonly machine: Machine;
@@ -43,9 +43,9 @@ export class NodeNetwork implements AsyncDisposable {
   readonly cluster: ClusterNetwork;
   readonly #options: NodeNetworkOptions;
   readonly #stop = new AbortController();
-  readonly #looking: Disposable;
-  #looks = 0;
-  #isLooking = false;
+  readonly #checkTimer: Disposable;
+  #checks = 0;
+  #isChecking = false;
   #zone: ClusterZone;
   #zoneVersion = -1;
   /** The addresses at which agents serve DNS, from the same network table as the zone. */
@@ -77,12 +77,12 @@ export class NodeNetwork implements AsyncDisposable {
       },
       onSharing: () => this.pods.applyHostPorts(),
     });
-    this.#looking = world.timers.every(lookMs, () => this.#look());
+    this.#checkTimer = world.timers.every(checkIntervalMs, () => this.#check());
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop.abort();
-    this.#looking[Symbol.dispose]();
+    this.#checkTimer[Symbol.dispose]();
     this.cluster[Symbol.dispose]();
     await this.#opening;
     this.#healthChecks?.[Symbol.dispose]();
@@ -123,7 +123,7 @@ export class NodeNetwork implements AsyncDisposable {
   async #openHealthChecks(): Promise<void> {
     const { log, machine, nodeIp, scope } = this.#options;
     // Nodes that share a machine each answer at their own address.
-    const host = (await machineAddresses(machine.commands)).isMade(nodeIp) ? nodeIp : '0.0.0.0';
+    const host = (await machineAddresses(machine.commands)).isCreatedByBerth(nodeIp) ? nodeIp : '0.0.0.0';
     this.#healthChecks ??= new HealthCheckPorts({ nodeName: scope.nodeName, host, log });
     this.#updateHealthChecks();
   }
@@ -137,7 +137,7 @@ export class NodeNetwork implements AsyncDisposable {
     const { filePrefix } = machine.commands;
     const forwarder = new DnsForwarder(world, async (name) => {
       const servers =
-        configuredServers(this.cluster.current?.dns, name) ?? (await machineResolver(filePrefix)).nameservers;
+        configuredServers(this.cluster.current?.dns, name) ?? (await hostResolver(filePrefix)).nameservers;
       // A query must not come back to an agent, which would forward it again.
       return servers.filter((server) => {
         const { host, port } = parseNameServer(server);
@@ -160,17 +160,17 @@ export class NodeNetwork implements AsyncDisposable {
     return this.#zone;
   }
 
-  #look(): void {
-    if (this.#isLooking) return;
-    this.#isLooking = true;
-    this.#looks += 1;
+  #check(): void {
+    if (this.#isChecking) return;
+    this.#isChecking = true;
+    this.#checks += 1;
     this.#updateHealthChecks();
-    this.#verify(this.#looks % wholeEvery === 0)
+    this.#verify(this.#checks % fullCheckEvery === 0)
       .catch((error: unknown) => {
         this.#options.log.error({ error: messageOf(error) }, "cannot verify the node's network");
       })
       .finally(() => {
-        this.#isLooking = false;
+        this.#isChecking = false;
       });
   }
 
@@ -179,8 +179,8 @@ export class NodeNetwork implements AsyncDisposable {
     await this.pods.verify(tables);
     await this.cluster.verify(tables);
     if (!whole) return;
-    await this.pods.verifyWhole();
-    await this.cluster.verifyWhole();
+    await this.pods.verifyAll();
+    await this.cluster.verifyAll();
   }
 }
 

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { unlessMissing, writeWhole } from './host/whole-file.ts';
+import { undefinedIfMissing, writeFileAtomically } from './host/atomic-file.ts';
 
 /** The information that an agent stores in its data directory for a later cleanup. */
 export interface NodeRecord {
@@ -17,12 +17,12 @@ function pathOf(dataDir: string): string {
 }
 
 export async function writeNodeRecord(dataDir: string, record: NodeRecord): Promise<void> {
-  await writeWhole(pathOf(dataDir), `${JSON.stringify(record, undefined, 2)}\n`);
+  await writeFileAtomically(pathOf(dataDir), `${JSON.stringify(record, undefined, 2)}\n`);
 }
 
 /** Undefined if no agent has created anything yet. Rejects if the file cannot be read. */
 export async function readNodeRecord(dataDir: string): Promise<NodeRecord | undefined> {
-  const text = await readFile(pathOf(dataDir), 'utf8').catch(unlessMissing);
+  const text = await readFile(pathOf(dataDir), 'utf8').catch(undefinedIfMissing);
   if (text === undefined) return undefined;
   try {
     return JSON.parse(text) as NodeRecord;

@@ -7,15 +7,15 @@ import type { Log } from './logging/log.ts';
 import type { Machine } from './machine.ts';
 import type { EventSink } from './pod/pod-ports.ts';
 import type { ReportQueue } from './session/report-queue.ts';
+import { DirectoryQuota } from './volume/directory-quota.ts';
 import { VolumeWorker } from './volume/files/volume-worker.ts';
-import { FolderQuota } from './volume/folder-quota.ts';
-import { FolderVolumes } from './volume/folder-volumes.ts';
 import { ImageVolumes } from './volume/image-volumes.ts';
+import { LocalVolumes } from './volume/local-volumes.ts';
 import { VolumeDisk } from './volume/volume-disk.ts';
 import { VolumeMounter } from './volume/volume-mounter.ts';
 
 export interface NodeStorageOptions extends Pick<DriverMounterOptions, 'onDue' | 'tokens'> {
-  readonly machine: Pick<Machine, 'commands' | 'engine' | 'folders' | 'mounts'>;
+  readonly machine: Pick<Machine, 'commands' | 'engine' | 'directories' | 'mounts'>;
   /** The labels that every container of this node has. */
   readonly labels: Readonly<Record<string, string>>;
   readonly kubeletDir: string;
@@ -33,28 +33,28 @@ export interface NodeStorage extends Disposable {
   readonly access: VolumeWorker;
   readonly disk: VolumeDisk;
   readonly imageVolumes: ImageVolumes;
-  readonly folderVolumes: FolderVolumes;
+  readonly localVolumes: LocalVolumes;
   readonly drivers: DriverMounter;
   readonly mounter: VolumeMounter;
 }
 
 export async function openNodeStorage(options: NodeStorageOptions): Promise<NodeStorage> {
   const { config, events, kubeletDir, log, machine, onDrivers, onDue, reports, tokens, world } = options;
-  const { folders, mounts } = machine;
+  const { directories, mounts } = machine;
   const access = new VolumeWorker({ world });
-  const disk = new VolumeDisk(folders, world.timers);
-  const folderVolumes = new FolderVolumes({
-    folders,
+  const disk = new VolumeDisk(directories, world.timers);
+  const localVolumes = new LocalVolumes({
+    directories,
     disk,
     access,
-    quota: new FolderQuota(machine.commands),
+    quota: new DirectoryQuota(machine.commands),
     world,
     log,
     report: (report) => reports.folder(report),
   });
   const registry = new DriverRegistry({
     kubeletDir,
-    own: (path) => folders.own(path),
+    own: (path) => directories.own(path),
     world,
     log,
     onChange(present) {
@@ -64,7 +64,7 @@ export async function openNodeStorage(options: NodeStorageOptions): Promise<Node
   });
   await registry.open();
   const drivers = new DriverMounter({
-    volumes: new DriverVolumes({ folders, mounts, drivers: registry, kubeletDir }),
+    volumes: new DriverVolumes({ directories, mounts, drivers: registry, kubeletDir }),
     config,
     tokens,
     world,
@@ -75,11 +75,11 @@ export async function openNodeStorage(options: NodeStorageOptions): Promise<Node
     access,
     disk,
     imageVolumes: new ImageVolumes({ ...machine, labels: options.labels }),
-    folderVolumes,
+    localVolumes,
     drivers,
-    mounter: new VolumeMounter({ folders, mounts, access, config, folderVolumes, drivers, events }),
+    mounter: new VolumeMounter({ directories, mounts, access, config, localVolumes, drivers, events }),
     [Symbol.dispose]() {
-      folderVolumes[Symbol.dispose]();
+      localVolumes[Symbol.dispose]();
       drivers[Symbol.dispose]();
       registry[Symbol.dispose]();
       access[Symbol.dispose]();

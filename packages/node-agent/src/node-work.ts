@@ -5,8 +5,8 @@ import type { World } from '@berth/world';
 import type { AgentOptions } from './agent-options.ts';
 import { ConfigStore } from './container/config-store.ts';
 import { openContainerLogs } from './container-logs/open-container-logs.ts';
-import { machineResolver } from './dns/machine-resolver.ts';
-import { endStrays } from './host/stray-processes.ts';
+import { hostResolver } from './dns/host-resolver.ts';
+import { killOrphans } from './host/orphan-processes.ts';
 import type { NodeIdentity } from './identity/node-identity.ts';
 import { ImageCleaner } from './image/image-cleaner.ts';
 import { EngineImageProvider } from './image/image-provider.ts';
@@ -25,7 +25,7 @@ import { type NodeStorage, openNodeStorage } from './node-storage.ts';
 import { type NodeScope, scopeLabels } from './pod/container-identity.ts';
 import { ContainerTable } from './pod/container-table.ts';
 import { isMember, type ObservedContainer } from './pod/observed-container.ts';
-import { PodKeeper } from './pod/pod-keeper.ts';
+import { PodManager } from './pod/pod-manager.ts';
 import { specifiedContainers } from './pod/pod-situation.ts';
 import { MachineHealthChecker } from './probe/health-check.ts';
 import { NodeProber } from './probe/node-prober.ts';
@@ -37,10 +37,10 @@ import { diskUse } from './usage/disk-use.ts';
 import { ProbeTiming } from './usage/probe-timing.ts';
 import { type AddressedPod, fetchText, SeriesReader } from './usage/series-reader.ts';
 import { UsageMeter } from './usage/usage-meter.ts';
-import { GroupUsage } from './usage/usage-source.ts';
-import { type AskCertificate, CertificateBook } from './volume/certificate-book.ts';
+import { CgroupUsage } from './usage/usage-source.ts';
+import { PodCertificateManager, type RequestCertificate } from './volume/pod-certificate-manager.ts';
 import { MachinePodFiles } from './volume/pod-files.ts';
-import { type AskToken, TokenBook } from './volume/token-book.ts';
+import { type RequestToken, TokenManager } from './volume/token-manager.ts';
 
 export interface NodeWorkOptions {
   readonly options: AgentOptions;
@@ -51,8 +51,8 @@ export interface NodeWorkOptions {
   readonly sandboxImage: string;
   readonly metrics: Omit<AgentMetrics, 'registry'>;
   readonly reservedAddresses: NodeNetworkOptions['reservedAddresses'];
-  readonly askToken: AskToken;
-  readonly askCertificate: AskCertificate;
+  readonly askToken: RequestToken;
+  readonly askCertificate: RequestCertificate;
   readonly world: World;
   readonly log: Log;
 }
@@ -66,13 +66,13 @@ export interface NodeWork extends AsyncDisposable {
   readonly reports: ReportQueue;
   readonly network: NodeNetwork;
   readonly files: MachinePodFiles;
-  readonly tokens: TokenBook;
+  readonly tokens: TokenManager;
   readonly storage: NodeStorage;
   readonly containers: ContainerTable;
   readonly images: EngineImageProvider;
-  readonly keeper: PodKeeper;
+  readonly podManager: PodManager;
   readonly watch: NodeWatch;
-  readonly usage: { readonly groups: GroupUsage; readonly meter: UsageMeter };
+  readonly usage: { readonly groups: CgroupUsage; readonly meter: UsageMeter };
   readonly gauges: Pick<AgentGauges, 'pods' | 'containers' | 'engineAnswers'>;
   /** What keeps the node from being of use, one sentence each. */
   notReady(): readonly string[];
@@ -94,27 +94,27 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
     scope,
     log,
     onChange: (uid) => {
-      for (const imageId of imagesOf(late.work?.containers.ofPod(uid) ?? [])) imageUse.note(imageId);
+      for (const imageId of imagesOf(late.work?.containers.ofPod(uid) ?? [])) imageUse.record(imageId);
       if (late.work !== undefined) logs?.update(late.work.containers.existing());
-      late.work?.keeper.containersChanged(uid);
+      late.work?.podManager.containersChanged(uid);
       late.work?.network.pods.containersChanged();
     },
     onHealth: (answers) => {
       late.work?.watch.engineAnswers(answers);
-      if (answers) late.work?.keeper.retryAll();
+      if (answers) late.work?.podManager.retryAll();
     },
-    onLost: (containerIds) => void endStrays(containerIds, log),
+    onLost: (containerIds) => void killOrphans(containerIds, log),
   });
   let wake = () => {};
   const reports = new ReportQueue(() => wake());
   const config = new ConfigStore();
-  const network = openNetwork(parts, containers, reports, () => late.work?.keeper.networkChanged());
-  const tokens = new TokenBook({ ask: parts.askToken, world, onDue: (uid) => late.work?.keeper.filesDue(uid) });
-  const certificates = new CertificateBook({
+  const network = openNetwork(parts, containers, reports, () => late.work?.podManager.networkChanged());
+  const tokens = new TokenManager({ ask: parts.askToken, world, onDue: (uid) => late.work?.podManager.filesDue(uid) });
+  const certificates = new PodCertificateManager({
     ask: parts.askCertificate,
     config,
     world,
-    onDue: (uid) => late.work?.keeper.filesDue(uid),
+    onDue: (uid) => late.work?.podManager.filesDue(uid),
   });
   const storage = await openNodeStorage({
     machine,
@@ -124,8 +124,8 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
     reports,
     events: new EventReports(reports),
     tokens,
-    onDue: (uid) => late.work?.keeper.filesDue(uid),
-    onDrivers: () => late.work?.keeper.retryAll(),
+    onDue: (uid) => late.work?.podManager.filesDue(uid),
+    onDrivers: () => late.work?.podManager.retryAll(),
     world,
     log,
   });
@@ -138,10 +138,19 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
     world,
     privateImages,
     verifiesCredentials: options.verifiesImageCredentials === true,
-    onUse: (imageId) => imageUse.note(imageId),
+    onUse: (imageId) => imageUse.record(imageId),
   });
   const holdLog = logs && ((containerId: string) => logs.hold(containerId));
-  const { keeper, prober } = openPods(parts, { containers, config, network, files, reports, storage, images, holdLog });
+  const { podManager, prober } = openPods(parts, {
+    containers,
+    config,
+    network,
+    files,
+    reports,
+    storage,
+    images,
+    holdLog,
+  });
   const watch = openNodeWatch(parts, storage, (health) =>
     reports.nodeStatus({ status: Buffer.from(JSON.stringify(nodeStatus(parts.facts, health))) }),
   );
@@ -150,29 +159,29 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
     engine: machine.engine,
     use: imageUse,
     usedNow: () => imagesOf(containers.existing()),
-    wanted: () => keeper.pods().flatMap(imageReferences),
-    disk: () => diskSpace(machine.folders.own(machine.imageDirectory)),
+    wanted: () => podManager.pods().flatMap(imageReferences),
+    disk: () => diskSpace(machine.directories.own(machine.imageDirectory)),
     world,
     log,
     onRemoved: () => parts.metrics.imagesRemoved.inc(),
   });
-  const measured = { ...machine, engineFolder: machine.engineInfo.rootDirectory };
+  const measured = { ...machine, engineDirectory: machine.engineInfo.rootDirectory };
   const guard = new DiskGuard({
-    pods: () => keeper.reported(),
+    pods: () => podManager.reported(),
     measure: (pod) => diskUse(measured, pod, containers.ofPod(pod.metadata.uid ?? '')),
-    evict: (pod, message) => keeper.evict(pod.metadata.uid ?? '', message),
+    evict: (pod, message) => podManager.evict(pod.metadata.uid ?? '', message),
     world,
     log,
   });
-  const reader = new SeriesReader({ pods: () => runningPods(keeper), fetchText, clock: world.clock });
-  const groups = new GroupUsage(machine.commands);
+  const reader = new SeriesReader({ pods: () => runningPods(podManager), fetchText, clock: world.clock });
+  const groups = new CgroupUsage(machine.commands);
   const meter = new UsageMeter({
     source: groups,
     containers: () => containers.existing(),
     series: () => reader.read(),
     probes: new ProbeTiming({
-      answersOf: (uid, containerId) => prober.answersOf(uid, containerId),
-      processors: cpus().length,
+      timingsOf: (uid, containerId) => prober.timingsOf(uid, containerId),
+      cpus: cpus().length,
       load: () => loadavg()[0] ?? 0,
       clock: world.clock,
     }),
@@ -182,7 +191,7 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
   });
   const work: NodeWork = {
     machine,
-    runtimeDir: machine.folders.own(options.runtimeDir),
+    runtimeDir: machine.directories.own(options.runtimeDir),
     config,
     reports,
     network,
@@ -191,11 +200,11 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
     storage,
     containers,
     images,
-    keeper,
+    podManager,
     watch,
     usage: { groups, meter },
     gauges: {
-      pods: () => keeper.size,
+      pods: () => podManager.size,
       containers: () => containers.existing().length,
       engineAnswers: () => watch.health.engineAnswers,
     },
@@ -211,7 +220,7 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
       guard[Symbol.dispose]();
       watch[Symbol.dispose]();
       prober[Symbol.dispose]();
-      keeper[Symbol.dispose]();
+      podManager[Symbol.dispose]();
       tokens[Symbol.dispose]();
       certificates[Symbol.dispose]();
       storage[Symbol.dispose]();
@@ -223,12 +232,12 @@ export async function openNodeWork(parts: NodeWorkOptions): Promise<NodeWork> {
   };
   late.work = work;
   logs?.update(containers.existing());
-  await watch.look();
+  await watch.refresh();
   return work;
 }
 
-function runningPods(keeper: PodKeeper): readonly AddressedPod[] {
-  return keeper
+function runningPods(podManager: PodManager): readonly AddressedPod[] {
+  return podManager
     .reported()
     .flatMap(({ pod, status: { phase, podIP = '' } }) => (phase === 'Running' ? [{ pod, address: podIP }] : []));
 }
@@ -273,12 +282,16 @@ function openFiles(
   { machine, facts }: NodeWorkOptions,
   network: NodeNetwork,
   config: ConfigStore,
-  { certificates, storage, tokens }: Pick<NodeWork, 'storage' | 'tokens'> & { readonly certificates: CertificateBook },
+  {
+    certificates,
+    storage,
+    tokens,
+  }: Pick<NodeWork, 'storage' | 'tokens'> & { readonly certificates: PodCertificateManager },
 ): MachinePodFiles {
-  const { folders, mounts, commands } = machine;
+  const { directories, mounts, commands } = machine;
   const { name: nodeName, addresses: hostIps, allocatable } = facts;
   return new MachinePodFiles({
-    folders,
+    directories,
     mounts,
     tokens,
     certificates,
@@ -289,7 +302,7 @@ function openFiles(
     // No file of a volume may tell the pod's address (core/v1 DownwardAPIVolumeFile).
     sources: { config, facts: { nodeName, hostIps, allocatable, podIp: '' } },
     cluster: () => network.resolver(),
-    machineResolver: () => machineResolver(commands.filePrefix),
+    hostResolver: () => hostResolver(commands.filePrefix),
   });
 }
 
@@ -300,7 +313,7 @@ interface PodParts extends Omit<OpenedParts, 'checker' | 'events' | 'podOf'> {
 function openPods(
   parts: NodeWorkOptions,
   opened: PodParts,
-): { readonly keeper: PodKeeper; readonly prober: NodeProber } {
+): { readonly podManager: PodManager; readonly prober: NodeProber } {
   const { machine, facts, metrics, world } = parts;
   const { reports } = opened;
   const hostIps = () => facts.addresses;
@@ -319,14 +332,14 @@ function openPods(
     checker,
     events,
     hostIps,
-    onReport: (uid, containerId, report) => keeper.probed(uid, containerId, report),
+    onReport: (uid, containerId, report) => podManager.probed(uid, containerId, report),
     onOutcome(probed) {
       metrics.probes.inc({ kind: probed.kind, outcome: probed.ok ? 'success' : 'failure' });
       metrics.probesOfPods.record(probed);
     },
   });
-  const keeper: PodKeeper = new PodKeeper({
-    ports: machinePodPorts(parts, { ...opened, events, checker, podOf: (uid) => keeper.find(uid)?.pod }),
+  const podManager: PodManager = new PodManager({
+    ports: machinePodPorts(parts, { ...opened, events, checker, podOf: (uid) => podManager.find(uid)?.pod }),
     hostIps,
     allocatable: facts.allocatable,
     onStatus: (pod, status) => statuses.status(pod, status),
@@ -337,5 +350,5 @@ function openPods(
     },
     onPass: (situation) => prober.follow(situation),
   });
-  return { keeper, prober };
+  return { podManager, prober };
 }

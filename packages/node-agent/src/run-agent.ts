@@ -15,7 +15,7 @@ export async function runAgent(args: readonly string[]): Promise<void> {
   try {
     await runUntilStopped(parseAgentOptions(args));
   } catch (error) {
-    process.stderr.write(`berth agent: ${sentence(error)}\n`);
+    process.stderr.write(`berth agent: ${formatError(error)}\n`);
     process.exitCode = error instanceof FlagError ? 2 : 1;
   }
 }
@@ -31,9 +31,9 @@ async function runUntilStopped(options: AgentOptions): Promise<void> {
 }
 
 /** Formats an error for the operator. Only programming errors get a stack trace. */
-function sentence(error: unknown): string {
+function formatError(error: unknown): string {
   if (error instanceof FlagError) return `${error.message}\nberth agent --help lists all flags`;
-  const isFault = [TypeError, RangeError, ReferenceError, SyntaxError].some((kind) => error instanceof kind);
-  if (error instanceof Error) return (isFault ? error.stack : undefined) ?? error.message;
+  const isBug = [TypeError, RangeError, ReferenceError, SyntaxError].some((kind) => error instanceof kind);
+  if (error instanceof Error) return (isBug ? error.stack : undefined) ?? error.message;
   return String(error);
 }

@@ -8,13 +8,13 @@ import { describedNode, type NodeFacts } from './node/node-status.ts';
 import type { NodeWork } from './node-work.ts';
 import { isMember, isSandbox } from './pod/observed-container.ts';
 import { Checkpoint } from './session/checkpoint.ts';
+import type { KnownServers } from './session/known-servers.ts';
 import { NodeAssignment } from './session/node-assignment.ts';
-import type { ServerBook } from './session/server-book.ts';
-import { SessionKeeper } from './session/session-keeper.ts';
+import { SessionClient } from './session/session-client.ts';
 import { NetworkDialer } from './tunnel/network-dialer.ts';
-import { TunnelDesk } from './tunnel/tunnel-desk.ts';
-import type { AskCertificate } from './volume/certificate-book.ts';
-import type { AskToken } from './volume/token-book.ts';
+import { TunnelHandler } from './tunnel/tunnel-handler.ts';
+import type { RequestCertificate } from './volume/pod-certificate-manager.ts';
+import type { RequestToken } from './volume/token-manager.ts';
 
 const protocolVersion = 1;
 /** Servers get this long to tell what this node has to do; then it goes on with what they said last. */
@@ -22,11 +22,11 @@ const patienceMs = 2000;
 
 export interface ServerLinkOptions {
   readonly identity: () => NodeIdentity;
-  readonly servers: ServerBook;
+  readonly servers: KnownServers;
   /** Every known server was asked in vain. */
   readonly onUnreachable: () => void;
   /** Whom to trust from now on, PEM. */
-  readonly onAuthorities: (authorities: string) => void;
+  readonly onCaBundle: (authorities: string) => void;
   /** This node was removed from the cluster. */
   readonly onRemoved: () => void;
   readonly facts: NodeFacts;
@@ -40,20 +40,20 @@ export interface ServerLinkOptions {
 export interface ServerLink extends AsyncDisposable {
   readonly connected: boolean;
   notReady(): readonly string[];
-  readonly issueToken: AskToken;
-  readonly requestCertificate: AskCertificate;
+  readonly issueToken: RequestToken;
+  readonly requestCertificate: RequestCertificate;
   readonly issueServingCertificate: (request: string) => Promise<string>;
   readonly reviewKubeletRequest: AskReview;
 }
 
 /** Ties the node's work to the servers: what they say goes to the pods, what happens to the pods goes to them. */
 export function openServerLink(options: ServerLinkOptions): ServerLink {
-  const { identity, servers, facts, work, pages, world, log, onAuthorities, onRemoved, onUnreachable } = options;
-  const { machine, keeper, containers, config, network, files, reports, watch, storage } = work;
+  const { identity, servers, facts, work, pages, world, log, onCaBundle, onRemoved, onUnreachable } = options;
+  const { machine, podManager, containers, config, network, files, reports, watch, storage } = work;
   const processId = world.random.uuid();
   const checkpoint = new Checkpoint(work.runtimeDir);
   const assignment = new NodeAssignment({
-    keeper,
+    podManager,
     config,
     checkpoint,
     log,
@@ -61,18 +61,18 @@ export function openServerLink(options: ServerLinkOptions): ServerLink {
     onNode: (node) => network.nodeChanged(node),
     onNetwork: (table) => network.cluster.offer(table),
     onVolumes: (volumes) => storage.disk.learn(volumes),
-    onRemoveFolder: (request) => void storage.folderVolumes.remove(request),
+    onRemoveFolder: (request) => void storage.localVolumes.remove(request),
     leftovers: () => files.uids(),
   });
   const dialer = new NetworkDialer({ commands: machine.commands, world });
-  const desk = new TunnelDesk({
+  const tunnels = new TunnelHandler({
     engine: machine.engine,
     dialer,
     pages,
     identity,
     world,
     log,
-    find: (uid) => keeper.find(uid),
+    find: (uid) => podManager.find(uid),
     members: (uid, container) =>
       containers
         .ofPod(uid)
@@ -86,11 +86,11 @@ export function openServerLink(options: ServerLinkOptions): ServerLink {
       return sandbox?.state.kind === 'running' ? { containerId: sandbox.id, pid: sandbox.state.pid } : undefined;
     },
   });
-  const session = new SessionKeeper({
+  const session = new SessionClient({
     identity,
     servers,
     onUnreachable,
-    onAuthorities,
+    onCaBundle,
     onRemoved() {
       assignment.end();
       onRemoved();
@@ -109,15 +109,15 @@ export function openServerLink(options: ServerLinkOptions): ServerLink {
     log,
     reports,
     onWelcome: () => assignment.begin(),
-    onMessage: (word, from) => {
-      if (word.$case === 'openTunnel') desk.open(word.value, from.client);
-      if (word.$case === 'reportPod') reports.repeatPod(word.value.uid);
-      if (word.$case === 'podGone') reports.forgetPod(word.value.uid);
-      assignment.take(word);
+    onMessage: (payload, from) => {
+      if (payload.$case === 'openTunnel') tunnels.open(payload.value, from.client);
+      if (payload.$case === 'reportPod') reports.repeatPod(payload.value.uid);
+      if (payload.$case === 'podGone') reports.forgetPod(payload.value.uid);
+      assignment.take(payload);
     },
   });
   work.onReport(() => session.flush());
-  const patience = world.timers.after(patienceMs, () => {
+  const timeout = world.timers.after(patienceMs, () => {
     if (!assignment.wasSynced) void assignment.restore();
   });
   return {
@@ -130,7 +130,7 @@ export function openServerLink(options: ServerLinkOptions): ServerLink {
     issueServingCertificate: (request) => session.issueServingCertificate(request),
     reviewKubeletRequest: (request) => session.reviewKubeletRequest(request),
     async [Symbol.asyncDispose]() {
-      patience[Symbol.dispose]();
+      timeout[Symbol.dispose]();
       await session[Symbol.asyncDispose]();
       dialer[Symbol.dispose]();
       await checkpoint.idle();

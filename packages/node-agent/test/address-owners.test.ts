@@ -4,8 +4,8 @@ import { formatHostPorts, hostPortsOf, parseHostPorts } from '../src/network/hos
 import { nodeRuleset } from '../src/network/node-ruleset.ts';
 import { rulesetReplacement } from '../src/network/ruleset.ts';
 import { type ServiceRulesetInput, serviceRuleset } from '../src/network/service-ruleset.ts';
+import { answersAt } from './support/connection-targets.ts';
 import { aPod } from './support/fake-node.ts';
-import { answersAt } from './support/kernel-answers.ts';
 import { endpoint, port, service } from './support/network-table.ts';
 
 const nodeIp = '192.0.2.1';
@@ -22,7 +22,7 @@ function table(services: readonly agentV1.ServiceEntry[], more: Partial<ServiceR
     serviceCidr: '10.96.0.0/16',
     localNodes: [{ nodeName: 'n1', nodeIp, podCidr: '10.244.1.0/24', zone: '' }],
     machineAddresses: [nodeIp, otherNodeIp, serverIp],
-    madeAddresses: [],
+    createdAddresses: [],
     isTaken: () => false,
     ...more,
   });

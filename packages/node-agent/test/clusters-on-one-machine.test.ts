@@ -4,7 +4,7 @@ import { isBerthBridge } from '../src/network/interface-names.ts';
 import { nodeRuleset } from '../src/network/node-ruleset.ts';
 import { rulesetReplacement } from '../src/network/ruleset.ts';
 import { serviceRuleset } from '../src/network/service-ruleset.ts';
-import { answersAt } from './support/kernel-answers.ts';
+import { answersAt } from './support/connection-targets.ts';
 import { endpoint, port, service } from './support/network-table.ts';
 
 const machine = '192.0.2.100';
@@ -16,7 +16,7 @@ function tableOf({ name, nodeIp, podCidr }: typeof first, ports: agentV1.Service
     services: [service(ports)],
     podCidrs: [podCidr],
     localNodes: [{ nodeName: 'n1', nodeIp, podCidr, zone: '' }],
-    madeAddresses: [nodeIp],
+    createdAddresses: [nodeIp],
     serviceCidr: undefined,
     isTaken: () => false,
   });

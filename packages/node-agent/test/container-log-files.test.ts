@@ -21,7 +21,7 @@ import { recordLog } from '../src/engine/record-log.ts';
 import { silentLog } from '../src/logging/log.ts';
 import { identityLabels, type MemberIdentity } from '../src/pod/container-identity.ts';
 import type { ObservedContainer } from '../src/pod/observed-container.ts';
-import { PodFolders } from '../src/volume/pod-folders.ts';
+import { PodDirectories } from '../src/volume/pod-directories.ts';
 import { recordEntry, rotateEngineLog } from './support/engine-log.ts';
 import { FakeWorld } from './support/fake-world.ts';
 
@@ -48,7 +48,7 @@ beforeEach(() => {
   world = new FakeWorld();
   warnings = [];
   // The machine's files are seen below `root`, as by an agent in a container.
-  records = new LogRecords(new PodFolders({ root, dataDir: '/data', runtimeDir: '/run' }), '/data');
+  records = new LogRecords(new PodDirectories({ root, dataDir: '/data', runtimeDir: '/run' }), '/data');
 });
 afterEach(() => rmSync(root, { recursive: true }));
 
@@ -197,9 +197,14 @@ test.each(['pods/shop_web-0_u1', 'pods/shop_web-0_u1/app', 'pods/shop_web-0_u1/a
 );
 
 test('a hostPath volume of /var/log leads to the container logs of this node', () => {
-  const folders = new PodFolders({ root: '', dataDir: '/data', runtimeDir: '/run', containerLogDir: '/data/log' });
+  const directories = new PodDirectories({
+    root: '',
+    dataDir: '/data',
+    runtimeDir: '/run',
+    containerLogDir: '/data/log',
+  });
   const paths = ['/var/log', '/var/log/pods', '/var/log/containers/', '/var/log/journal', '/var/logs'];
-  expect(paths.map((path) => folders.hostPath(path))).toEqual([
+  expect(paths.map((path) => directories.hostPath(path))).toEqual([
     '/data/log',
     '/data/log/pods',
     '/data/log/containers/',

@@ -15,18 +15,18 @@ import { FakeWorld } from './support/fake-world.ts';
 
 const filesKept = 5;
 const world = new FakeWorld();
-let folder: string;
+let directory: string;
 let path: string;
 let format: LogFormat;
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'berth-log-'));
-  path = join(folder, 'containers/c/local-logs/container.log');
+  directory = mkdtempSync(join(tmpdir(), 'berth-log-'));
+  path = join(directory, 'containers/c/local-logs/container.log');
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, '');
   format = recordLog;
 });
-afterEach(() => rmSync(folder, { recursive: true, force: true }));
+afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
 /** Writes entries as Docker does, each a second after the one before. */
 let second = 0;
@@ -63,7 +63,7 @@ docker.getContainer = (id) => {
 };
 
 async function read(options: Omit<Partial<LogRequest>, 'follow'> = {}): Promise<string> {
-  const place = { docker, filePrefix: '', rootDirectory: async () => folder, world };
+  const place = { docker, filePrefix: '', rootDirectory: async () => directory, world };
   const request = { follow: false, timestamps: false, ...options };
   const parts: Uint8Array[] = [];
   for await (const { bytes } of dockerLogs(place, 'c', request, new AbortController().signal)) parts.push(bytes);
@@ -159,10 +159,10 @@ test('a slow follower gets every line once, even after the files were rotated aw
   for (let round = 0; round < 4 * filesKept; round += 1) {
     wanted.push(`first of ${round}\n`, `last of ${round}\n`);
     for (const line of wanted.slice(-2)) write(line);
-    if (round % 3 !== 2) await files.look();
+    if (round % 3 !== 2) await files.scan();
     rotate();
   }
-  await files.look();
+  await files.scan();
   expect(await readOn(files, lines)).toBe(wanted.join(''));
 });
 
@@ -171,7 +171,7 @@ test('a follower that is too far behind gets an error and releases its files', a
   const rotations = async () => {
     for (let round = 0; round < 60; round += 1) {
       rotate();
-      await files.look();
+      await files.scan();
     }
   };
   await expect(rotations()).rejects.toThrow('the reader is 50 files behind the program that writes');

@@ -6,7 +6,7 @@ import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import { FakeEngine } from '../src/engine/fake-engine.ts';
 import { ContainerProber, type ProbeReport } from '../src/probe/container-prober.ts';
-import { type CheckTarget, type HealthVerdict, MachineHealthChecker } from '../src/probe/health-check.ts';
+import { type CheckTarget, type HealthResult, MachineHealthChecker } from '../src/probe/health-check.ts';
 import { LifecycleHooks } from '../src/probe/lifecycle-hooks.ts';
 import { NodeProber } from '../src/probe/node-prober.ts';
 import { portNumber, probesOf } from '../src/probe/probe-settings.ts';
@@ -24,7 +24,7 @@ function proberOf(container: Partial<Container>, known: { startup?: boolean; rea
   const world = new FakeWorld();
   const reports: ProbeReport[] = [];
   const checks: number[] = [];
-  let healthy: boolean | Promise<HealthVerdict> = true;
+  let healthy: boolean | Promise<HealthResult> = true;
   const beganMs = world.clock.wallMs();
   const prober = new ContainerProber({
     target,
@@ -59,7 +59,7 @@ test.each(['readinessProbe', 'livenessProbe'])(
     await world.advance(10 * second);
     set(false);
     await world.advance(10 * second);
-    expect(prober.answers.map(({ tookMs }) => tookMs)).toEqual([0, 0, 0, 0, 300]);
+    expect(prober.timings.map(({ tookMs }) => tookMs)).toEqual([0, 0, 0, 0, 300]);
   },
 );
 
@@ -171,7 +171,7 @@ test('a terminating pod is not restarted, but can become unready', async () => {
 
 test('a check that fails after termination has begun causes no restart', async () => {
   const { world, reports, prober, set } = proberOf({ livenessProbe: { ...any, failureThreshold: 1 } });
-  const slow = Promise.withResolvers<HealthVerdict>();
+  const slow = Promise.withResolvers<HealthResult>();
   set(slow.promise);
   await world.advance(0);
   prober.terminate();
@@ -182,7 +182,7 @@ test('a check that fails after termination has begun causes no restart', async (
 
 test('a slow check never overlaps itself', async () => {
   const { world, checks, set } = proberOf({ livenessProbe: { ...any, periodSeconds: 1 } });
-  const slow = Promise.withResolvers<HealthVerdict>();
+  const slow = Promise.withResolvers<HealthResult>();
   set(slow.promise);
   await world.advance(10 * second);
   expect(checks).toHaveLength(1);
@@ -196,7 +196,7 @@ test('no probe runs during a postStart hook, however long it takes', async () =>
   await using node = new FakeNode();
   await node.boot({ hooks: { run: () => hook.promise } });
   const lifecycle = { postStart: { exec: { command: ['fill-database'] } } };
-  node.keeper.assign(aPod({ containers: [{ name: 'web', image: 'web', lifecycle, livenessProbe: any }] }));
+  node.podManager.assign(aPod({ containers: [{ name: 'web', image: 'web', lifecycle, livenessProbe: any }] }));
   await node.world.advance(10);
   let checks = 0;
   using prober = new NodeProber({
@@ -207,7 +207,7 @@ test('no probe runs during a postStart hook, however long it takes', async () =>
         return { ok: true };
       },
     },
-    events: { tell: () => undefined },
+    events: { emit: () => undefined },
     hostIps: () => [],
     onReport: () => undefined,
     onOutcome: () => undefined,
@@ -238,7 +238,7 @@ test('a named port is resolved within the same container', () => {
 const checker = new MachineHealthChecker(new FakeEngine({ world: new FakeWorld() }), realWorld);
 
 /** A timeout for checks that get a response, long enough for a busy host. */
-const patienceMs = 60_000;
+const generousTimeoutMs = 60_000;
 
 test('HTTP: 200 to 399 succeeds, other statuses fail probes but not hooks, and redirects on the same host are followed', async () => {
   const seen: (string | undefined)[] = [];
@@ -250,7 +250,11 @@ test('HTTP: 200 to 399 succeeds, other statuses fail probes but not hooks, and r
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as AddressInfo;
   const check = (path: string) =>
-    checker.check({ httpGet: { path, port, httpHeaders: [{ name: 'X-Probe', value: 'me' }] } }, target, patienceMs);
+    checker.check(
+      { httpGet: { path, port, httpHeaders: [{ name: 'X-Probe', value: 'me' }] } },
+      target,
+      generousTimeoutMs,
+    );
   expect(await check('/200')).toEqual({ ok: true });
   expect(await check('/302/200')).toEqual({ ok: true });
   expect(await check('/399')).toEqual({ ok: true });
@@ -266,7 +270,7 @@ test('HTTP: 200 to 399 succeeds, other statuses fail probes but not hooks, and r
   expect(seen.at(-1)).toBe('/200?x=y me');
   const hooks = new LifecycleHooks({ checker, world: realWorld, hostIps: () => [] });
   const place = { containerId: 'id', pod: target.pod, container: 'web', podIp: '127.0.0.1' };
-  const hook = (scheme: string) => hooks.run({ httpGet: { path: '/503', port, scheme } }, place, patienceMs);
+  const hook = (scheme: string) => hooks.run({ httpGet: { path: '/503', port, scheme } }, place, generousTimeoutMs);
   await Promise.all([hook('HTTP'), hook('HTTPS')]);
   server.closeAllConnections();
   server.close();
@@ -282,9 +286,9 @@ test('HTTP and TCP checks time out', async () => {
     ok: false,
     message: expect.stringContaining('context deadline exceeded'),
   });
-  expect(await checker.check({ tcpSocket: { port } }, target, patienceMs)).toEqual({ ok: true });
+  expect(await checker.check({ tcpSocket: { port } }, target, generousTimeoutMs)).toEqual({ ok: true });
   server.close();
-  expect(await checker.check({ tcpSocket: { port } }, target, patienceMs)).toMatchObject({ ok: false });
+  expect(await checker.check({ tcpSocket: { port } }, target, generousTimeoutMs)).toMatchObject({ ok: false });
 });
 
 /** Decodes a message whose only field is the string field 1. */
@@ -321,9 +325,9 @@ test('gRPC checks the health service, however long the service name', async () =
       error === null ? resolve(bound) : reject(error),
     );
   });
-  expect(await checker.check({ grpc: { port } }, target, patienceMs)).toEqual({ ok: true });
+  expect(await checker.check({ grpc: { port } }, target, generousTimeoutMs)).toEqual({ ok: true });
   for (const service of sick) {
-    expect(await checker.check({ grpc: { port, service } }, target, patienceMs)).toEqual({
+    expect(await checker.check({ grpc: { port, service } }, target, generousTimeoutMs)).toEqual({
       ok: false,
       message: 'service unhealthy (responded with status 2)',
     });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { EngineError } from '../src/engine/engine-error.ts';
 import { aPod, FakeNode } from './support/fake-node.ts';
-import { conditionsOf, container } from './support/pod-sights.ts';
+import { conditionsOf, container } from './support/pod-status-helpers.ts';
 
 const second = 1000;
 
@@ -33,23 +33,20 @@ test('a killed container restarts at once, then after 10 s, then after 20 s', as
   expect(node.events.filter(({ reason }) => reason === 'BackOff')).toHaveLength(2);
 });
 
-test.each([-3600, 3600])(
-  'a clock change of %i s does not affect the backoff',
-  async (errorSeconds) => {
-    await using node = new FakeNode();
-    const pod = await node.run(aPod());
-    node.engine.end(node.idOf(pod, 'web'), 1);
-    await node.world.advance(10);
-    node.engine.end(node.idOf(pod, 'web'), 1);
-    await node.world.advance(10);
-    node.world.wallErrorMs = errorSeconds * second;
-    node.keeper.retryAll();
-    await node.world.advance(9 * second);
-    expect(container(node).restartCount).toBe(1);
-    await node.world.advance(1 * second);
-    expect(container(node).restartCount).toBe(2);
-  },
-);
+test.each([-3600, 3600])('a clock change of %i s does not affect the backoff', async (errorSeconds) => {
+  await using node = new FakeNode();
+  const pod = await node.run(aPod());
+  node.engine.end(node.idOf(pod, 'web'), 1);
+  await node.world.advance(10);
+  node.engine.end(node.idOf(pod, 'web'), 1);
+  await node.world.advance(10);
+  node.world.wallErrorMs = errorSeconds * second;
+  node.podManager.retryAll();
+  await node.world.advance(9 * second);
+  expect(container(node).restartCount).toBe(1);
+  await node.world.advance(1 * second);
+  expect(container(node).restartCount).toBe(2);
+});
 
 test('running for ten minutes resets the backoff', async () => {
   await using node = new FakeNode();
@@ -81,7 +78,7 @@ test('a done-on-success container stays done after it exits with 0 by itself, al
   const status = node.status('web-1');
   await node.kill();
   await node.boot();
-  node.keeper.assign({ ...once, status });
+  node.podManager.assign({ ...once, status });
   await node.world.advance(60 * second);
   expect(container(node)).toMatchObject(done);
 
@@ -150,7 +147,7 @@ test.each([
 ])('restartPolicy $restartPolicy and exit code $exitCode make the pod $phase', async (row) => {
   await using node = new FakeNode({ images: { sandbox: {}, web: { endsAfterMs: 100, exitCode: row.exitCode } } });
   await node.boot();
-  node.keeper.assign(aPod({ restartPolicy: row.restartPolicy }));
+  node.podManager.assign(aPod({ restartPolicy: row.restartPolicy }));
   await node.world.advance(150);
   expect(node.status('web-1').phase).toBe(row.phase);
   expect(container(node).restartCount).toBe(row.restarts);
@@ -161,9 +158,9 @@ test('an unhealthy container is restarted, with the grace period that its probe 
   await node.boot();
   const livenessProbe = { terminationGracePeriodSeconds: 3 };
   const pod = aPod({ containers: [{ name: 'web', image: 'web', livenessProbe }], terminationGracePeriodSeconds: 60 });
-  node.keeper.assign(pod);
+  node.podManager.assign(pod);
   await node.world.advance(10);
-  node.keeper.probed('u1', node.idOf(pod, 'web'), {
+  node.podManager.probed('u1', node.idOf(pod, 'web'), {
     unhealthy: 'Container web failed liveness probe, will be restarted',
   });
   await node.world.advance(3 * second + 10);
@@ -256,12 +253,12 @@ test('a restarted agent detects that a sandbox or container was restarted in the
   await node.kill();
   node.engine.startAgain(node.idOf(pod, 'web'));
   await node.boot();
-  node.keeper.assign({ ...pod, status });
+  node.podManager.assign({ ...pod, status });
   await node.world.advance(10);
   expect(container(node)).toMatchObject({ restartCount: 1, state: { running: {} } });
   await node.kill();
-  await node.boot({ processes: { shareNetwork: async () => false, endTogether: async () => undefined } });
-  node.keeper.assign({ ...pod, status: node.status('web-1') });
+  await node.boot({ processes: { shareNetwork: async () => false, enableOomGroupKill: async () => undefined } });
+  node.podManager.assign({ ...pod, status: node.status('web-1') });
   await node.world.advance(10);
   expect(node.engine.calls).toContain('create sandbox/1');
 });
@@ -270,7 +267,7 @@ test('a pruned sandbox image is rebuilt', async () => {
   await using node = new FakeNode();
   await node.boot();
   node.engine.pruneImage('sandbox');
-  node.keeper.assign(aPod());
+  node.podManager.assign(aPod());
   await node.world.advance(10);
   expect(container(node).state?.running).toBeDefined();
 });
@@ -279,7 +276,7 @@ test('a start that the engine rejects leads to a new container with the current 
   await using node = new FakeNode();
   await node.boot();
   node.engine.failNext('start', new EngineError('start-failed', 'no sandbox yet'));
-  node.keeper.assign(aPod());
+  node.podManager.assign(aPod());
   await node.world.advance(10);
   node.engine.failNext('start', new EngineError('start-failed', 'bind source path does not exist'));
   await node.world.advance(30 * second);
@@ -325,7 +322,7 @@ test('a removed init container stays completed, also after an agent restart', as
   await node.world.advance(second);
   await node.kill();
   await node.boot();
-  node.keeper.assign({ ...pod, status });
+  node.podManager.assign({ ...pod, status });
   await node.world.advance(second);
   expect(node.status('web-1').initContainerStatuses).toEqual(status.initContainerStatuses);
   expect(node.engine.calls.filter((call) => call.startsWith('create'))).toHaveLength(3);
@@ -348,7 +345,7 @@ test.each([
     await node.kill();
     node.engine.vanish(node.idOf(pod, 'setup'));
     await node.boot();
-    node.keeper.assign({ ...pod, status });
+    node.podManager.assign({ ...pod, status });
     await node.world.advance(second);
     const [shown] = node.status('web-1').initContainerStatuses ?? [];
     expect(shown).toMatchObject({ ready: true, state: endOf(0) });

@@ -1,6 +1,6 @@
 import type { Container, Pod } from '@berth/api';
 import { afterEach, expect, test } from 'vitest';
-import { containerDevices, DeviceBook } from '../src/device/device-book.ts';
+import { containerDevices, DeviceAllocator } from '../src/device/device-allocator.ts';
 import {
   type DeviceInventory,
   deviceCapacity,
@@ -40,20 +40,20 @@ test('a node advertises the configured devices that exist', async () => {
 
 test('no device is allocated to two pods, whether or not the first has its sandbox yet', async () => {
   const inventory = await inventoryOf('/dev/null', '/dev/zero', '/dev/full');
-  const book = new DeviceBook({ inventory, given: () => [{ devices: `{"${modem}":[0]}`, pod: undefined }] });
-  const reserved = book.reserve(podOf('a', [asking('web', 1)]));
+  const allocator = new DeviceAllocator({ inventory, given: () => [{ devices: `{"${modem}":[0]}`, pod: undefined }] });
+  const reserved = allocator.reserve(podOf('a', [asking('web', 1)]));
   expect(reserved.devices).toBe(`{"${modem}":[1]}`);
-  expect(() => book.reserve(podOf('b', [asking('web', 2)]))).toThrow(
+  expect(() => allocator.reserve(podOf('b', [asking('web', 2)]))).toThrow(
     'the node lacks devices of example.com/modem: requested: 2, available: 1',
   );
   reserved[Symbol.dispose]();
-  expect(book.reserve(podOf('b', [asking('web', 2)])).devices).toBe(`{"${modem}":[1,2]}`);
+  expect(allocator.reserve(podOf('b', [asking('web', 2)])).devices).toBe(`{"${modem}":[1,2]}`);
 });
 
 test('a pod gets the devices that the scheduler has chosen', async () => {
-  const book = new DeviceBook({ inventory: await inventoryOf('/dev/null', '/dev/zero'), given: () => [] });
+  const allocator = new DeviceAllocator({ inventory: await inventoryOf('/dev/null', '/dev/zero'), given: () => [] });
   const chosen = { 'berth.dev/devices': `{"${modem}":[1]}` };
-  expect(book.reserve(podOf('a', [asking('web', 1)], chosen)).devices).toBe(`{"${modem}":[1]}`);
+  expect(allocator.reserve(podOf('a', [asking('web', 1)], chosen)).devices).toBe(`{"${modem}":[1]}`);
 });
 
 const part: Container = { name: 'web', image: 'web', resources: { requests: { [`${modem}-milli`]: '500' } } };
@@ -66,8 +66,8 @@ test.each([
 ])('a pod that requests %s and names the device of a pod with %s', async (_own, _other, own, other, wanted) => {
   const given = () => [{ devices: `{"${modem}":[0]}`, pod: podOf('other', [other]) }];
   const pod = podOf('a', [own], { 'berth.dev/devices': `{"${modem}":[0]}` });
-  const book = new DeviceBook({ inventory: await inventoryOf('/dev/null', '/dev/zero'), given });
-  expect(book.reserve(pod).devices).toBe(`{"${modem}":[${wanted}]}`);
+  const allocator = new DeviceAllocator({ inventory: await inventoryOf('/dev/null', '/dev/zero'), given });
+  expect(allocator.reserve(pod).devices).toBe(`{"${modem}":[${wanted}]}`);
 });
 
 test('containers divide the devices of their pod', async () => {

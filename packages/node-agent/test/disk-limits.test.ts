@@ -56,9 +56,9 @@ test('a pod that exceeds its disk limit is evicted at once, and marked as disrup
   await node.run(pod);
   let written = 0;
   using _guard = new DiskGuard({
-    pods: () => node.keeper.reported(),
+    pods: () => node.podManager.reported(),
     measure: async () => use({}, { web: written }),
-    evict: ({ metadata: { uid = '' } }, message) => node.keeper.evict(uid, message),
+    evict: ({ metadata: { uid = '' } }, message) => node.podManager.evict(uid, message),
     world: node.world,
     log: silentLog,
   });
@@ -74,7 +74,7 @@ test('a pod that exceeds its disk limit is evicted at once, and marked as disrup
   expect(node.engine.calls).toContain('signal SIGKILL web/0');
   expect(node.events).toContainEqual(expect.objectContaining({ type: 'Warning', reason: 'Evicted', message }));
   // The server may send the pod again before it knows of the eviction.
-  node.keeper.assign(pod);
+  node.podManager.assign(pod);
   await node.world.advance(60_000);
   expect(node.status('web-1')).toMatchObject({ phase: 'Failed', reason: 'Evicted' });
   expect(node.events.filter(({ reason }) => reason === 'Evicted')).toHaveLength(1);

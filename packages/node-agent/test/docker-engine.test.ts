@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { realWorld } from '@berth/world';
 import { afterEach, expect, test, vi } from 'vitest';
 import { commonVersion } from '../src/engine/docker-connection.ts';
-import { DockerEngine, hindrancesOf } from '../src/engine/docker-engine.ts';
+import { DockerEngine, incompatibilitiesOf } from '../src/engine/docker-engine.ts';
 import { drainProgress } from '../src/engine/docker-images.ts';
 import { imageDirectoryOf } from '../src/node/machine-facts.ts';
 
@@ -34,7 +34,7 @@ afterEach(() => vi.unstubAllEnvs());
 
 test('an engine that accepts requests and never responds counts as unreachable', async () => {
   await using socket = await engineSocket(() => undefined);
-  const engine = new DockerEngine({ socketPath: socket.socketPath, world: realWorld, answerLimitMs: 20 });
+  const engine = new DockerEngine({ socketPath: socket.socketPath, world: realWorld, requestTimeoutMs: 20 });
   await expect(engine.list({})).rejects.toMatchObject({ code: 'unreachable' });
 });
 
@@ -62,9 +62,9 @@ test.each([
 });
 
 test('an engine with userns-remap or in rootless mode is rejected with advice', () => {
-  expect(hindrancesOf(['name=apparmor', 'name=seccomp,profile=default', 'name=cgroupns'])).toEqual([]);
-  expect(hindrancesOf(['name=userns'])[0]).toContain('userns-remap');
-  expect(hindrancesOf(['name=rootless'])[0]).toContain('without root');
+  expect(incompatibilitiesOf(['name=apparmor', 'name=seccomp,profile=default', 'name=cgroupns'])).toEqual([]);
+  expect(incompatibilitiesOf(['name=userns'])[0]).toContain('userns-remap');
+  expect(incompatibilitiesOf(['name=rootless'])[0]).toContain('without root');
 });
 
 async function infoOf(info: object) {

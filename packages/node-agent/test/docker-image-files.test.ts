@@ -14,8 +14,8 @@ type Labels = Readonly<Record<string, string>>;
 class ScriptedDocker implements AsyncDisposable {
   readonly containers = new Map<string, Labels>();
   losesAnswer = false;
-  readonly #folder = mkdtempSync(join(tmpdir(), 'berth-docker-'));
-  readonly #socketPath = join(this.#folder, 'socket');
+  readonly #directory = mkdtempSync(join(tmpdir(), 'berth-docker-'));
+  readonly #socketPath = join(this.#directory, 'socket');
   readonly #server = createServer((request, response) => void this.#answer(request, response));
   #made = 0;
 
@@ -31,7 +31,7 @@ class ScriptedDocker implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#server.closeAllConnections();
     await this.#server[Symbol.asyncDispose]();
-    rmSync(this.#folder, { recursive: true });
+    rmSync(this.#directory, { recursive: true });
   }
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { EngineError } from '../src/engine/engine-error.ts';
 import { aPod, FakeNode } from './support/fake-node.ts';
-import { container } from './support/pod-sights.ts';
+import { container } from './support/pod-status-helpers.ts';
 
 const second = 1000;
 const hour = 3600 * second;
@@ -16,7 +16,7 @@ describe.each(cases)('the engine is restarted during a call to $call, and away f
     await using node = new FakeNode();
     await node.boot();
     node.engine.restartDuring(call, awayMs);
-    node.keeper.assign(aPod());
+    node.podManager.assign(aPod());
     await node.world.advance(awayMs + 3 * second);
     expect(await node.engine.contents()).toEqual(['sandbox/0 running', 'web/0 running']);
     expect(node.events.filter(({ type }) => type === 'Warning')).toEqual([]);
@@ -51,7 +51,7 @@ describe('a container that the engine created late, after the next attempt repla
   test('is removed while the pod runs', async () => {
     await using node = new FakeNode();
     await withLateContainer(node);
-    node.keeper.assign(aPod());
+    node.podManager.assign(aPod());
     await node.world.advance(hour);
     expect(await node.engine.contents()).toEqual(['sandbox/0 running', 'web/1 running']);
   });
@@ -59,7 +59,7 @@ describe('a container that the engine created late, after the next attempt repla
   test('is removed after the pod has finished', async () => {
     await using node = new FakeNode({ images: { sandbox: {}, web: { endsAfterMs: second } } });
     await withLateContainer(node);
-    node.keeper.assign(aPod({ restartPolicy: 'Never' }));
+    node.podManager.assign(aPod({ restartPolicy: 'Never' }));
     await node.world.advance(hour);
     expect(await node.engine.contents()).toEqual(['web/1 exited']);
     expect(node.status('web-1').phase).toBe('Succeeded');

@@ -97,12 +97,15 @@ test.each([
   { resource: 'requests.cpu', value: '1' },
   { resource: 'limits.memory', divisor: '1Mi', value: '8192' },
   { resource: 'requests.memory', divisor: '1Ki', value: '65536' },
-])('resourceFieldRef $resource by $divisor is $value; a missing limit defaults to the allocatable amount', ({ value, ...selector }) => {
-  const resources = { limits: { cpu: '500m' }, requests: { cpu: '250m', memory: '64Mi' } };
-  expect(environment({ resources, env: [{ name: 'X', valueFrom: { resourceFieldRef: selector } }] })).toEqual({
-    X: value,
-  });
-});
+])(
+  'resourceFieldRef $resource by $divisor is $value; a missing limit defaults to the allocatable amount',
+  ({ value, ...selector }) => {
+    const resources = { limits: { cpu: '500m' }, requests: { cpu: '250m', memory: '64Mi' } };
+    expect(environment({ resources, env: [{ name: 'X', valueFrom: { resourceFieldRef: selector } }] })).toEqual({
+      X: value,
+    });
+  },
+);
 
 test('a limit of 0 defaults to the allocatable amount, and a request of 0 stays 0', () => {
   const zeros = { cpu: '0', memory: '0Mi' };

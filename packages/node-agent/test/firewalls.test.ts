@@ -2,7 +2,7 @@ import { execFile, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CommandError, HostCommands } from '../src/host/host-commands.ts';
-import { closedTables } from '../src/network/closed-tables.ts';
+import { dropPolicyChains } from '../src/network/drop-policy-chains.ts';
 import { joinFirewalld, leaveFirewalld } from '../src/network/firewalld.ts';
 import { allowForwarding, isForwardingLost, withdrawForwarding } from '../src/network/forward-rules.ts';
 
@@ -108,7 +108,7 @@ test('with ufw-style iptables rules, pods can use DNS and have inbound and outbo
 test('a foreign chain with a drop policy is reported, but not those of iptables', async () => {
   const rules = 'add table inet mine; add chain inet mine incoming { type filter hook input priority 0; policy drop; }';
   await commands.run('nft', [rules]);
-  expect(await closedTables(commands)).toEqual(['inet mine incoming']);
+  expect(await dropPolicyChains(commands)).toEqual(['inet mine incoming']);
 });
 
 describe('firewalld', () => {
@@ -122,7 +122,7 @@ describe('firewalld', () => {
       this.#zoneAnswer = zoneAnswer;
     }
 
-    override async runOnMachine(_program: string, args: readonly string[]): Promise<string> {
+    override async runOnHost(_program: string, args: readonly string[]): Promise<string> {
       if (args[0]?.startsWith('--get-zone-of-interface')) {
         if (this.#zoneAnswer instanceof CommandError) throw this.#zoneAnswer;
         return `${this.#zoneAnswer}\n`;
@@ -171,8 +171,8 @@ describe('firewalld', () => {
       super(undefined);
     }
 
-    override async runOnMachine(program: string, args: readonly string[]): Promise<string> {
-      const parts = args.map((word) => word.split('='));
+    override async runOnHost(program: string, args: readonly string[]): Promise<string> {
+      const parts = args.map((payload) => payload.split('='));
       const words = new Map(parts.map(([name = '', text = '']) => [name, text]));
       const isKept = words.has('--permanent');
       const { policies, zones } = isKept ? this.kept : this.live;

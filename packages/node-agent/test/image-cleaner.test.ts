@@ -14,20 +14,20 @@ import { aPod, bareSpec } from './support/fake-node.ts';
 import { FakeWorld } from './support/fake-world.ts';
 
 const minute = 60_000;
-let folder: string;
+let directory: string;
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'berth-images-'));
+  directory = mkdtempSync(join(tmpdir(), 'berth-images-'));
 });
-afterEach(() => rmSync(folder, { recursive: true, force: true }));
+afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
 /** Pods have used `old`, then `middle`, then `new`. Each takes 10% of a disk that is otherwise 60% full. */
 async function nodeWithImages(change: Partial<ImageCleanerOptions> = {}) {
   const world = new FakeWorld();
   const engine = new FakeEngine({ world, images: { old: {}, middle: {}, new: {}, theirs: {} } });
-  const use = await ImageUse.open(join(folder, 'images.json'), world, silentLog);
+  const use = await ImageUse.open(join(directory, 'images.json'), world, silentLog);
   const idOf = async (name: string) => (await engine.inspectImage(name))?.id ?? '';
   for (const name of ['old', 'middle', 'new']) {
-    use.note(await idOf(name));
+    use.record(await idOf(name));
     await world.advance(minute);
   }
   const removed: string[] = [];
@@ -56,7 +56,7 @@ async function nodeWithImages(change: Partial<ImageCleanerOptions> = {}) {
 test('an image that a pod of the node names is kept, although it has no container yet', async () => {
   const { world, cleaner, images } = await nodeWithImages({ wanted: () => ['old'] });
   await world.advance(5 * minute);
-  await cleaner.look();
+  await cleaner.scan();
   expect(await images()).toEqual(['old', 'theirs']);
 });
 
@@ -68,23 +68,23 @@ test('an image that can be pulled again is removed before an older one that cann
       each.names[0] === 'middle' ? { ...each, names: ['middle', 'middle@sha256:1'] } : each,
     );
   await world.advance(5 * minute);
-  await cleaner.look();
+  await cleaner.scan();
   expect(await images()).toEqual(['old', 'new', 'theirs']);
 });
 
 test('a full disk is freed by removing the least recently used images, and no more than needed', async () => {
   const { world, cleaner, images, removed } = await nodeWithImages();
   await world.advance(5 * minute);
-  await cleaner.look();
+  await cleaner.scan();
   expect(await images()).toEqual(['new', 'theirs']);
   expect(removed).toHaveLength(2);
 });
 
 test('using an image again moves it to the end of the removal order', async () => {
   const { cleaner, idOf, images, use, world } = await nodeWithImages();
-  use.note(await idOf('old'));
+  use.record(await idOf('old'));
   await world.advance(5 * minute);
-  await cleaner.look();
+  await cleaner.scan();
   expect(await images()).toEqual(['old', 'theirs']);
 });
 
@@ -94,7 +94,7 @@ test.each([
 ])('nothing is removed: $what', async ({ highPercent }) => {
   const { world, cleaner, images } = await nodeWithImages({ highPercent });
   await world.advance(10 * minute);
-  await cleaner.look();
+  await cleaner.scan();
   expect(await images()).toHaveLength(4);
 });
 
@@ -102,7 +102,7 @@ test('keeps recently used images, images of containers, and images that no pod h
   const { engine, cleaner, images, idOf } = await nodeWithImages({ lowPercent: 0, minimumAgeMs: 1.5 * minute });
   // An exited container that is not ours.
   await engine.create(bareSpec('theirs', 'old', {}));
-  await cleaner.look();
+  await cleaner.scan();
   expect(await images()).toEqual(['old', 'new', 'theirs']);
   expect(await idOf('middle')).toBe('');
 });
@@ -110,7 +110,7 @@ test('keeps recently used images, images of containers, and images that no pod h
 test('image usage survives an agent restart, and a damaged file causes no removal', async () => {
   const { use, world } = await nodeWithImages();
   await use.save();
-  const path = join(folder, 'images.json');
+  const path = join(directory, 'images.json');
   const next = await ImageUse.open(path, world, silentLog);
   expect(next.before(world.clock.wallMs())).toEqual(use.before(world.clock.wallMs()));
   writeFileSync(path, readFileSync(path, 'utf8').slice(0, 20));
@@ -137,7 +137,7 @@ test('rejected credentials do not prevent valid ones from being tried', async ()
     engine,
     defaultRegistry: 'index.docker.io',
     config,
-    events: { tell: () => undefined },
+    events: { emit: () => undefined },
     world,
   });
   const container = { spec: { name: 'web', image: 'r.example/web' }, role: 'container', sidecar: false } as const;

@@ -25,7 +25,7 @@ test('imageID is the registry digest, and pinning a digest restarts a container 
   node.engine.inspect = async (id): Promise<ContainerRecord> => ({ ...(await inspect(id)), imageDigest: `web@${one}` });
   const pod = await node.run(aPod());
   const status = async (image: string) => {
-    node.keeper.assign(aPod({ containers: [{ name: 'web', image }] }));
+    node.podManager.assign(aPod({ containers: [{ name: 'web', image }] }));
     await node.world.advance(10);
     return node.status(pod.metadata.name ?? '').containerStatuses?.[0];
   };

@@ -8,7 +8,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { FakeEngine } from '../src/engine/fake-engine.ts';
 import { directAccess } from '../src/volume/files/volume-operations.ts';
 import { fillFromImage } from '../src/volume/image-files.ts';
-import { PodFolders } from '../src/volume/pod-folders.ts';
+import { PodDirectories } from '../src/volume/pod-directories.ts';
 
 /** Only root can change a file's owner, so other users use their own IDs. */
 const [uid, gid] = process.getuid?.() === 0 ? [70, 71] : [process.getuid?.() ?? 0, process.getgid?.() ?? 0];
@@ -30,37 +30,37 @@ class EngineWithFiles extends FakeEngine {
   }
 }
 
-let folder: string;
+let directory: string;
 let engine: EngineWithFiles;
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'berth-image-files-'));
+  directory = await mkdtemp(join(tmpdir(), 'berth-image-files-'));
   engine = new EngineWithFiles({ world: realWorld });
 });
-afterEach(() => rm(folder, { recursive: true }));
+afterEach(() => rm(directory, { recursive: true }));
 
 function fill(target: string): Promise<void> {
-  const folders = new PodFolders({ root: '', dataDir: '/none', runtimeDir: '/none' });
-  const mount = { source: folder, target, readOnly: false, propagation: 'rprivate' } as const;
-  return fillFromImage({ engine, access: directAccess(), folders, image: 'db:1', labels: {} }, mount);
+  const directories = new PodDirectories({ root: '', dataDir: '/none', runtimeDir: '/none' });
+  const mount = { source: directory, target, readOnly: false, propagation: 'rprivate' } as const;
+  return fillFromImage({ engine, access: directAccess(), directories, image: 'db:1', labels: {} }, mount);
 }
 
 test('an empty volume gets the files of the image, and its owner and mode', async () => {
   await fill('/var/data');
-  const found = await stat(folder);
+  const found = await stat(directory);
   expect([found.uid, found.gid, found.mode & 0o7777]).toEqual([uid, gid, 0o1770]);
-  expect(await readFile(join(folder, 'bin/run'), 'utf8')).toBe('#!/bin/sh\n');
-  expect((await stat(join(folder, 'bin/run'))).mode & 0o777).toBe(0o755);
-  expect(await readlink(join(folder, 'latest'))).toBe('bin/run');
+  expect(await readFile(join(directory, 'bin/run'), 'utf8')).toBe('#!/bin/sh\n');
+  expect((await stat(join(directory, 'bin/run'))).mode & 0o777).toBe(0o755);
+  expect(await readlink(join(directory, 'latest'))).toBe('bin/run');
 });
 
 test('a non-empty volume is left unchanged, and the image is not read', async () => {
-  await writeFile(join(folder, 'mine'), 'x');
+  await writeFile(join(directory, 'mine'), 'x');
   await fill('/var/data');
-  expect(await readdir(folder)).toEqual(['mine']);
+  expect(await readdir(directory)).toEqual(['mine']);
   expect(engine.asked).toEqual([]);
 });
 
 test('an image without that directory leaves the volume empty', async () => {
   await fill('/elsewhere');
-  expect(await readdir(folder)).toEqual([]);
+  expect(await readdir(directory)).toEqual([]);
 });

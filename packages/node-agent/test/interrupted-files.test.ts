@@ -11,9 +11,9 @@ import { readNodeRecord, writeNodeRecord } from '../src/node-record.ts';
 import { Checkpoint } from '../src/session/checkpoint.ts';
 import { makeEmptyDir } from '../src/volume/empty-dir.ts';
 import { directAccess } from '../src/volume/files/volume-operations.ts';
-import { FolderVolumes } from '../src/volume/folder-volumes.ts';
+import { LocalVolumes } from '../src/volume/local-volumes.ts';
 import type { MountTool } from '../src/volume/mount-tool.ts';
-import { PodFolders } from '../src/volume/pod-folders.ts';
+import { PodDirectories } from '../src/volume/pod-directories.ts';
 import { VolumeDisk } from '../src/volume/volume-disk.ts';
 import { FakeWorld } from './support/fake-world.ts';
 import { failing, intercept, killedAt } from './support/file-faults.ts';
@@ -21,15 +21,15 @@ import { driverMount } from './support/storage-driver.ts';
 
 const mounts = { isMounted: async () => false };
 
-let folder: string;
-let folders: PodFolders;
+let directory: string;
+let directories: PodDirectories;
 let asked: string[];
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'berth-interrupted-'));
-  folders = new PodFolders({ root: '', dataDir: folder, runtimeDir: join(folder, 'run') });
+  directory = mkdtempSync(join(tmpdir(), 'berth-interrupted-'));
+  directories = new PodDirectories({ root: '', dataDir: directory, runtimeDir: join(directory, 'run') });
   asked = [];
 });
-afterEach(() => rmSync(folder, { recursive: true }));
+afterEach(() => rmSync(directory, { recursive: true }));
 
 /** A file is emptied before it is written. */
 function diskIsFull(): Disposable {
@@ -52,7 +52,12 @@ function driverVolumes(): DriverVolumes {
     nodeUnstageVolume: answer('unstage'),
   };
   const driver = { node, capabilities: new Set([csiV1.RPC_Type.STAGE_UNSTAGE_VOLUME]) } as unknown as StorageDriver;
-  return new DriverVolumes({ folders, mounts, drivers: { find: () => driver }, kubeletDir: join(folder, 'kubelet') });
+  return new DriverVolumes({
+    directories,
+    mounts,
+    drivers: { find: () => driver },
+    kubeletDir: join(directory, 'kubelet'),
+  });
 }
 
 test.each(['readdir', 'readFile'] as const)(
@@ -60,7 +65,7 @@ test.each(['readdir', 'readFile'] as const)(
   async (call) => {
     const volumes = driverVolumes();
     await volumes.mount(driverMount('a'));
-    using _fault = failing(call, folders.driverNotes('a'));
+    using _fault = failing(call, directories.csiMountRecords('a'));
     await expect(volumes.release('a')).rejects.toThrow('EMFILE');
   },
 );
@@ -68,7 +73,7 @@ test.each(['readdir', 'readFile'] as const)(
 test('a volume stays staged while it is not known whether another pod has it', async () => {
   const volumes = driverVolumes();
   for (const uid of ['a', 'b']) await volumes.mount(driverMount(uid));
-  using _fault = failing('readFile', folders.driverNotes('b'));
+  using _fault = failing('readFile', directories.csiMountRecords('b'));
   await volumes.release('a').catch(() => undefined);
   expect(asked).not.toContain('unstage');
 });
@@ -86,33 +91,33 @@ test('an interrupted second mount attempt does not lose the record of the first'
 const record = { nodeName: 'n1', clusterId: 'c', runtimeDir: '/none', engineSocket: '/none' };
 
 test('an interrupted start does not lose the node record that cleanup needs', async () => {
-  await writeNodeRecord(folder, record);
+  await writeNodeRecord(directory, record);
   using _fault = diskIsFull();
-  await expect(writeNodeRecord(folder, record)).rejects.toThrow('ENOSPC');
-  expect(await readNodeRecord(folder)).toEqual(record);
+  await expect(writeNodeRecord(directory, record)).rejects.toThrow('ENOSPC');
+  expect(await readNodeRecord(directory)).toEqual(record);
 });
 
 test('an unreadable node record is not mistaken for nothing to clean up', async () => {
-  expect(await readNodeRecord(folder)).toBeUndefined();
-  await writeNodeRecord(folder, record);
-  using _fault = failing('readFile', folder);
-  await expect(readNodeRecord(folder)).rejects.toThrow('EMFILE');
+  expect(await readNodeRecord(directory)).toBeUndefined();
+  await writeNodeRecord(directory, record);
+  using _fault = failing('readFile', directory);
+  await expect(readNodeRecord(directory)).rejects.toThrow('EMFILE');
 });
 
 test('a damaged node record is reported with advice', async () => {
-  writeFileSync(join(folder, 'node.json'), '');
-  await expect(readNodeRecord(folder)).rejects.toThrow(/node\.json is damaged.*start the agent once/);
+  writeFileSync(join(directory, 'node.json'), '');
+  await expect(readNodeRecord(directory)).rejects.toThrow(/node\.json is damaged.*start the agent once/);
 });
 
 test('an emptyDir volume is world-writable even if an agent was killed while creating it', async () => {
-  const place = { folders, mounts: {} as MountTool, path: folders.volumeOnDisk('a', 'data'), group: undefined };
+  const place = { directories, mounts: {} as MountTool, path: directories.volumeOnDisk('a', 'data'), group: undefined };
   await killedAt('chmod', '', () => makeEmptyDir(place, {}));
   await makeEmptyDir(place, {});
   expect(statSync(place.path).mode & 0o777).toBe(0o777);
 });
 
 test('an emptyDir volume with a misspelled medium is not put on the disk instead', async () => {
-  const place = { folders, mounts: {} as MountTool, path: folders.volumeOnDisk('a', 'data'), group: undefined };
+  const place = { directories, mounts: {} as MountTool, path: directories.volumeOnDisk('a', 'data'), group: undefined };
   await expect(makeEmptyDir(place, { medium: 'memory' })).rejects.toThrow('unknown storage medium "memory"');
   expect(statSync(place.path, { throwIfNoEntry: false })).toBeUndefined();
 });
@@ -128,22 +133,22 @@ test('the directory of a persistent volume is world-writable even if an agent wa
   const world = new FakeWorld();
   const quota = { limit: async () => undefined };
   const open = () =>
-    new FolderVolumes({
-      folders,
+    new LocalVolumes({
+      directories,
       quota,
       world,
       access: directAccess(),
-      disk: new VolumeDisk(folders, world.timers),
+      disk: new VolumeDisk(directories, world.timers),
       log: silentLog,
       report: () => undefined,
     }).open(volume);
   await killedAt('chmod', '/proc/self/fd', open);
   expect(statSync((await open()).path).mode & 0o777).toBe(0o777);
-  expect(readdirSync(folders.persistent)).toEqual(['.berth-volumes', 'v']);
+  expect(readdirSync(directories.persistent)).toEqual(['.berth-volumes', 'v']);
 });
 
 test('a checkpoint entry may be named like the temporary file of another', async () => {
-  const checkpoint = new Checkpoint(folder);
+  const checkpoint = new Checkpoint(directory);
   const keys = ['ConfigMap/default/settings.new', 'ConfigMap/default/settings'];
   for (const key of keys) checkpoint.put('config', key, Buffer.from(key));
   await checkpoint.idle();
@@ -154,8 +159,8 @@ test('a checkpoint entry may be named like the temporary file of another', async
 });
 
 test('a checkpoint entry that is being written is not mistaken for a leftover', async () => {
-  const checkpoint = new Checkpoint(folder);
-  const pods = join(folder, 'assigned/pods');
+  const checkpoint = new Checkpoint(directory);
+  const pods = join(directory, 'assigned/pods');
   mkdirSync(pods, { recursive: true });
   writeFileSync(join(pods, 'left.new'), '');
   const [written, goOn] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];

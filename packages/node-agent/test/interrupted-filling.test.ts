@@ -18,7 +18,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { Engine } from '../src/engine/engine.ts';
 import { directAccess } from '../src/volume/files/volume-operations.ts';
 import { fillFromImage } from '../src/volume/image-files.ts';
-import { PodFolders } from '../src/volume/pod-folders.ts';
+import { PodDirectories } from '../src/volume/pod-directories.ts';
 import { dice } from './support/dice.ts';
 import { beforeEveryCall, intercept } from './support/file-faults.ts';
 
@@ -44,9 +44,9 @@ async function* whole(): AsyncGenerator<Buffer> {
 
 function fill(archive: () => AsyncIterable<Uint8Array>, source = volume, node = 'n1'): Promise<void> {
   const engine = { imageFiles: async () => archive() } as unknown as Engine;
-  const folders = new PodFolders({ root: '', dataDir: '/none', runtimeDir: '/none' });
+  const directories = new PodDirectories({ root: '', dataDir: '/none', runtimeDir: '/none' });
   const mount = { source, target: '/data', readOnly: false, propagation: 'rprivate' } as const;
-  return fillFromImage({ engine, access: directAccess(), folders, image: 'db:1', labels: { node } }, mount);
+  return fillFromImage({ engine, access: directAccess(), directories, image: 'db:1', labels: { node } }, mount);
 }
 
 test('the next agent fills a volume completely, wherever the one before was killed', async () => {

@@ -22,18 +22,18 @@ import { TestAuthority } from './support/test-authority.ts';
 
 // Processes and sockets are slow on a busy host.
 
-let folder: string;
+let directory: string;
 let server: Server;
 let authority: TestAuthority;
 const asked: string[] = [];
-let refusal: { readonly code: number; readonly message: string; readonly path?: string } | undefined;
+let rejection: { readonly code: number; readonly message: string; readonly path?: string } | undefined;
 
 /** The join and renewal endpoints of a server. */
 beforeEach(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'berth-join-'));
+  directory = mkdtempSync(join(tmpdir(), 'berth-join-'));
   authority = new TestAuthority();
   asked.length = 0;
-  refusal = undefined;
+  rejection = undefined;
   const issued = authority.issue('system:servers', 'system:server:s1');
   const options = {
     key: issued.privateKey,
@@ -49,9 +49,9 @@ beforeEach(async () => {
       asked.push(`${request.method} ${request.url}`);
       const body = chunks.length === 0 ? {} : JSON.parse(Buffer.concat(chunks).toString());
       if (request.url === '/berth/v1/ca') return response.end(JSON.stringify({ caCertificate: authority.certificate }));
-      if (refusal !== undefined && (refusal.path ?? request.url) === request.url) {
-        response.writeHead(refusal.code);
-        return response.end(JSON.stringify({ kind: 'Status', message: refusal.message }));
+      if (rejection !== undefined && (rejection.path ?? request.url) === request.url) {
+        response.writeHead(rejection.code);
+        return response.end(JSON.stringify({ kind: 'Status', message: rejection.message }));
       }
       const { port } = server.address() as AddressInfo;
       return response.end(
@@ -74,7 +74,7 @@ beforeEach(async () => {
 afterEach(() => {
   server.closeAllConnections();
   server.close();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 /** Finds the public key in the request by the fixed header of P-256 keys. */
@@ -95,7 +95,7 @@ function token(change: { readonly role?: string; readonly caHash?: string; reado
 }
 
 function join1(text: string, servers: readonly string[] = [url()]) {
-  const files = new IdentityFiles(folder);
+  const files = new IdentityFiles(directory);
   return joinCluster({
     nodeName: 'n1',
     servers,
@@ -115,8 +115,8 @@ test('a node joins with a token and stores its identity readable only by its own
   expect(certificate.publicKey.export({ type: 'spki', format: 'pem' })).toBe(
     createPublicKey(identity.privateKey).export({ type: 'spki', format: 'pem' }),
   );
-  expect(await new IdentityFiles(folder).load()).toEqual(identity);
-  const kept = join(folder, 'identity');
+  expect(await new IdentityFiles(directory).load()).toEqual(identity);
+  const kept = join(directory, 'identity');
   expect(readdirSync(kept)).toEqual(['identity.json']);
   expect(statSync(join(kept, 'identity.json')).mode & 0o777).toBe(0o600);
 });
@@ -140,13 +140,13 @@ test.each([
 });
 
 test('the error of the server for a token is passed on unchanged and not retried', async () => {
-  refusal = { code: 401, message: 'the join token abcdefghij expired at noon' };
+  rejection = { code: 401, message: 'the join token abcdefghij expired at noon' };
   await expect(join1(token())).rejects.toThrow('the join token abcdefghij expired at noon');
   expect(asked).toHaveLength(2);
 });
 
 test('an unreachable server is skipped, and the key of the first attempt is reused', async () => {
-  const files = new IdentityFiles(folder);
+  const files = new IdentityFiles(directory);
   const key = newPrivateKey();
   await files.saveJoiningKey(key);
   const identity = await join1(token(), ['https://127.0.0.1:1', url()]);
@@ -156,7 +156,7 @@ test('an unreachable server is skipped, and the key of the first attempt is reus
 test('a certificate is renewed with a new key and the same identity', async () => {
   let current = await join1(token());
   const before = current;
-  const files = new IdentityFiles(folder);
+  const files = new IdentityFiles(directory);
   const onRenewed = (renewed: typeof current) => {
     current = renewed;
   };
@@ -189,10 +189,12 @@ test('a certificate request is a PEM block of type CERTIFICATE REQUEST', () => {
 
 test('a removed node rejoins with a new token, but not with its old one', async () => {
   const before = await join1(token());
-  const files = new IdentityFiles(folder);
-  const means = { files, world: realWorld, log: silentLog, signal: new AbortController().signal };
+  const files = new IdentityFiles(directory);
+  const dependencies = { files, world: realWorld, log: silentLog, signal: new AbortController().signal };
   const started = (text?: string) =>
-    findIdentity({ name: 'n1', dataDir: folder, servers: [], token: text }, means).then(({ privateKey }) => privateKey);
+    findIdentity({ name: 'n1', dataDir: directory, servers: [], token: text }, dependencies).then(
+      ({ privateKey }) => privateKey,
+    );
   expect(await started(token({ id: 'klmnopqrst' }))).toBe(before.privateKey);
   await files.saveRemoval(removalWith(token()));
   for (const text of [undefined, token()]) expect(await started(text)).toBe(before.privateKey);
@@ -217,8 +219,8 @@ async function renewalUntilPause(days: number, more: Partial<RenewalOptions> = {
     },
     servers: () => [url(), 'https://127.0.0.1:1'],
     onServers: () => undefined,
-    authoritiesChanged: () => new Promise(() => undefined),
-    files: new IdentityFiles(folder),
+    caBundleChanged: () => new Promise(() => undefined),
+    files: new IdentityFiles(directory),
     world: { ...realWorld, clock, timers },
     log: silentLog,
     signal: stop.signal,
@@ -236,28 +238,28 @@ test.each([65, -400])(
 );
 
 test('a certificate that expired too long ago is replaced with a token and the old key', async () => {
-  refusal = { code: 401, message: 'join again with a new token', path: '/berth/v1/certificates/renew' };
+  rejection = { code: 401, message: 'join again with a new token', path: '/berth/v1/certificates/renew' };
   const { after, before } = await renewalUntilPause(200, { token: token() });
   expect(after.certificate).not.toBe(before.certificate);
   expect(after.privateKey).toBe(before.privateKey);
-  expect(await new IdentityFiles(folder).load()).toEqual(after);
+  expect(await new IdentityFiles(directory).load()).toEqual(after);
 });
 
 test('a damaged identity is reported, and a damaged joining key or removal record does not stop the agent', async () => {
   await join1(token());
-  const files = new IdentityFiles(folder);
+  const files = new IdentityFiles(directory);
   for (const name of ['identity.json', 'joining.key', 'removed.json'])
-    writeFileSync(join(folder, 'identity', name), name === 'identity.json' ? '{}' : '');
-  await expect(files.load()).rejects.toThrow(`${folder}/identity/identity.json is damaged`);
+    writeFileSync(join(directory, 'identity', name), name === 'identity.json' ? '{}' : '');
+  await expect(files.load()).rejects.toThrow(`${directory}/identity/identity.json is damaged`);
   expect([await files.loadJoiningKey(), await files.loadRemoval()]).toEqual([undefined, {}]);
 });
 
 test('only one agent at a time can lock a data directory', async () => {
   {
-    using _first = await lockDataDirectory(folder);
-    await expect(lockDataDirectory(folder)).rejects.toThrow(
-      `another agent is running with the data directory ${folder}`,
+    using _first = await lockDataDirectory(directory);
+    await expect(lockDataDirectory(directory)).rejects.toThrow(
+      `another agent is running with the data directory ${directory}`,
     );
   }
-  using _second = await lockDataDirectory(folder);
+  using _second = await lockDataDirectory(directory);
 });

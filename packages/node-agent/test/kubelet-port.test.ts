@@ -8,7 +8,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import type { agentV1 } from '@berth/wire';
 import { beforeEach, expect, test } from 'vitest';
 import { silentLog } from '../src/logging/log.ts';
-import { textType } from '../src/metrics/kubelet-pages.ts';
+import { textType } from '../src/metrics/kubelet-endpoints.ts';
 import { KubeletPort, type KubeletPortOptions } from '../src/metrics/kubelet-port.ts';
 import { FakeWorld } from './support/fake-world.ts';
 import { TestAuthority } from './support/test-authority.ts';

@@ -34,7 +34,7 @@ test('nothing is killed for a pod that starts, crashes and is deleted normally',
   const pod = await node.run(aPod());
   node.engine.end(node.idOf(pod, 'web'), 1);
   await node.world.advance(120 * second);
-  node.keeper.unassign('u1');
+  node.podManager.unassign('u1');
   await node.world.advance(120 * second);
   expect(node.gone).toEqual(['u1']);
   expect(node.lost).toEqual([]);
@@ -44,7 +44,7 @@ describe('the processes of a container are killed if the engine crashed while st
   const ends: Readonly<Record<string, (node: FakeNode, id: string) => void>> = {
     'when the next start fails': (node) => node.engine.addImage('web', { startError: 'task already exists' }),
     'when its sandbox is gone': (node) => node.engine.vanish(node.idOf(aPod(), 'sandbox')),
-    'when its pod is gone': (node) => node.keeper.unassign('u1'),
+    'when its pod is gone': (node) => node.podManager.unassign('u1'),
     'when somebody removes it': (node, id) => node.engine.vanish(id),
   };
 

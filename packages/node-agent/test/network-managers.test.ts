@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { HostCommands } from '../src/host/host-commands.ts';
-import { returnWires, wiresInPlace } from '../src/network/bridge-wires.ts';
-import { wireName } from '../src/network/interface-names.ts';
-import { keepFromNetworkd, leaveNetworkd } from '../src/network/networkd.ts';
+import { attachedVeths, reattachVeths } from '../src/network/bridge-veths.ts';
+import { vethName } from '../src/network/interface-names.ts';
+import { leaveNetworkd, markUnmanagedInNetworkd } from '../src/network/networkd.ts';
 
 describe('systemd-networkd', () => {
   const bridge = 'br-12345678';
@@ -20,7 +20,7 @@ describe('systemd-networkd', () => {
       override get filePrefix(): string {
         return machine;
       }
-      override async runOnMachine(program: string, args: readonly string[]): Promise<string> {
+      override async runOnHost(program: string, args: readonly string[]): Promise<string> {
         told.push([program, ...args].join(' '));
         return '';
       }
@@ -31,16 +31,16 @@ describe('systemd-networkd', () => {
   test('is configured once to ignore the bridge and the veths, in a file that sorts first', async () => {
     mkdirSync(`${machine}/run/systemd/netif`, { recursive: true });
     writeFileSync(`${machine}/run/systemd/netif/state`, '');
-    for (let look = 0; look < 2; look += 1) await keepFromNetworkd(commands, bridge);
+    for (let look = 0; look < 2; look += 1) await markUnmanagedInNetworkd(commands, bridge);
     expect(told).toEqual(['networkctl reload']);
-    const folder = `${machine}/run/systemd/network`;
-    const [file = ''] = readdirSync(folder);
+    const directory = `${machine}/run/systemd/network`;
+    const [file = ''] = readdirSync(directory);
     expect([file, '10-netplan-eth0.network'].sort()[0]).toBe(file);
     const [, names = ''] =
-      /^\[Match\]\nName=(.*)\n\n\[Link\]\nUnmanaged=yes\n$/.exec(readFileSync(`${folder}/${file}`, 'utf8')) ?? [];
+      /^\[Match\]\nName=(.*)\n\n\[Link\]\nUnmanaged=yes\n$/.exec(readFileSync(`${directory}/${file}`, 'utf8')) ?? [];
     const patterns = names.split(' ').map((pattern) => new RegExp(`^${pattern.replaceAll('?', '.')}$`));
     const isLeftAlone = (name: string): boolean => patterns.some((pattern) => pattern.test(name));
-    expect([bridge, wireName('a'), 'eth0', 'br-87654321', 'bvlan'].map(isLeftAlone)).toEqual([
+    expect([bridge, vethName('a'), 'eth0', 'br-87654321', 'bvlan'].map(isLeftAlone)).toEqual([
       true,
       true,
       false,
@@ -48,14 +48,14 @@ describe('systemd-networkd', () => {
       false,
     ]);
     await leaveNetworkd(commands, bridge);
-    expect(readdirSync(folder)).toEqual([]);
+    expect(readdirSync(directory)).toEqual([]);
   });
 
   test('gets the file even if it starts later, and no directories are created on a host without systemd', async () => {
-    await keepFromNetworkd(commands, bridge);
+    await markUnmanagedInNetworkd(commands, bridge);
     expect(readdirSync(machine)).toEqual([]);
     mkdirSync(`${machine}/run/systemd`, { recursive: true });
-    await keepFromNetworkd(commands, bridge);
+    await markUnmanagedInNetworkd(commands, bridge);
     expect([readdirSync(`${machine}/run/systemd/network`).length, told]).toEqual([1, []]);
   });
 });
@@ -77,13 +77,13 @@ test('a veth that was detached from its bridge is reattached, without its foreig
       ip('-n', far, 'link', 'set', wire, 'up');
       within('link', 'set', wire, 'master', 'br0', 'up');
     }
-    const wires = await wiresInPlace(commands, 'br0');
+    const wires = await attachedVeths(commands, 'br0');
     expect(wires).toEqual(new Set(['bv1', 'bv2']));
-    expect(await returnWires(commands, 'br0', wires)).toEqual([]);
+    expect(await reattachVeths(commands, 'br0', wires)).toEqual([]);
     within('link', 'set', 'bv2', 'nomaster');
     within('address', 'add', '192.0.2.1/24', 'dev', 'bv2');
-    expect(await returnWires(commands, 'br0', new Set([...wires, 'of-an-ended-pod']))).toEqual(['bv2']);
-    expect(await wiresInPlace(commands, 'br0')).toEqual(wires);
+    expect(await reattachVeths(commands, 'br0', new Set([...wires, 'of-an-ended-pod']))).toEqual(['bv2']);
+    expect(await attachedVeths(commands, 'br0')).toEqual(wires);
     expect(within('-4', 'address', 'show', 'dev', 'bv2')).toBe('');
   } finally {
     for (const namespace of [name, far]) ip('netns', 'delete', namespace);

@@ -5,14 +5,14 @@ import { join } from 'node:path';
 import { realWorld } from '@berth/world';
 import { afterAll, afterEach, expect, test } from 'vitest';
 import { silentLog } from '../src/logging/log.ts';
-import { isNetworkKept, NetworkOwnership } from '../src/network/network-ownership.ts';
-import { SharedFolder } from '../src/network/shared-folder.ts';
+import { hasNetworkOwner, NetworkOwnership } from '../src/network/network-ownership.ts';
+import { SharedDirectory } from '../src/network/shared-directory.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'berth-ownership-'));
 // Only the permissions that the agents set themselves may keep other users out.
 chmodSync(root, 0o755);
 const running = new Set<NetworkOwnership>();
-let folders = 0;
+let directories = 0;
 
 afterEach(() => {
   for (const each of running) each[Symbol.dispose]();
@@ -21,8 +21,8 @@ afterEach(() => {
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 function newPath(): string {
-  folders += 1;
-  return join(root, `network-${folders}`);
+  directories += 1;
+  return join(root, `network-${directories}`);
 }
 
 interface Agent {
@@ -42,7 +42,7 @@ function agent(nodeName: string, path: string): Agent {
   let known: readonly string[] = [];
   const waiting = new Set<() => void>();
   const ownership = new NetworkOwnership({
-    folder: new SharedFolder(path),
+    directory: new SharedDirectory(path),
     nodeName,
     world: realWorld,
     log: silentLog,
@@ -75,7 +75,7 @@ test('one agent per host owns the tables, and followers get its confirmations an
   const second = agent('n2', path);
   expect(await first.nodes(2)).toEqual(['n1', 'n2']);
   expect([first, second].map(({ ownership }) => ownership.isOwner)).toEqual([true, false]);
-  first.ownership.tellApplied(7);
+  first.ownership.notifyApplied(7);
   expect(await second.applied).toBe(7);
   second.ownership.offerTable('a newer one');
   expect(await first.table).toBe('a newer one');
@@ -90,16 +90,16 @@ test('another agent takes over when the owner stops, and no owner remains after 
   first.ownership[Symbol.dispose]();
   await Promise.race(others.map(({ owns }) => owns));
   expect(others.filter(({ ownership }) => ownership.isOwner)).toHaveLength(1);
-  expect(await isNetworkKept(new SharedFolder(path))).toBe(true);
+  expect(await hasNetworkOwner(new SharedDirectory(path))).toBe(true);
   for (const { ownership } of others) ownership[Symbol.dispose]();
-  expect(await isNetworkKept(new SharedFolder(path))).toBe(false);
+  expect(await hasNetworkOwner(new SharedDirectory(path))).toBe(false);
 });
 
 test('a process of another user cannot connect to the owner', async () => {
   const path = newPath();
   mkdirSync(path, { recursive: true, mode: 0o755 });
   await agent('n1', path).owns;
-  const knock = `require('node:net').connect(${JSON.stringify(new SharedFolder(path).socket)})
+  const knock = `require('node:net').connect(${JSON.stringify(new SharedDirectory(path).socket)})
     .on('connect', () => console.log('open')).on('error', ({ code }) => console.log(code))`;
   expect(execFileSync(process.execPath, ['-e', knock], { encoding: 'utf8', uid: 65_534 }).trim()).toBe('EACCES');
 });

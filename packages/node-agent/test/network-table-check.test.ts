@@ -70,7 +70,7 @@ test('no text in a table can inject nft syntax, and the valid service is kept', 
         services: table.services,
         podCidrs: ['10.244.0.0/16'],
         localNodes: table.routes,
-        madeAddresses: table.routes.map(({ nodeIp }) => nodeIp),
+        createdAddresses: table.routes.map(({ nodeIp }) => nodeIp),
         serviceCidr: '10.96.0.0/16',
         isTaken: () => false,
       });

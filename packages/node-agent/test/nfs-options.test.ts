@@ -2,7 +2,7 @@ import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { PodFolders } from '../src/volume/pod-folders.ts';
+import { PodDirectories } from '../src/volume/pod-directories.ts';
 import { VolumeMounter, type VolumeMounterOptions } from '../src/volume/volume-mounter.ts';
 import { aPod } from './support/fake-node.ts';
 
@@ -13,10 +13,10 @@ async function mountedWith(options: string): Promise<readonly string[]> {
     isMounted: async () => false,
     mountNfs: async (_source: unknown, _path: string, own: readonly string[]) => void given.push(...own),
   };
-  const folders = new PodFolders({ root: directory.path, dataDir: '/disk', runtimeDir: '/memory' });
+  const directories = new PodDirectories({ root: directory.path, dataDir: '/disk', runtimeDir: '/memory' });
   const volume = { name: 'photos', nfs: { server: '192.0.2.9', path: '/photos' } };
   const pod = aPod({ volumes: [volume] }, { annotations: { 'nfs.berth.dev/photos': options } });
-  await new VolumeMounter({ folders, mounts } as unknown as VolumeMounterOptions).mount(pod, volume);
+  await new VolumeMounter({ directories, mounts } as unknown as VolumeMounterOptions).mount(pod, volume);
   return given;
 }
 

@@ -8,32 +8,32 @@ import { ConfigStore } from '../src/container/config-store.ts';
 import { silentLog } from '../src/logging/log.ts';
 import { Checkpoint } from '../src/session/checkpoint.ts';
 import { NodeAssignment } from '../src/session/node-assignment.ts';
-import type { ServerWord } from '../src/session/server-session.ts';
+import type { ServerPayload } from '../src/session/server-session.ts';
 import { aPod, FakeNode } from './support/fake-node.ts';
 import { json } from './support/scripted-server.ts';
 
-let folder: string;
+let directory: string;
 const checkpoints: Checkpoint[] = [];
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'berth-assignment-'));
+  directory = mkdtempSync(join(tmpdir(), 'berth-assignment-'));
 });
 afterEach(async () => {
   await Promise.all(checkpoints.splice(0).map((checkpoint) => checkpoint.idle()));
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
-interface Heard {
+interface Received {
   readonly nodes: Node[];
   readonly tables: agentV1.NetworkTable[];
   readonly synced: string[][];
 }
 
 function assignmentFor(node: FakeNode, config: ConfigStore = new ConfigStore()) {
-  const heard: Heard = { nodes: [], tables: [], synced: [] };
-  const checkpoint = new Checkpoint(folder);
+  const heard: Received = { nodes: [], tables: [], synced: [] };
+  const checkpoint = new Checkpoint(directory);
   checkpoints.push(checkpoint);
   const assignment = new NodeAssignment({
-    keeper: node.keeper,
+    podManager: node.podManager,
     config,
     checkpoint,
     log: silentLog,
@@ -46,9 +46,9 @@ function assignmentFor(node: FakeNode, config: ConfigStore = new ConfigStore()) 
 }
 
 const say = {
-  pod: (pod: Pod): ServerWord => ({ $case: 'pod', value: { pod: json(pod) } }),
-  gone: (uid: string): ServerWord => ({ $case: 'podGone', value: { uid } }),
-  config: (name: string, value: string): ServerWord => ({
+  pod: (pod: Pod): ServerPayload => ({ $case: 'pod', value: { pod: json(pod) } }),
+  gone: (uid: string): ServerPayload => ({ $case: 'podGone', value: { uid } }),
+  config: (name: string, value: string): ServerPayload => ({
     $case: 'config',
     value: {
       kind: 'ConfigMap',
@@ -143,7 +143,7 @@ test('the checkpoint serves an agent that starts offline, is private, and drops 
   told.take({ $case: 'network', value: table });
   told.take(say.synced);
   told.take(say.gone('u2'));
-  const kept = join(folder, 'assigned');
+  const kept = join(directory, 'assigned');
   const names = () =>
     ['pods', 'config', 'node', 'network'].flatMap((kind) => {
       try {
@@ -170,7 +170,7 @@ test('the checkpoint serves an agent that starts offline, is private, and drops 
 test('a server that syncs while the checkpoint is being read takes precedence', async () => {
   await using node = new FakeNode();
   await node.boot();
-  const kept = new Checkpoint(folder);
+  const kept = new Checkpoint(directory);
   kept.put('pods', 'u1', json(first));
   await kept.idle();
   const { assignment } = assignmentFor(node);

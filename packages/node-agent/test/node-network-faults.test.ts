@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { HostCommands } from '../src/host/host-commands.ts';
 import { silentLog } from '../src/logging/log.ts';
-import { nodeTableName, wireName } from '../src/network/interface-names.ts';
+import { nodeTableName, vethName } from '../src/network/interface-names.ts';
 import { parseCidr } from '../src/network/ipv4.ts';
 import { MachinePodNetwork } from '../src/network/machine-pod-network.ts';
 import type { NftTool } from '../src/network/nft-tool.ts';
@@ -27,7 +27,7 @@ class ScriptedCommands extends HostCommands {
     if (program === 'nft') return '{"nftables":[]}';
     if (!args.includes('master')) return '';
     if (!this.listsWires) throw new Error('spawn EAGAIN');
-    return JSON.stringify([{ ifname: wireName(sandbox.id), flags: ['LOWER_UP'] }]);
+    return JSON.stringify([{ ifname: vethName(sandbox.id), flags: ['LOWER_UP'] }]);
   }
 }
 
@@ -47,7 +47,7 @@ class Machine implements Disposable {
     log: silentLog,
     scope,
     hostPortIps: () => [],
-    events: { tell: () => undefined },
+    events: { emit: () => undefined },
     containers: () => {
       const identity = { role: 'sandbox', podIp: sandbox.podIp, hostPorts: this.hostPorts };
       return [{ id: sandbox.id, identity, state: { kind: 'running' } } as ObservedContainer];

@@ -10,12 +10,12 @@ import { MetricText } from '../src/metrics/metric-text.ts';
 import { ProbeMetrics } from '../src/metrics/probe-metrics.ts';
 import { statsSummary } from '../src/metrics/stats-summary.ts';
 import type { ObservedContainer } from '../src/pod/observed-container.ts';
+import { interfaceStats } from '../src/usage/cgroup-stats.ts';
 import { readExposition } from '../src/usage/exposition.ts';
-import { interfaceStats } from '../src/usage/group-stats.ts';
 import { NodeStatsReader } from '../src/usage/node-stats.ts';
 import { StorageStats } from '../src/usage/storage-stats.ts';
-import { GroupUsage } from '../src/usage/usage-source.ts';
-import { PodFolders } from '../src/volume/pod-folders.ts';
+import { CgroupUsage } from '../src/usage/usage-source.ts';
+import { PodDirectories } from '../src/volume/pod-directories.ts';
 import { aPod } from './support/fake-node.ts';
 import { FakeWorld } from './support/fake-world.ts';
 
@@ -83,8 +83,8 @@ const versions = {
 
 function openReader(version: 1 | 2 = 2): NodeStatsReader {
   files(versions[version].files);
-  const readGroups = async (path: string) => versions[version][path === 'mounts' ? 'mounts' : 'groups'];
-  const groups = new GroupUsage({ filePrefix: root, mountTable: 'mounts', readGroups });
+  const readCgroupFile = async (path: string) => versions[version][path === 'mounts' ? 'mounts' : 'groups'];
+  const groups = new CgroupUsage({ filePrefix: root, mountTable: 'mounts', readCgroupFile });
   return new NodeStatsReader({ containers: () => containers, groups, filePrefix: root, clock: world.clock });
 }
 
@@ -203,7 +203,7 @@ describe('storage', () => {
     { namespace: 'shop' },
   );
 
-  function openStorage(commands: Pick<HostCommands, 'runOnMachine'> = new HostCommands(undefined)): StorageStats {
+  function openStorage(commands: Pick<HostCommands, 'runOnHost'> = new HostCommands(undefined)): StorageStats {
     const config = new ConfigStore();
     config.put('PersistentVolumeClaim', {
       metadata: { name: 'db', namespace: 'shop' },
@@ -216,12 +216,12 @@ describe('storage', () => {
       'data/pods/u1/volumes/tmp/file': 'x'.repeat(mebibyte),
       'engine/containers/c1/log': 'x'.repeat(mebibyte),
     });
-    const folders = new PodFolders({ root: '', dataDir: join(root, 'data'), runtimeDir: join(root, 'run') });
+    const directories = new PodDirectories({ root: '', dataDir: join(root, 'data'), runtimeDir: join(root, 'run') });
     return new StorageStats({
       commands,
       engine: { writtenBytes: async () => mebibyte },
-      engineFolder: join(root, 'engine'),
-      folders,
+      engineDirectory: join(root, 'engine'),
+      directories,
       config,
       world,
     });
@@ -238,7 +238,7 @@ describe('storage', () => {
         stats: await openReader().read(),
         usage: { node: usage, pods: [{ uid: 'u1', containers: [{ name: 'app', usage }] }] },
         podOf: () => pod,
-        storage: { stats: openStorage(), dataDir: root, engineFolder: root },
+        storage: { stats: openStorage(), dataDir: root, engineDirectory: root },
       }),
     );
     expect(summary.node).toMatchObject({
@@ -267,7 +267,7 @@ describe('storage', () => {
 
   test('an unresponsive volume is omitted after a short wait, and is not queried again meanwhile', async () => {
     let asked = 0;
-    const storage = openStorage({ runOnMachine: () => new Promise(() => void asked++) });
+    const storage = openStorage({ runOnHost: () => new Promise(() => void asked++) });
     const first = storage.volumes(pod, { emptyDirs: false });
     await world.advance(120_000);
     expect([await first, await storage.volumes(pod, { emptyDirs: false }), asked]).toEqual([[], [], 1]);

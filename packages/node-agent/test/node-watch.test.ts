@@ -4,11 +4,11 @@ import type { DiskSpace } from '../src/node/machine-facts.ts';
 import { NodeWatch } from '../src/node/node-watch.ts';
 import { FakeWorld } from './support/fake-world.ts';
 
-const roomy = { totalBytes: 1000, freeBytes: 500, totalInodes: 1000, freeInodes: 500 };
+const spacious = { totalBytes: 1000, freeBytes: 500, totalInodes: 1000, freeInodes: 500 };
 
 function openWatch() {
   const world = new FakeWorld();
-  const machine = { engineDisk: Promise.resolve<DiskSpace>(roomy), memory: 2 ** 30, pids: 0.5, reports: 0 };
+  const machine = { engineDisk: Promise.resolve<DiskSpace>(spacious), memory: 2 ** 30, pids: 0.5, reports: 0 };
   const disks = [
     { path: '/data', holds: 'volumes' },
     { path: '/docker', holds: 'images' },
@@ -16,7 +16,7 @@ function openWatch() {
   const watch = new NodeWatch({
     world,
     engine: { listImages: async () => [] },
-    disks: new DiskWatch(disks, async (path) => (path === '/docker' ? machine.engineDisk : roomy), world.timers),
+    disks: new DiskWatch(disks, async (path) => (path === '/docker' ? machine.engineDisk : spacious), world.timers),
     memoryAvailableBytes: async () => machine.memory,
     pidsFreeShare: async () => machine.pids,
     volumeProblems: async () => ({}),
@@ -31,7 +31,7 @@ function openWatch() {
   return { machine, problemsAfter };
 }
 
-const disk = (change: Partial<DiskSpace>) => ({ engineDisk: Promise.resolve({ ...roomy, ...change }) });
+const disk = (change: Partial<DiskSpace>) => ({ engineDisk: Promise.resolve({ ...spacious, ...change }) });
 
 test.each([
   ['DiskPressure', '/docker (images) is running out of space', disk({ freeBytes: 29 })],
@@ -67,6 +67,6 @@ test('an unresponsive disk is reported, and the other checks continue', async ()
     PIDPressure: {},
   });
   machine.pids = 1;
-  answer.resolve(roomy);
+  answer.resolve(spacious);
   expect(await problemsAfter({})).toEqual({});
 });

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ConfigStore } from '../src/container/config-store.ts';
+import { PodDirectories } from '../src/volume/pod-directories.ts';
 import { MachinePodFiles, type MachinePodFilesOptions } from '../src/volume/pod-files.ts';
-import { PodFolders } from '../src/volume/pod-folders.ts';
 import { aPod } from './support/fake-node.ts';
 
 const metadata = { name: 'a', namespace: 'default' };
@@ -17,12 +17,12 @@ function openFiles(root: string) {
   const config = new ConfigStore();
   config.put('Secret', { apiVersion: 'v1', kind: 'Secret', metadata, data: { key: btoa('secret') } });
   config.put('ConfigMap', { apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { key: 'first' } });
-  const folders = new PodFolders({ root, dataDir: '/disk', runtimeDir: '/memory' });
+  const directories = new PodDirectories({ root, dataDir: '/disk', runtimeDir: '/memory' });
   const done: string[] = [];
   const note = (what: string) => (about: string) => done.push(`${what} ${about}`);
   const forVolume = async () => new Map();
   const files = new MachinePodFiles({
-    folders,
+    directories,
     sources: { config },
     mounts: { unmountBelow: note('unmount') },
     imageVolumes: { removeUnused: async () => undefined },

@@ -2,14 +2,14 @@ import { expect, test } from 'vitest';
 import { EngineError } from '../src/engine/engine-error.ts';
 import { PodStepError } from '../src/pod/pod-ports.ts';
 import { aPod, FakeNode } from './support/fake-node.ts';
-import { conditionsOf, container, deleted } from './support/pod-sights.ts';
+import { conditionsOf, container, deleted } from './support/pod-status-helpers.ts';
 
 const second = 1000;
 
 test('a pod gets its sandbox, then its container, and reports Ready', async () => {
   await using node = new FakeNode();
   await node.boot();
-  node.keeper.assign(aPod());
+  node.podManager.assign(aPod());
   await node.world.advance(10);
   expect(node.engine.calls.filter((call) => call.startsWith('create'))).toEqual(['create sandbox/0', 'create web/0']);
   expect(node.engine.calls.filter((call) => call.startsWith('start'))).toEqual(['start sandbox/0', 'start web/0']);
@@ -26,11 +26,11 @@ test('a pod gets its sandbox, then its container, and reports Ready', async () =
 test('a converged pod causes no engine calls', async () => {
   await using node = new FakeNode();
   await node.boot();
-  node.keeper.assign(aPod());
+  node.podManager.assign(aPod());
   await node.world.advance(10);
   const calls = node.engine.calls.length;
-  node.keeper.assign(aPod());
-  node.keeper.retryAll();
+  node.podManager.assign(aPod());
+  node.podManager.retryAll();
   await node.world.advance(3600 * second);
   expect(node.engine.calls.length).toBe(calls);
 });
@@ -38,13 +38,13 @@ test('a converged pod causes no engine calls', async () => {
 test('a finished pod loses its sandbox, keeps its container for the log, and never starts again', async () => {
   await using node = new FakeNode({ images: { sandbox: {}, web: { endsAfterMs: 100 } } });
   await node.boot();
-  node.keeper.assign(aPod({ restartPolicy: 'Never' }));
+  node.podManager.assign(aPod({ restartPolicy: 'Never' }));
   await node.world.advance(200);
   expect(node.table.ofPod('u1').map(({ identity }) => identity.role)).toEqual(['container']);
   const status = node.status('web-1');
   await node.kill();
   await node.boot();
-  node.keeper.assign({ ...aPod({ restartPolicy: 'Never' }), status });
+  node.podManager.assign({ ...aPod({ restartPolicy: 'Never' }), status });
   await node.world.advance(60 * second);
   expect(node.engine.calls.filter((call) => call.startsWith('start web'))).toHaveLength(1);
   expect(node.status('web-1').phase).toBe('Succeeded');
@@ -55,7 +55,7 @@ test('init containers run one after the other, each until it has succeeded, befo
   await using node = new FakeNode({ images });
   await node.boot();
   const initContainers = ['one', 'two'].map((name) => ({ name, image: 'quick' }));
-  node.keeper.assign(aPod({ initContainers }));
+  node.podManager.assign(aPod({ initContainers }));
   await node.world.advance(10);
   expect(node.status('web-1').phase).toBe('Pending');
   expect(container(node).state?.waiting?.reason).toBe('PodInitializing');
@@ -83,7 +83,7 @@ test('a failing init container is retried with backoff, or fails the pod if it m
   ] as const) {
     await using node = new FakeNode({ images });
     await node.boot();
-    node.keeper.assign(aPod({ initContainers, restartPolicy }));
+    node.podManager.assign(aPod({ initContainers, restartPolicy }));
     await node.world.advance(5 * second);
     expect(node.status('web-1').phase).toBe(phase);
     expect(container(node, 'setup').restartCount).toBe(restartPolicy === 'Always' ? 1 : 0);
@@ -96,7 +96,7 @@ test('sidecars start before the app containers, run beside them, and stop after 
   await node.boot();
   const initContainers = ['proxy', 'logger'].map((name) => ({ name, image: 'proxy', restartPolicy: 'Always' }));
   const pod = aPod({ initContainers });
-  node.keeper.assign(pod);
+  node.podManager.assign(pod);
   await node.world.advance(10);
   expect(node.engine.calls.filter((call) => call.startsWith('start'))).toEqual([
     'start sandbox/0',
@@ -108,7 +108,7 @@ test('sidecars start before the app containers, run beside them, and stop after 
   node.engine.end(node.idOf(pod, 'proxy'), 1);
   await node.world.advance(10);
   expect(container(node, 'proxy').restartCount).toBe(1);
-  node.keeper.assign(deleted(pod, 30));
+  node.podManager.assign(deleted(pod, 30));
   await node.world.advance(10);
   expect(node.engine.calls.filter((call) => call.startsWith('signal'))).toEqual([
     'signal SIGTERM web/0',
@@ -129,7 +129,7 @@ test('a failed pull reports the registry error, then a backoff, and is then retr
       },
     },
   });
-  node.keeper.assign(aPod());
+  node.podManager.assign(aPod());
   await node.world.advance(100);
   expect(container(node).state?.waiting).toEqual({ reason: 'ErrImagePull', message: 'manifest unknown' });
   expect(node.status('web-1').phase).toBe('Pending');
@@ -149,7 +149,7 @@ test('missing configuration keeps a container waiting until it arrives', async (
   const env = [{ name: 'A', valueFrom: { configMapKeyRef: { name: 'settings', key: 'a' } } }];
   const pod = aPod({ containers: [{ name: 'web', image: 'web', env }] });
   node.engine.failNext('create', new EngineError('failed', 'engine trouble'));
-  node.keeper.assign(pod);
+  node.podManager.assign(pod);
   await node.world.advance(100);
   expect(node.status('web-1').phase).toBe('Pending');
   await node.world.advance(11 * second);
@@ -159,7 +159,7 @@ test('missing configuration keeps a container waiting until it arrives', async (
 test('a program that cannot be run counts as a failed start, with the reason of the engine', async () => {
   await using node = new FakeNode({ images: { sandbox: {}, web: { startError: 'exec: "nope": not found' } } });
   await node.boot();
-  node.keeper.assign(aPod());
+  node.podManager.assign(aPod());
   await node.world.advance(1 * second);
   expect(container(node)).toMatchObject({ restartCount: 1, ready: false });
   expect(container(node).lastState?.terminated).toMatchObject({
@@ -182,7 +182,7 @@ test('a pod with a forbidden sysctl is rejected before anything is created', asy
   const sysctls = ['net.core.somaxconn', 'kernel.msgmax'].map((name) => ({ name, value: '1' }));
   await using node = new FakeNode();
   await node.boot();
-  node.keeper.assign(aPod({ securityContext: { sysctls } }));
+  node.podManager.assign(aPod({ securityContext: { sysctls } }));
   await node.world.advance(10);
   expect(node.status('web-1')).toMatchObject({
     phase: 'Failed',
@@ -196,7 +196,7 @@ test('a transient engine failure only delays a pod', async () => {
   await using node = new FakeNode();
   await node.boot();
   node.engine.failNext('start', new EngineError('unreachable', 'gone'));
-  node.keeper.assign(aPod());
+  node.podManager.assign(aPod());
   await node.world.advance(60 * second);
   expect(node.status('web-1').phase).toBe('Running');
 });
@@ -204,9 +204,9 @@ test('a transient engine failure only delays a pod', async () => {
 test('an ephemeral container joins a running pod once, and its exit does not affect the pod', async () => {
   await using node = new FakeNode({ images: { sandbox: {}, web: {}, tools: { endsAfterMs: 100, exitCode: 2 } } });
   await node.boot();
-  node.keeper.assign(aPod());
+  node.podManager.assign(aPod());
   await node.world.advance(10);
-  node.keeper.assign(aPod({ ephemeralContainers: [{ name: 'look', image: 'tools' }] }));
+  node.podManager.assign(aPod({ ephemeralContainers: [{ name: 'look', image: 'tools' }] }));
   await node.world.advance(10);
   expect(node.status('web-1').ephemeralContainerStatuses).toMatchObject([{ name: 'look', state: { running: {} } }]);
   await node.world.advance(3600 * second);
@@ -236,7 +236,7 @@ test('containers start in order, each after the previous postStart hook, but an 
     { name: 'broken', image: 'nowhere' },
     { name: 'web', image: 'web' },
   ];
-  node.keeper.assign(aPod({ containers, ephemeralContainers: [{ name: 'look', image: 'web' }] }));
+  node.podManager.assign(aPod({ containers, ephemeralContainers: [{ name: 'look', image: 'web' }] }));
   await node.world.advance(5 * second);
   const started = () => node.engine.calls.filter((call) => call.startsWith('start ')).map((call) => call.slice(6));
   expect(started()).toEqual(['sandbox/0', 'proxy/0', 'look/0']);
@@ -253,10 +253,10 @@ test('a pod with nodeName is rejected if its host port is taken, unless it has a
     const pod = aPod({ containers: [{ name: 'web', image: 'web', ports }] });
     return { ...pod, metadata: { ...pod.metadata, uid, name } };
   };
-  node.keeper.assign(wanting('u1', 'first'));
+  node.podManager.assign(wanting('u1', 'first'));
   await node.world.advance(10);
-  node.keeper.assign(wanting('u2', 'second'));
-  node.keeper.assign({ ...wanting('u3', 'third'), status: { startTime: '2026-01-01T00:00:00Z' } });
+  node.podManager.assign(wanting('u2', 'second'));
+  node.podManager.assign({ ...wanting('u3', 'third'), status: { startTime: '2026-01-01T00:00:00Z' } });
   await node.world.advance(10);
   expect(node.status('second')).toMatchObject({
     phase: 'Failed',
@@ -294,7 +294,7 @@ test('a running pod follows changes of its readiness gate', async () => {
   const pod = await node.run(aPod({ readinessGates: [{ conditionType: 'a' }] }));
   for (const status of ['True', 'False']) {
     const told = node.status('web-1');
-    node.keeper.assign({
+    node.podManager.assign({
       ...pod,
       status: { ...told, conditions: [...(told.conditions ?? []), { type: 'a', status }] },
     });

@@ -18,7 +18,7 @@ function podOf(resources: ResourceRequirements, generation = 1, more: Partial<Po
 }
 
 async function assign(pod: Pod): Promise<PodStatus> {
-  node.keeper.assign(pod);
+  node.podManager.assign(pod);
   await node.world.advance(10);
   return node.status(pod.metadata.name ?? '');
 }
@@ -79,7 +79,7 @@ test('a resize is Deferred while other pods use the capacity, and Infeasible if 
   const why = "Node didn't have enough resource: cpu, requested: 3, used: 2, capacity: 4";
   expect(resizing(waiting)).toEqual([['PodResizePending', 'Deferred', why]]);
   expect(waiting.containerStatuses).toMatchObject([{ resources: sized('1') }]);
-  node.keeper.unassign('u2');
+  node.podManager.unassign('u2');
   await node.world.advance(60_000);
   expect(node.status('web-1').containerStatuses).toMatchObject([{ resources: sized('3') }]);
   const hopeless = await assign(podOf(sized('5'), 3));

@@ -4,33 +4,33 @@ import { join } from 'node:path';
 import type { Container, Pod, PodSpec, Volume, VolumeMount } from '@berth/api';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { ConfigStore } from '../src/container/config-store.ts';
-import { MachineComposer } from '../src/container/machine-composer.ts';
+import { ContainerSpecBuilder } from '../src/container/container-spec-builder.ts';
 import { dockerContainerBody } from '../src/engine/docker-container-body.ts';
 import { FakeEngine } from '../src/engine/fake-engine.ts';
 import { directAccess } from '../src/volume/files/volume-operations.ts';
 import type { MountTool } from '../src/volume/mount-tool.ts';
-import { PodFolders } from '../src/volume/pod-folders.ts';
+import { PodDirectories } from '../src/volume/pod-directories.ts';
 import { aPod, scope } from './support/fake-node.ts';
 import { FakeWorld } from './support/fake-world.ts';
 
 const features = ['apparmor', 'seccomp'];
 
 let root: string;
-let composer: MachineComposer;
+let composer: ContainerSpecBuilder;
 
 beforeAll(async () => {
   root = await mkdtemp(join(tmpdir(), 'pod-to-engine-'));
-  composer = new MachineComposer({
+  composer = new ContainerSpecBuilder({
     engine: new FakeEngine({ world: new FakeWorld(), images: { web: {} } }),
     scope,
     sandboxImage: 'sandbox',
-    folders: new PodFolders({ root, dataDir: '/disk', runtimeDir: '/memory' }),
+    directories: new PodDirectories({ root, dataDir: '/disk', runtimeDir: '/memory' }),
     // The agent itself mounts only subPaths.
     mounts: {} as MountTool,
     access: directAccess(),
     config: new ConfigStore(),
     nodeMemoryBytes: 2 ** 34,
-    groupKeeper: 'cgroupfs',
+    cgroupDriver: 'cgroupfs',
     inventory: new Map(),
     profiles: { seccompDirectory: root, features },
     podPidsMax: 6000,

@@ -45,7 +45,7 @@ function openNode() {
     config.put('Secret', { apiVersion: 'v1', kind: 'Secret', metadata: { name, namespace: 'default' }, data });
   }
   const told: string[] = [];
-  const events = { tell: (_pod: unknown, { reason }: { readonly reason: string }) => void told.push(reason) };
+  const events = { emit: (_pod: unknown, { reason }: { readonly reason: string }) => void told.push(reason) };
   const options = { engine, defaultRegistry: 'images.example', config, events, world };
   let images = new EngineImageProvider(options);
   const restart = (more: Partial<EngineImageProviderOptions>) => {
@@ -147,11 +147,11 @@ test('a pod that is deleted during a pull is removed at once, and the pull is ca
   await using node = new FakeNode();
   await node.boot({ images });
   const pods = ['a', 'b'].map((uid) => aPod({ containers: [{ name: 'web', image: 'stalled' }] }, { uid, name: uid }));
-  for (const pod of pods) node.keeper.assign(pod);
+  for (const pod of pods) node.podManager.assign(pod);
   await node.world.advance(10);
   const seen = [];
   for (const pod of pods) {
-    node.keeper.assign({ ...pod, metadata: { ...pod.metadata, deletionTimestamp: '2026-01-01T00:00:00Z' } });
+    node.podManager.assign({ ...pod, metadata: { ...pod.metadata, deletionTimestamp: '2026-01-01T00:00:00Z' } });
     await node.world.advance(10);
     seen.push([node.gone.join(), engine.stalled.map(({ signal }) => signal.aborted)]);
   }

@@ -9,14 +9,14 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 
 const main = fileURLToPath(new URL('../src/main.ts', import.meta.url));
 
-let folder = '';
+let directory = '';
 beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'berth-run-agent-'));
+  directory = mkdtempSync(join(tmpdir(), 'berth-run-agent-'));
 });
-afterAll(() => rmSync(folder, { recursive: true }));
+afterAll(() => rmSync(directory, { recursive: true }));
 
 function agent(...args: readonly string[]) {
-  return spawnSync(process.execPath, [main, ...args, '--data-dir', folder], { encoding: 'utf8' });
+  return spawnSync(process.execPath, [main, ...args, '--data-dir', directory], { encoding: 'utf8' });
 }
 
 test('a usage error exits with 2 and points to --help', () => {

@@ -8,18 +8,18 @@ import { hostNetworkArguments, sandboxProgram } from '../src/sandbox/sandbox-pro
 
 // Processes and sockets are slow on a busy host.
 
-let folder: string;
+let directory: string;
 let program: string;
 const children: ChildProcess[] = [];
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'berth-sandbox-'));
-  program = join(folder, 'sandbox');
+  directory = mkdtempSync(join(tmpdir(), 'berth-sandbox-'));
+  program = join(directory, 'sandbox');
   writeFileSync(program, sandboxProgram(process.arch === 'arm64' ? 'arm64' : 'amd64'));
   chmodSync(program, 0o755);
 });
 afterEach(() => {
   for (const child of children.splice(0)) child.kill('SIGKILL');
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 function start(args: readonly string[]): ChildProcess {

@@ -9,7 +9,7 @@ import { staleFlows } from '../src/network/connection-tracking.ts';
 import { formatHostPorts, hostPortsOf, parseHostPorts, takenHostPort } from '../src/network/host-ports.ts';
 import { nodeRuleset } from '../src/network/node-ruleset.ts';
 import { emptyRuleset, type Ruleset, rulesetChange, rulesetReplacement } from '../src/network/ruleset.ts';
-import { type PlaceTest, serviceRuleset } from '../src/network/service-ruleset.ts';
+import { type PortPredicate, serviceRuleset } from '../src/network/service-ruleset.ts';
 import { usableEndpoints } from '../src/network/service-targets.ts';
 import { aPod } from './support/fake-node.ts';
 import { endpoint, port, service } from './support/network-table.ts';
@@ -18,14 +18,14 @@ const localNodes = [{ nodeName: 'n1', nodeIp: '192.0.2.1', podCidr: '10.244.1.0/
 
 function ruleset(
   services: readonly agentV1.ServiceEntry[],
-  isTaken: PlaceTest = () => false,
+  isTaken: PortPredicate = () => false,
   nodes = localNodes,
 ): Ruleset {
   return serviceRuleset({
     services,
     podCidrs: ['10.244.0.0/16'],
     localNodes: nodes,
-    madeAddresses: [],
+    createdAddresses: [],
     serviceCidr: '10.96.0.0/16',
     isTaken,
   });
@@ -176,10 +176,10 @@ test('session affinity entries survive the addition of an endpoint', () => {
 
 /** Applies the commands to the real kernel, in a new network namespace. */
 function kernelAccepts(batches: readonly (readonly string[])[]): string {
-  const folder = mkdtempSync(join(tmpdir(), 'berth-rules-'));
+  const directory = mkdtempSync(join(tmpdir(), 'berth-rules-'));
   try {
     const files = batches.map((commands, index) => {
-      const file = join(folder, `${index}.nft`);
+      const file = join(directory, `${index}.nft`);
       writeFileSync(file, `${commands.join('\n')}\n`);
       return file;
     });
@@ -189,7 +189,7 @@ function kernelAccepts(batches: readonly (readonly string[])[]): string {
       stdio: ['ignore', 'pipe', 'pipe'],
     });
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 

@@ -3,26 +3,30 @@ import { realWorld, type World } from '@berth/world';
 import { status as rpcStatus } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import { silentLog } from '../src/logging/log.ts';
+import { KnownServers } from '../src/session/known-servers.ts';
 import { ReportQueue } from '../src/session/report-queue.ts';
-import { ServerBook } from '../src/session/server-book.ts';
-import type { ServerWord } from '../src/session/server-session.ts';
-import { SessionKeeper } from '../src/session/session-keeper.ts';
+import type { ServerPayload } from '../src/session/server-session.ts';
+import { SessionClient } from '../src/session/session-client.ts';
 import { identityFor, json, ScriptedServer } from './support/scripted-server.ts';
 import { TestAuthority } from './support/test-authority.ts';
 
 // Processes and sockets are slow on a busy host.
 
 /** A session client that records its messages and callbacks. */
-async function keeperFor(authority: TestAuthority, joinedAt: readonly ScriptedServer[], world = patient(realWorld)) {
-  const heard: ServerWord[] = [];
+async function clientFor(
+  authority: TestAuthority,
+  joinedAt: readonly ScriptedServer[],
+  world = withoutTimeouts(realWorld),
+) {
+  const heard: ServerPayload[] = [];
   const welcomes: string[] = [];
-  const reports = new ReportQueue(() => keeper.flush());
+  const reports = new ReportQueue(() => client.flush());
   const identity = identityFor(authority, 'n1', 'c1', joinedAt);
   const files = { loadServers: async () => undefined, saveServers: async () => undefined };
-  const servers = await ServerBook.open(files, identity.servers, silentLog);
+  const servers = await KnownServers.open(files, identity.servers, silentLog);
   let unreachable = 0;
   const removals: string[] = [];
-  const keeper: SessionKeeper = new SessionKeeper({
+  const client: SessionClient = new SessionClient({
     identity: () => identity,
     servers,
     hello: () => ({ nodeName: 'n1', processId: 'p', protocolVersion: 1, agentVersion: 'v', node: json({}) }),
@@ -30,22 +34,22 @@ async function keeperFor(authority: TestAuthority, joinedAt: readonly ScriptedSe
     log: silentLog,
     reports,
     onWelcome: ({ serverName }) => welcomes.push(serverName),
-    onMessage: (word) => heard.push(word),
+    onMessage: (payload) => heard.push(payload),
     onUnreachable: () => {
       unreachable += 1;
     },
-    onAuthorities: () => undefined,
+    onCaBundle: () => undefined,
     onRemoved: (reason) => removals.push(reason),
     onDuplicate: () => removals.push('duplicate'),
   });
-  return { keeper, heard, welcomes, removals, reports, servers, unreachable: () => unreachable };
+  return { client, heard, welcomes, removals, reports, servers, unreachable: () => unreachable };
 }
 
 const connectMs = 1000;
 const welcomeMs = 3000;
 
 /** A world in which these timeouts never fire. */
-function patient(world: World, limitsMs = [connectMs, welcomeMs]): World {
+function withoutTimeouts(world: World, limitsMs = [connectMs, welcomeMs]): World {
   const after: World['timers']['after'] = (delayMs, run) =>
     limitsMs.includes(delayMs) ? { [Symbol.dispose]: () => undefined } : world.timers.after(delayMs, run);
   return { ...world, timers: { ...world.timers, after } };
@@ -58,8 +62,8 @@ function status(uid: string, phase: string, gone = false) {
 test('a session sends hello, heartbeats and reports', async () => {
   const authority = new TestAuthority();
   await using server = await ScriptedServer.open(authority);
-  const { keeper, reports } = await keeperFor(authority, [server]);
-  await using _keeper = keeper;
+  const { client, reports } = await clientFor(authority, [server]);
+  await using _keeper = client;
   await server.until('heartbeats come', () => server.heartbeats >= 3);
   expect(server.hellos).toHaveLength(1);
   expect(server.hellos[0]).toMatchObject({ nodeName: 'n1', processId: 'p', protocolVersion: 1 });
@@ -79,8 +83,8 @@ test('when its server dies the agent fails over without delay and resends all st
     return realWorld.timers.sleep(delayMs, signal);
   };
   const world: World = { ...realWorld, timers: { ...realWorld.timers, sleep } };
-  const { keeper, reports } = await keeperFor(authority, [first, second], patient(world));
-  await using _keeper = keeper;
+  const { client, reports } = await clientFor(authority, [first, second], withoutTimeouts(world));
+  await using _keeper = client;
   reports.podStatus(status('a', 'Running'));
   const both = [first, second];
   const told = await Promise.race(
@@ -107,9 +111,9 @@ test.each([
       beat();
     });
   const clock = { ...realWorld.clock, monotonicMs: () => nowMs };
-  const world = patient({ ...realWorld, clock, timers: { ...realWorld.timers, every } });
-  const { keeper, welcomes } = await keeperFor(authority, [first, second], world);
-  await using _keeper = keeper;
+  const world = withoutTimeouts({ ...realWorld, clock, timers: { ...realWorld.timers, every } });
+  const { client, welcomes } = await clientFor(authority, [first, second], world);
+  await using _keeper = client;
   const both = [first, second];
   const server = await Promise.race(
     both.map((each) => each.until('it has a session', () => each.sessions.length > 0 && each)),
@@ -130,8 +134,8 @@ test('a host that accepts connections but never responds is skipped before the n
   const { port } = silent.address() as AddressInfo;
   const silentServer = { name: 's0', address: `127.0.0.1:${port}` } as ScriptedServer;
   const inOrder: World = { ...realWorld, random: { ...realWorld.random, integer: () => 0 } };
-  const { keeper } = await keeperFor(authority, [silentServer, server], patient(inOrder, [welcomeMs]));
-  await using _keeper = keeper;
+  const { client } = await clientFor(authority, [silentServer, server], withoutTimeouts(inOrder, [welcomeMs]));
+  await using _keeper = client;
   await server.until('it has a session', () => server.sessions.length > 0);
   expect(open.size).toBeGreaterThan(0);
   for (const socket of open) socket.destroy();
@@ -144,8 +148,8 @@ test('after a goodbye the old session is closed only once the new one is establi
   await using second = await ScriptedServer.open(authority, 's2');
   for (const server of [first, second]) server.cluster = [first, second];
   const inOrder: World = { ...realWorld, random: { ...realWorld.random, integer: () => 0 } };
-  const { keeper, heard } = await keeperFor(authority, [first, second], patient(inOrder));
-  await using _keeper = keeper;
+  const { client, heard } = await clientFor(authority, [first, second], withoutTimeouts(inOrder));
+  await using _keeper = client;
   const [server, other] = [first, second];
   await server.until('it has a session', () => server.sessions.length > 0);
   const welcoming = Promise.withResolvers<void>();
@@ -154,7 +158,7 @@ test('after a goodbye the old session is closed only once the new one is establi
   await other.until('the agent asks for a new one', () => other.hellos.length > 0);
   server.send({ $case: 'synced', value: { revision: 7 } });
   const isHeard = (revision: number) =>
-    heard.some((word) => word.$case === 'synced' && Number(word.value.revision) === revision);
+    heard.some((payload) => payload.$case === 'synced' && Number(payload.value.revision) === revision);
   await server.until('it still listens to the old one', () => isHeard(7));
   welcoming.resolve();
   await server.until('the old one has ended', () => server.sessions.length === 0);
@@ -168,15 +172,15 @@ test('an agent keeps its session with an impaired server until another server we
   await using other = await ScriptedServer.open(authority, 's2');
   for (const server of [impaired, other]) server.cluster = [impaired, other];
   const inOrder: World = { ...realWorld, random: { ...realWorld.random, integer: () => 0 } };
-  const { keeper, reports, welcomes } = await keeperFor(authority, [impaired, other], patient(inOrder));
-  await using _keeper = keeper;
+  const { client, reports, welcomes } = await clientFor(authority, [impaired, other], withoutTimeouts(inOrder));
+  await using _keeper = client;
   await impaired.until('it has a session', () => impaired.heartbeats > 0);
   reports.podStatus(status('a', 'Running'));
-  other.refuseAll({ code: rpcStatus.UNAVAILABLE, details: 'the server has no leader' });
+  other.rejectAll({ code: rpcStatus.UNAVAILABLE, details: 'the server has no leader' });
   impaired.send({ $case: 'impairment', value: { reason: 'the server has no leader' } });
   await other.until('the agent has asked repeatedly', () => other.refused >= 3);
-  expect(keeper.server).toBe(impaired.address);
-  other.refuseAll(undefined);
+  expect(client.server).toBe(impaired.address);
+  other.rejectAll(undefined);
   await other.until('the agent reports to the other server', () => other.seen.has('a'));
   await impaired.until('the old session has ended', () => impaired.sessions.length === 0);
   expect(welcomes).toEqual(['s1', 's2']);
@@ -189,8 +193,8 @@ test('an agent stays with a server that recovers before another one has answered
   await using other = await ScriptedServer.open(authority, 's2');
   server.cluster = [server, other];
   const inOrder: World = { ...realWorld, random: { ...realWorld.random, integer: () => 0 } };
-  const { keeper, heard, welcomes } = await keeperFor(authority, [server, other], patient(inOrder));
-  await using _keeper = keeper;
+  const { client, heard, welcomes } = await clientFor(authority, [server, other], withoutTimeouts(inOrder));
+  await using _keeper = client;
   await server.until('it has a session', () => server.heartbeats > 0);
   const welcoming = Promise.withResolvers<void>();
   other.welcoming = welcoming.promise;
@@ -212,8 +216,8 @@ test('a server with a non-server certificate is rejected', async () => {
   await using server = await ScriptedServer.open(authority, 's3');
   server.cluster = [impostor, stranger, server];
   const inOrder: World = { ...realWorld, random: { ...realWorld.random, integer: () => 0 } };
-  const { keeper } = await keeperFor(authority, [impostor, stranger, server], inOrder);
-  await using _keeper = keeper;
+  const { client } = await clientFor(authority, [impostor, stranger, server], inOrder);
+  await using _keeper = client;
   await server.until('only the true one has a session', () => server.sessions.length > 0);
   expect([...impostor.hellos, ...stranger.hellos]).toEqual([]);
 });
@@ -225,11 +229,11 @@ test('a removed node is notified once, whether it has a session then or connects
     ...realWorld,
     timers: { ...realWorld.timers, sleep: (_ms, signal) => realWorld.timers.sleep(1, signal) },
   };
-  const { keeper, removals } = await keeperFor(authority, [server], impatient);
-  await using _keeper = keeper;
+  const { client, removals } = await clientFor(authority, [server], impatient);
+  await using _keeper = client;
   await server.until('it has a session', () => server.heartbeats > 0);
   const sentence = 'node n1 was removed: join again';
-  server.refuseAll({ code: rpcStatus.UNAUTHENTICATED, details: sentence });
+  server.rejectAll({ code: rpcStatus.UNAUTHENTICATED, details: sentence });
   const { refused } = server;
   await server.until('the agent has come back twice', () => server.refused >= refused + 2);
   expect(removals).toEqual([sentence]);
@@ -242,27 +246,27 @@ test('an agent that was rejected as a duplicate yields once, and uses no later s
     ...realWorld,
     timers: { ...realWorld.timers, sleep: (_ms, signal) => realWorld.timers.sleep(1, signal) },
   };
-  const { keeper, removals, welcomes } = await keeperFor(authority, [server], patient(impatient));
-  await using _keeper = keeper;
+  const { client, removals, welcomes } = await clientFor(authority, [server], withoutTimeouts(impatient));
+  await using _keeper = client;
   await server.until('it has a session', () => server.heartbeats > 0);
-  server.refuseAll({ code: rpcStatus.ALREADY_EXISTS, details: 'an older agent has the identity of node n1' });
+  server.rejectAll({ code: rpcStatus.ALREADY_EXISTS, details: 'an older agent has the identity of node n1' });
   await server.until('the agent has come back', () => server.refused >= 3);
-  server.refuseAll(undefined);
+  server.rejectAll(undefined);
   await server.until('it was welcomed twice more', () => server.hellos.length >= 3);
   expect(server.hellos.at(-1)).toMatchObject({ isDuplicate: true, wasWelcomed: true });
   expect([removals, welcomes]).toEqual([['duplicate'], ['s1']]);
-  expect(keeper.rejection).toBe('an older agent has the identity of node n1');
+  expect(client.rejection).toBe('an older agent has the identity of node n1');
 });
 
 test('a server that joins during a session is used when the first one dies', async () => {
   const authority = new TestAuthority();
   await using first = await ScriptedServer.open(authority, 's1');
-  const { keeper, servers, unreachable } = await keeperFor(authority, [first]);
-  await using _keeper = keeper;
+  const { client, servers, unreachable } = await clientFor(authority, [first]);
+  await using _keeper = client;
   await first.until('it has a session', () => first.heartbeats > 0);
   await using second = await ScriptedServer.open(authority, 's2');
   second.cluster = [first, second];
-  first.tellServers([first, second]);
+  first.sendServers([first, second]);
   const { heartbeats } = first;
   await first.until('the agent has read it', () => first.heartbeats > heartbeats && servers.list.current.length === 2);
   await first[Symbol.asyncDispose]();
@@ -274,8 +278,8 @@ test('messages that arrive together with the welcome are delivered', async () =>
   const authority = new TestAuthority();
   await using server = await ScriptedServer.open(authority);
   server.opening = Array.from({ length: 50 }, (_, index) => ({ $case: 'podGone', value: { uid: String(index) } }));
-  const { keeper, heard } = await keeperFor(authority, [server]);
-  await using _keeper = keeper;
+  const { client, heard } = await clientFor(authority, [server]);
+  await using _keeper = client;
   await server.until('it beats', () => server.heartbeats > 1);
   expect(heard).toHaveLength(50);
 });
@@ -287,8 +291,8 @@ test('only the latest status of each pod is queued, and a new session gets all o
   queue.podStatus(status('a', 'Running'));
   const told = () => {
     const words: string[] = [];
-    for (let word = queue.next(); word !== undefined; word = queue.next()) {
-      words.push(word.$case === 'podStatus' ? `${word.value.uid} ${word.value.status}` : word.$case);
+    for (let payload = queue.next(); payload !== undefined; payload = queue.next()) {
+      words.push(payload.$case === 'podStatus' ? `${payload.value.uid} ${payload.value.status}` : payload.$case);
     }
     return words;
   };

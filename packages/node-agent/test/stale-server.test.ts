@@ -6,11 +6,11 @@ import { ConfigStore } from '../src/container/config-store.ts';
 import { silentLog } from '../src/logging/log.ts';
 import { Checkpoint } from '../src/session/checkpoint.ts';
 import { NodeAssignment } from '../src/session/node-assignment.ts';
-import type { ServerWord } from '../src/session/server-session.ts';
+import type { ServerPayload } from '../src/session/server-session.ts';
 import { aPod, FakeNode } from './support/fake-node.ts';
 import { json } from './support/scripted-server.ts';
 
-let folder: string;
+let directory: string;
 let checkpoint: Checkpoint;
 let node: FakeNode;
 let config: ConfigStore;
@@ -18,14 +18,14 @@ let assignment: NodeAssignment;
 let removed: string[];
 beforeEach(async () => {
   removed = [];
-  folder = mkdtempSync(join(tmpdir(), 'berth-stale-server-'));
-  checkpoint = new Checkpoint(folder);
+  directory = mkdtempSync(join(tmpdir(), 'berth-stale-server-'));
+  checkpoint = new Checkpoint(directory);
   node = new FakeNode();
   await node.boot();
   config = new ConfigStore();
   const ignore = () => undefined;
   assignment = new NodeAssignment({
-    keeper: node.keeper,
+    podManager: node.podManager,
     config,
     checkpoint,
     log: silentLog,
@@ -39,64 +39,64 @@ beforeEach(async () => {
 afterEach(async () => {
   await node[Symbol.asyncDispose]();
   await checkpoint.idle();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
-const pod: ServerWord = { $case: 'pod', value: { pod: json(aPod()) } };
-const gone: ServerWord = { $case: 'podGone', value: { uid: 'u1' } };
-const synced: ServerWord = { $case: 'synced', value: { revision: 1 } };
+const pod: ServerPayload = { $case: 'pod', value: { pod: json(aPod()) } };
+const gone: ServerPayload = { $case: 'podGone', value: { uid: 'u1' } };
+const synced: ServerPayload = { $case: 'synced', value: { revision: 1 } };
 
-function settings(value: string): ServerWord {
+function settings(value: string): ServerPayload {
   const metadata = { name: 'settings', namespace: 'default' };
   return { $case: 'config', value: { kind: 'ConfigMap', object: json({ metadata, data: { value } }) } };
 }
 
-async function hear(...words: readonly ServerWord[]): Promise<void> {
-  for (const word of words) assignment.take(word);
+async function receive(...payloads: readonly ServerPayload[]): Promise<void> {
+  for (const payload of payloads) assignment.take(payload);
   await node.world.advance(2000);
 }
 
 test('a stale server does not bring back a deleted pod, even while it catches up', async () => {
   assignment.begin();
-  await hear(pod, synced);
-  await hear(gone);
+  await receive(pod, synced);
+  await receive(gone);
   const calls = [...node.engine.calls];
   assignment.begin();
-  await hear(pod);
-  await hear(gone, synced);
+  await receive(pod);
+  await receive(gone, synced);
   expect(node.engine.calls).toEqual(calls);
 });
 
 test('referenced objects keep their values until the next server is known to be up to date', async () => {
   const value = () => config.get('ConfigMap', 'default', 'settings')?.data?.['value'];
   assignment.begin();
-  await hear(settings('two'), synced);
+  await receive(settings('two'), synced);
   assignment.begin();
-  await hear(settings('one'));
+  await receive(settings('one'));
   expect(value()).toBe('two');
-  await hear(settings('three'), synced);
+  await receive(settings('three'), synced);
   expect(value()).toBe('three');
-  await hear(settings('four'));
+  await receive(settings('four'));
   expect(value()).toBe('four');
 });
 
 test('messages from a server without a quorum are discarded with its session', async () => {
   assignment.begin();
-  await hear(synced);
+  await receive(synced);
   assignment.begin();
-  await hear(pod);
+  await receive(pod);
   assignment.begin();
-  await hear(synced);
+  await receive(synced);
   expect(node.engine.calls.filter((call) => call.startsWith('create'))).toEqual([]);
 });
 
 test('a freshly started agent does not act on messages from a server without a quorum', async () => {
   assignment.begin();
-  await hear(settings('one'), pod, { $case: 'removeFolder', value: { name: 'v', uid: 'v1', folder: 'v' } });
+  await receive(settings('one'), pod, { $case: 'removeFolder', value: { name: 'v', uid: 'v1', folder: 'v' } });
   expect(node.engine.calls.filter((call) => call.startsWith('create'))).toEqual([]);
   expect(config.get('ConfigMap', 'default', 'settings')).toBeUndefined();
   expect(removed).toEqual([]);
-  await hear(synced);
+  await receive(synced);
   expect(node.engine.calls.filter((call) => call.startsWith('create'))).not.toEqual([]);
   expect(removed).toEqual(['v']);
 });
@@ -106,24 +106,24 @@ test('with only a server without a quorum, a restarted agent runs the pods of it
   await checkpoint.idle();
   assignment.begin();
   await assignment.restore();
-  await hear();
+  await receive();
   expect(node.engine.calls.filter((call) => call.startsWith('create'))).not.toEqual([]);
-  await hear(synced);
+  await receive(synced);
   expect(node.gone).toEqual(['u1']);
 });
 
 test('a duplicate agent stops the pods that it has started', async () => {
   assignment.begin();
-  await hear(pod, synced);
+  await receive(pod, synced);
   await assignment.giveWay();
-  await hear();
+  await receive();
   expect(node.gone).toEqual(['u1']);
 });
 
 test('a duplicate agent that has started nothing leaves the containers of its engine alone', async () => {
-  node.keeper.assign(aPod());
-  await hear();
+  node.podManager.assign(aPod());
+  await receive();
   await assignment.giveWay();
-  await hear();
+  await receive();
   expect(node.gone).toEqual([]);
 });

@@ -7,19 +7,19 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { startProgram } from '../src/sandbox/start-program.ts';
 
 const run = promisify(execFile);
-let folder: string;
+let directory: string;
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'berth-start-'));
-  await writeFile(join(folder, 'start'), startProgram(process.arch === 'arm64' ? 'arm64' : 'amd64'));
-  await chmod(join(folder, 'start'), 0o755);
+  directory = await mkdtemp(join(tmpdir(), 'berth-start-'));
+  await writeFile(join(directory, 'start'), startProgram(process.arch === 'arm64' ? 'arm64' : 'amd64'));
+  await chmod(join(directory, 'start'), 0o755);
 });
-afterEach(() => rm(folder, { recursive: true }));
+afterEach(() => rm(directory, { recursive: true }));
 
 async function started(texts: readonly (string | Buffer)[], ...command: readonly string[]): Promise<string> {
   const content = texts.flatMap((text) => [Buffer.from(text), Buffer.from([0])]);
-  await writeFile(join(folder, 'file'), Buffer.concat(content));
+  await writeFile(join(directory, 'file'), Buffer.concat(content));
   const options = { env: { BYTES: 'none', BYTES_TOO: 'kept' }, encoding: 'latin1' } as const;
-  return (await run(join(folder, 'start'), [join(folder, 'file'), ...command], options)).stdout;
+  return (await run(join(directory, 'start'), [join(directory, 'file'), ...command], options)).stdout;
 }
 
 test('a program gets binary variables and unchanged arguments', async () => {

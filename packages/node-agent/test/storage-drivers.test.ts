@@ -10,31 +10,31 @@ import { status } from '@grpc/grpc-js';
 import { pino } from 'pino';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { ConfigStore } from '../src/container/config-store.ts';
-import { answerOf, clientAt } from '../src/csi/driver-call.ts';
+import { callDriver, clientAt } from '../src/csi/driver-call.ts';
 import { DriverMounter } from '../src/csi/driver-mounter.ts';
 import { DriverRegistry, type StorageDriver as RegisteredDriver } from '../src/csi/driver-registry.ts';
 import { type DriverMount, DriverVolumes } from '../src/csi/driver-volumes.ts';
-import { claimsBehind } from '../src/volume/claims-behind.ts';
-import { PodFolders } from '../src/volume/pod-folders.ts';
-import { TokenBook } from '../src/volume/token-book.ts';
+import { affectedClaims } from '../src/volume/affected-claims.ts';
+import { PodDirectories } from '../src/volume/pod-directories.ts';
+import { TokenManager } from '../src/volume/token-manager.ts';
 import { FakeWorld } from './support/fake-world.ts';
 import { driverMount, driverName as name, StorageDriver } from './support/storage-driver.ts';
 import { claimed, inline } from './support/volume-uses.ts';
 
 const mounts = { isMounted: async () => false };
 
-let folder: string;
+let directory: string;
 let driver: StorageDriver;
 let registry: DriverRegistry;
 let present: readonly RegisteredDriver[];
 let changed: () => void;
 beforeEach(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'berth-csi-'));
+  directory = mkdtempSync(join(tmpdir(), 'berth-csi-'));
   driver = new StorageDriver();
   present = [];
   changed = () => undefined;
   registry = new DriverRegistry({
-    kubeletDir: folder,
+    kubeletDir: directory,
     own: (path) => path,
     world: realWorld,
     log: pino({ level: 'silent' }),
@@ -48,7 +48,7 @@ beforeEach(async () => {
 afterEach(() => {
   registry[Symbol.dispose]();
   driver.stop();
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 });
 
 /** Resolves when so many drivers are registered. */
@@ -60,22 +60,22 @@ async function untilPresent(count: number): Promise<void> {
 }
 
 test('the directories that driver manifests expect exist before any driver starts', () => {
-  expect(readdirSync(folder)).toEqual(['plugins', 'plugins_registry', 'pods']);
+  expect(readdirSync(directory)).toEqual(['plugins', 'plugins_registry', 'pods']);
 });
 
 test('a new driver is queried and registered, and deregistered when its socket is removed', async () => {
-  await driver.start(folder);
+  await driver.start(directory);
   await untilPresent(1);
   expect(driver.asked).toEqual(['registered true']);
   expect(registry.find(name)?.report).toEqual({ name, nodeId: 'node-7', volumesMax: 16, topology: { rack: 'r1' } });
-  rmSync(join(folder, 'plugins_registry', `${name}-reg.sock`));
+  rmSync(join(directory, 'plugins_registry', `${name}-reg.sock`));
   await untilPresent(0);
   expect(registry.find(name)).toBeUndefined();
 });
 
 test('a driver that is back after a long crash loop is found within a second', async () => {
   // Outside the directory that the registry scans, so that this channel is the only one.
-  const apart = join(folder, 'apart');
+  const apart = join(directory, 'apart');
   for (const path of [join('plugins', name), 'plugins_registry']) mkdirSync(join(apart, path), { recursive: true });
   const socket = join(apart, 'plugins', name, 'csi.sock');
   await using crashing = createServer((connection) => connection.destroy()).listen(socket);
@@ -97,71 +97,79 @@ test('a driver that is back after a long crash loop is found within a second', a
   await driver.start(apart);
   passSecond();
   await found;
-  expect(await answerOf(client.nodeGetInfo.bind(client), {})).toMatchObject({ nodeId: 'node-7' });
+  expect(await callDriver(client.nodeGetInfo.bind(client), {})).toMatchObject({ nodeId: 'node-7' });
 });
 
 test('a volume is staged once per node, published per pod, and unstaged with the last pod', async () => {
-  await driver.start(folder);
+  await driver.start(directory);
   await untilPresent(1);
   driver.asked.length = 0;
-  const folders = new PodFolders({ root: '', dataDir: join(folder, 'data'), runtimeDir: join(folder, 'run') });
-  const volumes = new DriverVolumes({ folders, mounts, drivers: registry, kubeletDir: folder });
+  const directories = new PodDirectories({
+    root: '',
+    dataDir: join(directory, 'data'),
+    runtimeDir: join(directory, 'run'),
+  });
+  const volumes = new DriverVolumes({ directories, mounts, drivers: registry, kubeletDir: directory });
   const target = (uid: string): string => `/pods/${uid}/volumes/kubernetes.io~csi/data/mount`;
-  expect(await volumes.mount(driverMount('a'))).toBe(join(folder, target('a')));
+  expect(await volumes.mount(driverMount('a'))).toBe(join(directory, target('a')));
   await volumes.mount(driverMount('b'));
   const staging = driver.asked[0]?.split(' ')[1] ?? '';
   expect(staging).toMatch(/^\/plugins\/kubernetes\.io\/csi\/disk\.example\.com\/[0-9a-f]{64}\/globalmount$/);
-  expect(existsSync(join(folder, staging))).toBe(true);
+  expect(existsSync(join(directory, staging))).toBe(true);
 
   // It stays where it was published, whatever name a later version would choose.
-  expect(await volumes.mount({ ...driverMount('a'), folderName: 'other' })).toBe(join(folder, target('a')));
+  expect(await volumes.mount({ ...driverMount('a'), directoryName: 'other' })).toBe(join(directory, target('a')));
 
   driver.asked.length = 0;
   await volumes.release('a');
   expect(driver.asked).toEqual([`unpublish ${target('a')}`]);
-  driver.refusal = 'the disk is busy';
+  driver.rejection = 'the disk is busy';
   await expect(volumes.release('b')).rejects.toThrow('the disk is busy');
   driver.asked.length = 0;
   // As after an agent restart, the mounts to undo are read from disk.
-  await new DriverVolumes({ folders, mounts, drivers: registry, kubeletDir: folder }).release('b');
+  await new DriverVolumes({ directories, mounts, drivers: registry, kubeletDir: directory }).release('b');
   expect(driver.asked).toEqual([`unpublish ${target('b')}`, `unstage ${staging}`]);
-  expect(existsSync(join(folder, staging))).toBe(false);
+  expect(existsSync(join(directory, staging))).toBe(false);
 });
 
 test('a volume that its driver no longer knows is not released while it is still mounted', async () => {
-  await driver.start(folder);
+  await driver.start(directory);
   await untilPresent(1);
   let isMounted = true;
-  const folders = new PodFolders({ root: '', dataDir: join(folder, 'data'), runtimeDir: join(folder, 'run') });
+  const directories = new PodDirectories({
+    root: '',
+    dataDir: join(directory, 'data'),
+    runtimeDir: join(directory, 'run'),
+  });
   const table = { isMounted: async () => isMounted };
-  const volumes = new DriverVolumes({ folders, mounts: table, drivers: registry, kubeletDir: folder });
+  const volumes = new DriverVolumes({ directories, mounts: table, drivers: registry, kubeletDir: directory });
   await volumes.mount(driverMount('a'));
-  Object.assign(driver, { refusal: 'no such volume', refusalCode: status.NOT_FOUND });
+  Object.assign(driver, { rejection: 'no such volume', rejectionCode: status.NOT_FOUND });
   await expect(volumes.release('a')).rejects.toThrow('does not know the volume, but it is still mounted at');
   expect(driver.last).not.toHaveProperty('unstage');
   isMounted = false;
-  driver.refusal = 'no such volume';
+  driver.rejection = 'no such volume';
   await volumes.release('a');
   expect(driver.last).toHaveProperty('unstage');
 });
 
 test('a pod that needs an unregistered driver gets an error', async () => {
-  const folders = new PodFolders({ root: '', dataDir: folder, runtimeDir: folder });
-  const volumes = new DriverVolumes({ folders, mounts, drivers: registry, kubeletDir: folder });
+  const directories = new PodDirectories({ root: '', dataDir: directory, runtimeDir: directory });
+  const volumes = new DriverVolumes({ directories, mounts, drivers: registry, kubeletDir: directory });
   await expect(volumes.mount({ driver: 'other.example.com' } as DriverMount)).rejects.toThrow(
     'driver name other.example.com not found in the list of registered CSI drivers',
   );
 });
 
 test('a registrar whose socket replaces an earlier one is registered again', async () => {
-  await driver.start(folder);
+  await driver.start(directory);
   await untilPresent(1);
   const [before] = present;
   const next = new StorageDriver();
   const socket = `plugins_registry/${name}-reg.sock`;
-  mkdirSync(join(folder, 'next/plugins_registry'), { recursive: true });
-  await next.start(join(folder, 'next'));
-  renameSync(join(folder, 'next', socket), join(folder, socket));
+  mkdirSync(join(directory, 'next/plugins_registry'), { recursive: true });
+  await next.start(join(directory, 'next'));
+  renameSync(join(directory, 'next', socket), join(directory, socket));
   await untilPresent(0);
   await untilPresent(1);
   next.stop();
@@ -171,7 +179,7 @@ test('a registrar whose socket replaces an earlier one is registered again', asy
 
 /** A node with the driver running and this CSIDriver spec. */
 async function nodeWith(spec: CSIDriverSpec = {}) {
-  await driver.start(folder);
+  await driver.start(directory);
   await untilPresent(1);
   driver.asked.length = 0;
   const [world, config] = [new FakeWorld(), new ConfigStore()];
@@ -185,16 +193,20 @@ async function nodeWith(spec: CSIDriverSpec = {}) {
     apiVersion: 'v1',
     kind: 'Secret',
     metadata: { name: 'key', namespace: 'ops' },
-    data: { word: btoa('sesame') },
+    data: { payload: btoa('sesame') },
   });
   const reports: agentV1.ExpansionReport[] = [];
   const due: string[] = [];
   let issued = 0;
-  const folders = new PodFolders({ root: '', dataDir: join(folder, 'data'), runtimeDir: join(folder, 'run') });
+  const directories = new PodDirectories({
+    root: '',
+    dataDir: join(directory, 'data'),
+    runtimeDir: join(directory, 'run'),
+  });
   const mounter = new DriverMounter({
-    volumes: new DriverVolumes({ folders, mounts, drivers: registry, kubeletDir: folder }),
+    volumes: new DriverVolumes({ directories, mounts, drivers: registry, kubeletDir: directory }),
     config,
-    tokens: new TokenBook({ ask: async () => `token-${++issued}`, world, onDue: () => undefined }),
+    tokens: new TokenManager({ ask: async () => `token-${++issued}`, world, onDue: () => undefined }),
     world,
     report: (report) => reports.push(report),
     onDue: (uid) => due.push(uid),
@@ -211,7 +223,7 @@ test('when two pods stop together the volume is unstaged once, and their directo
   driver.asked.length = 0;
   await Promise.all([mounter.release('a'), mounter.release('b')]);
   expect(verbs()).toBe('unpublish unpublish unstage');
-  expect(existsSync(join(folder, 'pods/a'))).toBe(false);
+  expect(existsSync(join(directory, 'pods/a'))).toBe(false);
 });
 
 test('a claim that a pod references twice has one mount, named after its volume and writable if either reference is', async () => {
@@ -223,7 +235,7 @@ test('a claim that a pod references twice has one mount, named after its volume 
   const pod = { ...use.pod, spec: { ...use.pod.spec, volumes } };
   for (const volume of volumes) {
     await mounter.mount({ ...use, pod, volume });
-    const targetPath = join(folder, 'pods/a/volumes/kubernetes.io~csi/v/mount');
+    const targetPath = join(directory, 'pods/a/volumes/kubernetes.io~csi/v/mount');
     expect(driver.last['publish']).toMatchObject({ targetPath, readonly: false });
   }
   await mounter.release('a');
@@ -240,7 +252,7 @@ test('an inline volume is not staged, and is released even if the driver does no
   const { mounter } = await nodeWith({ volumeLifecycleModes: ['Ephemeral'] });
   await mounter.mount(inline());
   await mounter.republish(inline());
-  [driver.refusal, driver.refusalCode] = ['no such volume', status.NOT_FOUND];
+  [driver.rejection, driver.rejectionCode] = ['no such volume', status.NOT_FOUND];
   await mounter.release('a');
   expect(verbs()).toBe('publish unpublish');
 });
@@ -289,7 +301,7 @@ test.each([nodesTurn, { conditions: [{ type: 'FileSystemResizePending', status: 
     expect(driver.last['expand']).toMatchObject({
       volumePath: path,
       capacityRange: { requiredBytes: 2 ** 31 },
-      secrets: { word: 'sesame' },
+      secrets: { payload: 'sesame' },
     });
     expect(reports).toEqual([
       { namespace: 'default', name: 'data', uid: 'c', size: '2Gi', error: '', infeasible: false },
@@ -299,7 +311,7 @@ test.each([nodesTurn, { conditions: [{ type: 'FileSystemResizePending', status: 
 
 test('a failed expansion is reported with the error of the driver, and retried', async () => {
   const { mounter, reports } = await nodeWith();
-  [driver.refusal, driver.refusalCode] = ['too large', status.OUT_OF_RANGE];
+  [driver.rejection, driver.rejectionCode] = ['too large', status.OUT_OF_RANGE];
   const error = 'volume v could not be expanded to 2Gi: too large';
   await expect(mounter.expand(claimed(nodesTurn))).rejects.toMatchObject({
     reason: 'VolumeResizeFailed',
@@ -377,6 +389,6 @@ test('an attachment affects the pods of its claim, and is not used while it is b
     spec: { claimRef: { name: 'data' } },
   });
   config.put('VolumeAttachment', ending);
-  expect(claimsBehind('VolumeAttachment', ending, config)).toEqual([{ name: 'data' }]);
+  expect(affectedClaims('VolumeAttachment', ending, config)).toEqual([{ name: 'data' }]);
   await expect(mounter.mount(claimed())).rejects.toThrow('volume v is not attached to this node yet');
 });

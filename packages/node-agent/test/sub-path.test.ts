@@ -15,16 +15,16 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { OpenPath } from '../src/volume/files/open-path.ts';
 import { openSubPath } from '../src/volume/files/sub-path.ts';
 
-let folder: string;
+let directory: string;
 let root: string;
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'berth-sub-path-'));
-  root = join(folder, 'volume');
+  directory = mkdtempSync(join(tmpdir(), 'berth-sub-path-'));
+  root = join(directory, 'volume');
   mkdirSync(root);
-  mkdirSync(join(folder, 'outside'));
+  mkdirSync(join(directory, 'outside'));
 });
-afterEach(() => rmSync(folder, { recursive: true, force: true }));
+afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
 async function opened(subPath: string): Promise<OpenPath> {
   await using volume = await OpenPath.trusted(root);
@@ -43,7 +43,7 @@ test('an opened directory stays valid after it is replaced with a symlink', asyn
   writeFileSync(join(root, 'data', 'file'), 'inside');
   await using found = await opened('data');
   renameSync(join(root, 'data'), join(root, 'moved'));
-  symlinkSync(join(folder, 'outside'), join(root, 'data'));
+  symlinkSync(join(directory, 'outside'), join(root, 'data'));
   expect(readFileSync(`${found.pathForOtherProcess}/file`, 'utf8')).toBe('inside');
 });
 
@@ -69,9 +69,9 @@ test.each([
   },
   { what: 'a link to itself', target: 'link', path: 'link', why: 'has too many links' },
 ])('$what is rejected, and nothing is created outside', async ({ target, path, why }) => {
-  symlinkSync(target.replace('FOLDER', folder), join(root, 'link'));
+  symlinkSync(target.replace('FOLDER', directory), join(root, 'link'));
   await expect(opened(path)).rejects.toThrow(why);
-  expect(existsSync(join(folder, 'outside', 'made'))).toBe(false);
+  expect(existsSync(join(directory, 'outside', 'made'))).toBe(false);
 });
 
 test('a path through a file is rejected with the reason', async () => {

@@ -7,7 +7,7 @@ import { silentLog } from '../src/logging/log.ts';
 import type { ObservedContainer } from '../src/pod/observed-container.ts';
 import { ProbeTiming } from '../src/usage/probe-timing.ts';
 import { UsageMeter } from '../src/usage/usage-meter.ts';
-import { GroupUsage, machineReading, type UsageReading, type UsageSource } from '../src/usage/usage-source.ts';
+import { CgroupUsage, machineReading, type UsageReading, type UsageSource } from '../src/usage/usage-source.ts';
 import { FakeWorld } from './support/fake-world.ts';
 import { runningContainer } from './support/running-container.ts';
 
@@ -25,9 +25,9 @@ describe('container usage from cgroups', () => {
     }
   }
 
-  function source(mountInfo: string, groups: string): GroupUsage {
-    const readGroups = async (path: string): Promise<string> => (path === 'mounts' ? mountInfo : groups);
-    return new GroupUsage({ filePrefix: root, mountTable: 'mounts', readGroups });
+  function source(mountInfo: string, groups: string): CgroupUsage {
+    const readCgroupFile = async (path: string): Promise<string> => (path === 'mounts' ? mountInfo : groups);
+    return new CgroupUsage({ filePrefix: root, mountTable: 'mounts', readCgroupFile });
   }
 
   test('with cgroup v2', async () => {
@@ -128,14 +128,14 @@ describe('averages between measurements', () => {
   ])('probe latencies are reported, with whether the host was busy since the first: %j', async (strain) => {
     containers = [running('web', 'a', 3_600_000)];
     readings.set('a-web', { cpuNanos: 0, memoryBytes: 1_000 });
-    const askedMs = world.clock.monotonicMs() + 1;
-    const answers = [7, 2.5, 40].map((tookMs) => ({ askedMs, tookMs }));
+    const startedMs = world.clock.monotonicMs() + 1;
+    const answers = [7, 2.5, 40].map((tookMs) => ({ startedMs, tookMs }));
     const machine = { cpuNanos: 0, memoryBytes: 0, load: 0 };
     using _meter = new UsageMeter({
       series: () => Promise.resolve([]),
       probes: new ProbeTiming({
-        answersOf: () => answers,
-        processors: 2,
+        timingsOf: () => answers,
+        cpus: 2,
         load: () => machine.load,
         clock: world.clock,
       }),

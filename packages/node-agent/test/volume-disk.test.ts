@@ -6,8 +6,8 @@ import type { agentV1 } from '@berth/wire';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { silentLog } from '../src/logging/log.ts';
 import { directAccess } from '../src/volume/files/volume-operations.ts';
-import { FolderVolumes } from '../src/volume/folder-volumes.ts';
-import { PodFolders } from '../src/volume/pod-folders.ts';
+import { LocalVolumes } from '../src/volume/local-volumes.ts';
+import { PodDirectories } from '../src/volume/pod-directories.ts';
 import { VolumeDisk } from '../src/volume/volume-disk.ts';
 import { FakeWorld } from './support/fake-world.ts';
 import { intercept } from './support/file-faults.ts';
@@ -16,15 +16,15 @@ let dataDir: string;
 let directory: string;
 let world: FakeWorld;
 let disk: VolumeDisk;
-let volumes: FolderVolumes;
+let volumes: LocalVolumes;
 let removed: string[];
 let retries: number;
 
 function startAgent(): void {
-  const folders = new PodFolders({ root: '', dataDir, runtimeDir: join(dataDir, 'run') });
-  disk = new VolumeDisk(folders, world.timers);
-  volumes = new FolderVolumes({
-    folders,
+  const directories = new PodDirectories({ root: '', dataDir, runtimeDir: join(dataDir, 'run') });
+  disk = new VolumeDisk(directories, world.timers);
+  volumes = new LocalVolumes({
+    directories,
     disk,
     access: directAccess(),
     quota: { limit: async () => undefined },
@@ -59,7 +59,7 @@ function listed(name: string, more: Partial<agentV1.NodeVolume> = {}): agentV1.N
   return { name, uid: name, folder: name, ...claim, made: true, removing: false, ...more };
 }
 
-const order = (name: string) => ({ name, uid: name, folder: name });
+const removalRequest = (name: string) => ({ name, uid: name, folder: name });
 
 /** Leaves an empty mount point, and returns the function that mounts the disk again. */
 function rebootWithoutDisk(): () => void {
@@ -85,7 +85,7 @@ test.each([true, false])(
   async (removing) => {
     await volumes.open(volume('old'));
     const mount = rebootWithoutDisk();
-    const removal = volumes.remove(order('old'));
+    const removal = volumes.remove(removalRequest('old'));
     await expect.poll(() => retries, { interval: 1 }).toBe(1);
     expect(removed).toEqual([]);
     disk.learn({ volumes: [listed('old', { removing })] });
@@ -137,7 +137,7 @@ test('directories without a volume are reported with their claims, once the serv
 test('a directory that another volume has adopted is kept when its first volume is deleted', async () => {
   await volumes.open(volume('old'));
   disk.learn({ volumes: [listed('old', { removing: true }), listed('adopter', { folder: 'old' })] });
-  await volumes.remove(order('old'));
+  await volumes.remove(removalRequest('old'));
   expect([removed, existsSync(join(directory, 'old'))]).toEqual([['old'], true]);
 });
 

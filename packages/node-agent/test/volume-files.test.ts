@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest';
 import { ConfigStore } from '../src/container/config-store.ts';
 import { directAccess } from '../src/volume/files/volume-operations.ts';
 import { prepareHostPath } from '../src/volume/host-path.ts';
-import { PodFolders } from '../src/volume/pod-folders.ts';
+import { PodDirectories } from '../src/volume/pod-directories.ts';
 import { volumePayload } from '../src/volume/projected-payload.ts';
 import { aPod } from './support/fake-node.ts';
 
@@ -31,12 +31,12 @@ function filesOf(source: Source): readonly string[] {
   return [...payload].map(([path, { bytes, mode }]) => `${path} ${mode.toString(8)} ${Buffer.from(bytes)}`);
 }
 
-interface Wish {
+interface SourceOptions {
   readonly items?: readonly KeyToPath[];
   readonly optional?: boolean;
 }
 
-describe.each<[string, (name: string, wish: Wish, mode: { readonly defaultMode?: number }) => Source]>([
+describe.each<[string, (name: string, wish: SourceOptions, mode: { readonly defaultMode?: number }) => Source]>([
   ['a ConfigMap', (name, wish, mode) => ({ configMap: { name, ...wish, ...mode } })],
   ['a Secret', (secretName, wish, mode) => ({ secret: { secretName, ...wish, ...mode } })],
   [
@@ -82,23 +82,23 @@ test('downward API files have their own mode or the default mode, also beside ot
 });
 
 test.each([
-  ['', 'folder', 'folder', 'file'],
-  ['DirectoryOrCreate', 'folder', 'folder', 'refused'],
-  ['Directory', 'refused', 'folder', 'refused'],
-  ['FileOrCreate', 'file', 'refused', 'file'],
-  ['File', 'refused', 'refused', 'file'],
-  ['Socket', 'refused', 'refused', 'refused'],
-  ['CharDevice', 'refused', 'refused', 'refused'],
-  ['BlockDevice', 'refused', 'refused', 'refused'],
+  ['', 'directory', 'directory', 'file'],
+  ['DirectoryOrCreate', 'directory', 'directory', 'rejected'],
+  ['Directory', 'rejected', 'directory', 'rejected'],
+  ['FileOrCreate', 'file', 'rejected', 'file'],
+  ['File', 'rejected', 'rejected', 'file'],
+  ['Socket', 'rejected', 'rejected', 'rejected'],
+  ['CharDevice', 'rejected', 'rejected', 'rejected'],
+  ['BlockDevice', 'rejected', 'rejected', 'rejected'],
 ])('with hostPath type %j, a missing path is %s, a directory %s, a file %s', async (type, ...wanted) => {
   await using temporary = await mkdtempDisposable(join(tmpdir(), 'host-path-'));
-  const folders = new PodFolders({ root: temporary.path, dataDir: '/disk', runtimeDir: '/memory' });
-  await mkdir(folders.own('/folder'));
-  await writeFile(folders.own('/file'), '');
+  const directories = new PodDirectories({ root: temporary.path, dataDir: '/disk', runtimeDir: '/memory' });
+  await mkdir(directories.own('/folder'));
+  await writeFile(directories.own('/file'), '');
   const outcomes = ['/missing', '/folder', '/file'].map((path) =>
-    prepareHostPath({ access: directAccess(), folders }, 'v', { path, type }).then(
-      async () => ((await stat(folders.own(path))).isDirectory() ? 'folder' : 'file'),
-      ({ message }: Error) => (message.includes('hostPath type check failed') ? 'refused' : message),
+    prepareHostPath({ access: directAccess(), directories }, 'v', { path, type }).then(
+      async () => ((await stat(directories.own(path))).isDirectory() ? 'directory' : 'file'),
+      ({ message }: Error) => (message.includes('hostPath type check failed') ? 'rejected' : message),
     ),
   );
   expect(await Promise.all(outcomes)).toEqual(wanted);

@@ -16,7 +16,7 @@ import { buffer } from 'node:stream/consumers';
 import { pack } from 'tar-stream';
 import { expect, test } from 'vitest';
 import { propertySeed } from '../../../test/property-seed.ts';
-import { writeAtomically } from '../src/volume/atomic-folder.ts';
+import { writeAtomically } from '../src/volume/atomic-writer.ts';
 import { directAccess, type OperationName } from '../src/volume/files/volume-operations.ts';
 import { type Dice, dice } from './support/dice.ts';
 import { beforeEveryCall } from './support/file-faults.ts';

@@ -5,8 +5,8 @@ import { Readable } from 'node:stream';
 import type { Volume, VolumeSeed } from '@berth/api';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { directAccess } from '../src/volume/files/volume-operations.ts';
+import { PodDirectories } from '../src/volume/pod-directories.ts';
 import { volumePath } from '../src/volume/pod-files.ts';
-import { PodFolders } from '../src/volume/pod-folders.ts';
 import { handOver, seedVolumes } from '../src/volume/volume-seeds.ts';
 import { aPod, FakeNode } from './support/fake-node.ts';
 import { archiveOf, ImageStore } from './support/image-store.ts';
@@ -31,13 +31,13 @@ async function seed(
   given: VolumeSeed,
   { volume = claim, present = '', list = engine.list.bind(engine) } = {},
 ): Promise<readonly string[]> {
-  const folders = new PodFolders({ root, dataDir: '/disk', runtimeDir: '/memory' });
+  const directories = new PodDirectories({ root, dataDir: '/disk', runtimeDir: '/memory' });
   const pod = aPod({ volumes: [volume] });
-  const path = folders.own(volumePath(folders, pod, claim));
+  const path = directories.own(volumePath(directories, pod, claim));
   await mkdir(path, { recursive: true });
   if (present !== '') await writeFile(join(path, present), '');
   engine.list = list;
-  await seedVolumes({ engine, access: directAccess(), folders, labels: {}, owner }, pod, { data: given });
+  await seedVolumes({ engine, access: directAccess(), directories, labels: {}, owner }, pod, { data: given });
   return readdir(path);
 }
 
@@ -84,9 +84,9 @@ test('a container is removed only after it has stopped and handed its data over'
     },
   });
   const pod = aPod({}, handingOver);
-  node.keeper.assign(pod);
+  node.podManager.assign(pod);
   await node.world.advance(10);
-  node.keeper.assign({
+  node.podManager.assign({
     ...pod,
     metadata: { ...pod.metadata, deletionTimestamp: '2026-01-01T00:00:00Z', deletionGracePeriodSeconds: 1 },
   });

@@ -36,7 +36,7 @@ interface Entry {
 export class ContainerLogs implements AsyncDisposable {
   readonly #options: ContainerLogsOptions;
   readonly #entries = new Map<string, Entry>();
-  readonly #turns = new StartLimiter(1);
+  readonly #limiter = new StartLimiter(1);
   /** Serializes creation and removal, which share directories. */
   readonly #layout = new StartLimiter(1);
   readonly #pending = new Set<Promise<unknown>>();
@@ -109,7 +109,7 @@ export class ContainerLogs implements AsyncDisposable {
       findSource: () => engine.logFile(container.id),
       openOutput: async () => {
         await previousStopped;
-        await this.#removeNamesakes(container);
+        await this.#removeSameNamed(container);
         const known = await records.get(container.id);
         if (known === undefined) await records.put(record);
         const opened = await this.#layout.run(() => directory.open(container));
@@ -119,7 +119,7 @@ export class ContainerLogs implements AsyncDisposable {
         };
       },
       save: (checkpoint) => records.put({ ...record, checkpoint }),
-      turns: this.#turns,
+      limiter: this.#limiter,
       onGap() {
         log.warn(about, 'the engine rotated lines of a container away before they were copied to its log file');
         onGap();
@@ -138,12 +138,12 @@ export class ContainerLogs implements AsyncDisposable {
   }
 
   /** A container that was removed externally can be replaced by one with the same attempt number and file name. */
-  async #removeNamesakes({ attempt, container, id, uid }: LoggedContainer): Promise<void> {
+  async #removeSameNamed({ attempt, container, id, uid }: LoggedContainer): Promise<void> {
     for (const entry of [...this.#entries.values()]) {
       const other = entry.record.container;
-      const isNamesake =
+      const hasSameName =
         other.id !== id && other.uid === uid && other.container === container && other.attempt === attempt;
-      if (isNamesake && entry.removal !== undefined) await this.#remove(entry);
+      if (hasSameName && entry.removal !== undefined) await this.#remove(entry);
     }
   }
 

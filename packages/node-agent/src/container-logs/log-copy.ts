@@ -72,7 +72,7 @@ export class LogCopy {
     const { format, output, source } = this.#parts;
     const read = await source.read();
     if (read === undefined) return false;
-    const { file, offset } = source.place;
+    const { file, offset } = source.position;
     if (file !== this.#file) [this.#file, this.#unread, this.#head] = [file, Buffer.alloc(0), undefined];
     const bytes = Buffer.concat([this.#unread, read]);
     const { text, start, end } = criLines(format, bytes, this.#after);
@@ -91,7 +91,7 @@ export class LogCopy {
 
   /** Saves the current position, so that the next start has nothing to convert again. */
   async checkpoint(): Promise<void> {
-    const { file, offset } = this.#parts.source.place;
+    const { file, offset } = this.#parts.source.position;
     if (this.#head === undefined || file !== this.#file || this.#outputBytes === this.#savedBytes) return;
     await this.#save(this.#head, offset - this.#unread.length);
   }

@@ -21,7 +21,7 @@ export interface LogFollowerOptions {
   readonly openOutput: () => Promise<{ readonly output: RotatedFile; readonly checkpoint: LogCheckpoint | undefined }>;
   readonly save: LogCopyParts['save'];
   /** Shared by all containers, so that noisy ones take turns and do not block the event loop together. */
-  readonly turns: StartLimiter;
+  readonly limiter: StartLimiter;
   /** The engine has removed lines before they were copied. */
   readonly onGap: () => void;
   readonly world: World;
@@ -62,7 +62,7 @@ export class LogFollower implements AsyncDisposable {
   /** Resolves when all files of the engine's log are open, so that they can be read after the container is removed. Never rejects. */
   async hold(): Promise<void> {
     await this.#opened.promise;
-    await this.#source?.look().catch(() => undefined);
+    await this.#source?.scan().catch(() => undefined);
   }
 
   async #run(): Promise<void> {
@@ -85,7 +85,7 @@ export class LogFollower implements AsyncDisposable {
   }
 
   async #follow(): Promise<'finished' | 'reopen'> {
-    const { findSource, onGap, openOutput, save, turns, world } = this.#options;
+    const { findSource, onGap, openOutput, save, limiter, world } = this.#options;
     const { signal } = this.#stop;
     // An unresponsive engine must not block the agent's shutdown.
     const found = await Promise.race([findSource(), this.#stopped.promise]);
@@ -101,8 +101,8 @@ export class LogFollower implements AsyncDisposable {
       // Read the flag before the files: once a container has exited, all of its output is in them.
       const isLast = this.#hasEnded;
       this.#changed = Promise.withResolvers();
-      await source.look();
-      while (!signal.aborted && (await turns.run(() => copy.step()))) this.#lastError = '';
+      await source.scan();
+      while (!signal.aborted && (await limiter.run(() => copy.step()))) this.#lastError = '';
       if (isLast || source.hasGap) break;
       await this.#changed.promise;
       if (!this.#hasEnded) await world.timers.sleep(gatherMs, signal).catch(() => undefined);
@@ -115,7 +115,7 @@ export class LogFollower implements AsyncDisposable {
     const stack = new DisposableStack();
     const notice = (event: string): void => {
       // A rotated file is opened at once, however far behind the copy is.
-      if (event === 'rename') void source.look();
+      if (event === 'rename') void source.scan();
       this.#changed.resolve();
     };
     const poll = (): void => void stack.use(this.#options.world.timers.every(pollMs, () => notice('rename')));

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
-import { writeWhole } from '../host/whole-file.ts';
+import { writeFileAtomically } from '../host/atomic-file.ts';
 import { listNames, makeDirectory, readText, removeFile } from '../volume/files/agent-files.ts';
 import { removeTree } from '../volume/files/remove-tree.ts';
-import type { PodFolders } from '../volume/pod-folders.ts';
+import type { PodDirectories } from '../volume/pod-directories.ts';
 import { LogDirectory, type LoggedContainer } from './log-directory.ts';
 
 /** Maps a position in the engine's log to the length of the CRI file at that position. */
@@ -29,9 +29,9 @@ export class LogRecords {
   readonly #path: string;
   readonly #filePrefix: string;
 
-  constructor(folders: Pick<PodFolders, 'own' | 'root'>, dataDir: string) {
-    this.#path = folders.own(join(dataDir, 'log-records'));
-    this.#filePrefix = folders.root;
+  constructor(directories: Pick<PodDirectories, 'own' | 'root'>, dataDir: string) {
+    this.#path = directories.own(join(dataDir, 'log-records'));
+    this.#filePrefix = directories.root;
   }
 
   async list(): Promise<readonly LogRecord[]> {
@@ -52,7 +52,7 @@ export class LogRecords {
 
   async put(record: LogRecord): Promise<void> {
     await makeDirectory(this.#path, 0o700);
-    await writeWhole(join(this.#path, record.container.id), JSON.stringify(record));
+    await writeFileAtomically(join(this.#path, record.container.id), JSON.stringify(record));
   }
 
   /** Removes the log files too, wherever the record says that they are. */

@@ -5,7 +5,7 @@ import { LogDirectory } from './log-directory.ts';
 import { LogRecords } from './log-records.ts';
 
 export interface NodeLogsOptions extends Pick<ContainerLogsOptions, 'log' | 'onGap' | 'world'> {
-  readonly machine: Pick<Machine, 'engine' | 'folders'>;
+  readonly machine: Pick<Machine, 'engine' | 'directories'>;
   readonly dataDir: string;
   readonly containerLogDir?: string | undefined;
 }
@@ -13,13 +13,13 @@ export interface NodeLogsOptions extends Pick<ContainerLogsOptions, 'log' | 'onG
 /** Undefined when log files are switched off; those of an earlier agent are then removed. Never rejects. */
 export async function openContainerLogs(options: NodeLogsOptions): Promise<ContainerLogs | undefined> {
   const { containerLogDir, dataDir, log, machine, onGap, world } = options;
-  const records = new LogRecords(machine.folders, dataDir);
+  const records = new LogRecords(machine.directories, dataDir);
   if (containerLogDir === undefined) {
     await records
       .removeAll()
       .catch((error: unknown) => log.warn({ error: messageOf(error) }, 'cannot remove earlier container log files'));
     return undefined;
   }
-  const directory = new LogDirectory(containerLogDir, machine.folders.root);
+  const directory = new LogDirectory(containerLogDir, machine.directories.root);
   return await ContainerLogs.open({ engine: machine.engine, directory, records, onGap, world, log });
 }

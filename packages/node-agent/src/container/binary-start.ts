@@ -3,7 +3,7 @@ import type { BindMount, ContainerSpec } from '../engine/container-spec.ts';
 import type { Engine } from '../engine/engine.ts';
 import { startProgram } from '../sandbox/start-program.ts';
 import { writeInPlace } from '../volume/files/agent-files.ts';
-import type { PodFolders } from '../volume/pod-folders.ts';
+import type { PodDirectories } from '../volume/pod-directories.ts';
 
 /** The engine's default PATH, used if neither the pod nor the image sets one. */
 const searchPathDefault = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
@@ -11,7 +11,7 @@ const programTarget = '/dev/berth-start';
 const variablesTarget = '/dev/berth-variables';
 
 /** The container's original command. Absent fields default to the image's. */
-interface WantedProgram {
+interface OriginalCommand {
   readonly image: string;
   readonly entrypoint?: readonly string[];
   readonly arguments?: readonly string[];
@@ -28,11 +28,11 @@ interface BinaryStart {
  * stored on tmpfs. The launcher is stored on disk, because some hosts mount tmpfs with `noexec`.
  */
 export async function binaryStart(
-  { engine, folders }: { readonly engine: Engine; readonly folders: PodFolders },
+  { engine, directories }: { readonly engine: Engine; readonly directories: PodDirectories },
   uid: string,
   container: string,
   variables: ReadonlyMap<string, Buffer>,
-  wanted: WantedProgram,
+  wanted: OriginalCommand,
 ): Promise<BinaryStart> {
   const image = await engine.inspectImage(wanted.image);
   const [name, ...rest] = [
@@ -43,17 +43,22 @@ export async function binaryStart(
   if (name === undefined) return { start: {}, mounts: [] };
   const ofImage = image?.environment?.find((text) => text.startsWith('PATH='))?.slice('PATH='.length);
   const searchPath = wanted.searchPath ?? ofImage ?? searchPathDefault;
-  const places = name.includes('/') ? [name] : searchPath.split(':').map((folder) => join(folder, name));
+  const candidates = name.includes('/') ? [name] : searchPath.split(':').map((directory) => join(directory, name));
   const { architecture } = await engine.info();
-  const program = await fileOf(folders, join(folders.podOnDisk(uid), 'start'), startProgram(architecture), 0o755);
+  const program = await fileOf(
+    directories,
+    join(directories.podOnDisk(uid), 'start'),
+    startProgram(architecture),
+    0o755,
+  );
   const texts = [
     ...[...variables].map(([key, value]) => Buffer.concat([Buffer.from(`${key}=`), value])),
     '',
-    ...places,
+    ...candidates,
     '',
   ];
   const content = Buffer.concat(texts.flatMap((text) => [Buffer.from(text), Buffer.from([0])]));
-  const file = await fileOf(folders, join(folders.podInMemory(uid), 'variables', container), content, 0o444);
+  const file = await fileOf(directories, join(directories.podInMemory(uid), 'variables', container), content, 0o444);
   const mount = (source: string, target: string): BindMount => ({
     source,
     target,
@@ -66,7 +71,7 @@ export async function binaryStart(
   };
 }
 
-async function fileOf(folders: PodFolders, path: string, content: Uint8Array, mode: number): Promise<string> {
-  await writeInPlace(folders.own(path), content, mode);
+async function fileOf(directories: PodDirectories, path: string, content: Uint8Array, mode: number): Promise<string> {
+  await writeInPlace(directories.own(path), content, mode);
   return path;
 }

@@ -14,8 +14,8 @@ import { PodStepError } from '../pod/pod-ports.ts';
 import { bindMount, type VolumeTools } from '../volume/bind-mount.ts';
 import { ensureFile } from '../volume/files/agent-files.ts';
 import { removeTree } from '../volume/files/remove-tree.ts';
+import type { PodDirectories } from '../volume/pod-directories.ts';
 import { isMadeFromObjects, volumePath } from '../volume/pod-files.ts';
-import type { PodFolders } from '../volume/pod-folders.ts';
 import { isMounted } from '../volume/volume-mounter.ts';
 import type { ConfigView } from './config-store.ts';
 import { expandVariables } from './variable-expansion.ts';
@@ -30,33 +30,33 @@ const propagations: Readonly<Record<string, BindMount['propagation']>> = {
  * All mounts of a container: its volumes, the hosts, hostname and resolv.conf files, and the termination message file.
  */
 export async function containerMounts(
-  places: VolumeTools,
+  tools: VolumeTools,
   pod: Pod,
   container: Container,
   attempt: number,
   environment: ReadonlyMap<string, string>,
 ): Promise<readonly BindMount[]> {
-  const { folders } = places;
+  const { directories } = tools;
   const uid = pod.metadata.uid ?? '';
-  const wishes = (container.volumeMounts ?? []).map((mount) => volumeWish(pod, mount, environment));
-  const parts = join(folders.subPaths(uid, container.name), String(attempt));
-  if (wishes.some(({ subPath }) => subPath !== '')) await forgetSubPaths(places, uid, container.name);
+  const resolvedMounts = (container.volumeMounts ?? []).map((mount) => resolveMount(pod, mount, environment));
+  const parts = join(directories.subPaths(uid, container.name), String(attempt));
+  if (resolvedMounts.some(({ subPath }) => subPath !== '')) await removeSubPaths(tools, uid, container.name);
   const volumes: BindMount[] = [];
-  for (const [index, wish] of wishes.entries()) {
-    volumes.push(await volumeMount(places, pod, wish, join(parts, String(index))));
+  for (const [index, resolved] of resolvedMounts.entries()) {
+    volumes.push(await volumeMount(tools, pod, resolved, join(parts, String(index))));
   }
   const taken = new Set(volumes.map(({ target }) => target));
   const identity = (['hosts', 'hostname', 'resolv.conf'] as const).map((file) => ({
-    source: folders.identityFile(uid, file),
+    source: directories.identityFile(uid, file),
     target: `/etc/${file}`,
   }));
   const message = {
-    source: await makeTerminationFile(folders, uid, container.name, attempt),
+    source: await makeTerminationFile(directories, uid, container.name, attempt),
     target: container.terminationMessagePath ?? '/dev/termination-log',
   };
   const files = [...identity, message].filter(({ target }) => !taken.has(target));
   const all = [...volumes, ...files.map((file): BindMount => ({ ...file, readOnly: false, propagation: 'rprivate' }))];
-  for (const mount of all) await makeNestedMountPoint(places, pod, wishes, mount);
+  for (const mount of all) await makeNestedMountPoint(tools, pod, resolvedMounts, mount);
   return all;
 }
 
@@ -65,21 +65,21 @@ export async function containerMounts(
  * ConfigMap at `/etc/app` with a Secret at `/etc/app/tls`.
  */
 async function makeNestedMountPoint(
-  { access, folders }: VolumeTools,
+  { access, directories }: VolumeTools,
   pod: Pod,
-  wishes: readonly VolumeWish[],
+  resolvedMounts: readonly ResolvedMount[],
   { source, target }: BindMount,
 ): Promise<void> {
-  const [parent] = wishes
-    .map((wish) => ({ ...wish, below: relative(mountTarget(wish.mount), target) }))
+  const [parent] = resolvedMounts
+    .map((resolved) => ({ ...resolved, below: relative(mountTarget(resolved.mount), target) }))
     .filter(({ below }) => below !== '' && below.split('/')[0] !== '..')
     .sort((a, b) => a.below.length - b.below.length);
   if (parent === undefined || !isMadeFromObjects(parent.volume)) return;
-  const root = volumePath(folders, pod, parent.volume);
-  const create = (await access.run('inspect', folders.own(source)))?.kind === 'directory' ? 'directory' : 'file';
+  const root = volumePath(directories, pod, parent.volume);
+  const create = (await access.run('inspect', directories.own(source)))?.kind === 'directory' ? 'directory' : 'file';
   const request = { root, subPath: join(parent.subPath, parent.below), create } as const;
   await access
-    .run('pin', folders.own(root), request, async () => undefined)
+    .run('pin', directories.own(root), request, async () => undefined)
     .catch((error: unknown) => {
       throw configError(`the mount point ${target} in volume "${parent.volume.name}" ${messageOf(error)}`);
     });
@@ -117,7 +117,7 @@ export function isAgentOwned(pod: Pod, container: Container, target: string, con
 
 /** The volumes that a container gets as block devices. */
 export function blockDevices(
-  { access, folders }: VolumeTools,
+  { access, directories }: VolumeTools,
   pod: Pod,
   { volumeDevices = [] }: Container,
 ): Promise<readonly DeviceMapping[]> {
@@ -125,23 +125,23 @@ export function blockDevices(
     const volume = pod.spec.volumes?.find((each) => each.name === name);
     if (volume === undefined || (volume.persistentVolumeClaim ?? volume.ephemeral) === undefined)
       throw configError(`volume "${name}" of the device ${devicePath} must be a claim of the pod`);
-    const source = volumePath(folders, pod, volume);
+    const source = volumePath(directories, pod, volume);
     // An ephemeral container is added after the volume was mounted and its mode was checked.
-    if ((await access.run('inspect', folders.own(source)))?.kind === 'directory')
+    if ((await access.run('inspect', directories.own(source)))?.kind === 'directory')
       throw configError(`volume "${name}" of the device ${devicePath} must have volumeMode Block, found Filesystem`);
     return { source, target: join('/', devicePath), permissions: isReadOnly(volume) ? 'r' : 'rwm' };
   };
   return Promise.all(volumeDevices.map(deviceOf));
 }
 
-interface VolumeWish {
+interface ResolvedMount {
   readonly mount: VolumeMount;
   readonly volume: Volume;
   /** Empty for the whole volume. */
   readonly subPath: string;
 }
 
-function volumeWish(pod: Pod, mount: VolumeMount, environment: ReadonlyMap<string, string>): VolumeWish {
+function resolveMount(pod: Pod, mount: VolumeMount, environment: ReadonlyMap<string, string>): ResolvedMount {
   const volume = pod.spec.volumes?.find(({ name }) => name === mount.name);
   if (volume === undefined)
     throw configError(`volume "${mount.name}" of the mount at ${mount.mountPath} does not exist`);
@@ -149,19 +149,20 @@ function volumeWish(pod: Pod, mount: VolumeMount, environment: ReadonlyMap<strin
 }
 
 async function volumeMount(
-  places: VolumeTools,
+  tools: VolumeTools,
   pod: Pod,
-  { mount, volume, subPath }: VolumeWish,
+  { mount, volume, subPath }: ResolvedMount,
   part: string,
 ): Promise<BindMount> {
-  const root = volumePath(places.folders, pod, volume);
+  const root = volumePath(tools.directories, pod, volume);
   const propagation = propagations[mount.mountPropagation ?? 'None'] ?? 'rprivate';
   // The engine would block on an unresponsive file system, which would delay the starts of other pods.
-  if (isMounted(volume) || volume.hostPath !== undefined) await places.access.run('inspect', places.folders.own(root));
+  if (isMounted(volume) || volume.hostPath !== undefined)
+    await tools.access.run('inspect', tools.directories.own(root));
   // Pods share the files of an image, so nothing is created there.
   const create = volume.image === undefined ? 'directory' : 'nothing';
   if (subPath !== '')
-    await bindMount(places, { root, subPath, create }, part, propagation).catch((error: unknown) => {
+    await bindMount(tools, { root, subPath, create }, part, propagation).catch((error: unknown) => {
       throw configError(`subPath ${JSON.stringify(subPath)} of volume "${volume.name}" ${messageOf(error)}`);
     });
   return {
@@ -178,10 +179,10 @@ function isReadOnly(volume: Volume): boolean {
 }
 
 /** Removes the subPath mounts of earlier runs. */
-async function forgetSubPaths({ folders, mounts }: VolumeTools, uid: string, container: string): Promise<void> {
-  const path = folders.subPaths(uid, container);
+async function removeSubPaths({ directories, mounts }: VolumeTools, uid: string, container: string): Promise<void> {
+  const path = directories.subPaths(uid, container);
   await mounts.unmountBelow(path);
-  await removeTree(folders.own(path));
+  await removeTree(directories.own(path));
 }
 
 function mountedSubPath({ subPath, subPathExpr, name }: VolumeMount, environment: ReadonlyMap<string, string>): string {
@@ -207,14 +208,14 @@ function checkSubPath(subPath: string, volume: string): string {
 
 /** Each run has its own file, so that it never reports the message of an earlier run. */
 async function makeTerminationFile(
-  folders: PodFolders,
+  directories: PodDirectories,
   uid: string,
   container: string,
   attempt: number,
 ): Promise<string> {
-  const path = folders.terminationFile(uid, container, attempt);
+  const path = directories.terminationFile(uid, container, attempt);
   // Whatever user the program runs as must be able to write it.
-  await ensureFile(folders.own(path), 0o666);
+  await ensureFile(directories.own(path), 0o666);
   return path;
 }
 

@@ -9,7 +9,7 @@ import {
 import { PodStepError } from '../pod/pod-ports.ts';
 
 /** Downward API values that do not come from the pod object. */
-export interface DownwardFacts {
+export interface DownwardApiValues {
   readonly nodeName: string;
   readonly hostIps: readonly string[];
   readonly podIp: string;
@@ -22,7 +22,7 @@ export interface DownwardFacts {
 const subscripted = /^metadata\.(labels|annotations)\['([^']*)'\]$/;
 
 /** The value of a `fieldRef` (core/v1 ObjectFieldSelector). */
-export function fieldValue(pod: Pod, fieldPath: string, facts: DownwardFacts): string {
+export function fieldValue(pod: Pod, fieldPath: string, facts: DownwardApiValues): string {
   const { metadata, spec } = pod;
   const entry = subscripted.exec(fieldPath);
   if (entry !== null) return metadata[entry[1] as 'labels' | 'annotations']?.[entry[2] ?? ''] ?? '';
@@ -65,7 +65,7 @@ function mapText(entries: Readonly<Record<string, string>> | undefined): string 
 export function resourceFieldValue(
   container: Container,
   { resource, divisor }: Pick<ResourceFieldSelector, 'resource' | 'divisor'>,
-  facts: DownwardFacts,
+  facts: DownwardApiValues,
 ): string {
   const [kind, name] = splitResource(resource);
   const { limits, requests } = container.resources ?? {};

@@ -2,12 +2,12 @@ import { isUtf8 } from 'node:buffer';
 import type { Container, EnvVarSource, Pod } from '@berth/api';
 import { PodStepError } from '../pod/pod-ports.ts';
 import type { ConfigView } from './config-store.ts';
-import { type DownwardFacts, fieldValue, resourceFieldValue } from './downward-value.ts';
+import { type DownwardApiValues, fieldValue, resourceFieldValue } from './downward-value.ts';
 import { expandVariables } from './variable-expansion.ts';
 
 export interface EnvironmentSources {
   readonly config: ConfigView;
-  readonly facts: DownwardFacts;
+  readonly facts: DownwardApiValues;
   /** The service environment variables. The container's own variables override them. */
   readonly services: ReadonlyMap<string, string>;
 }
@@ -110,8 +110,8 @@ function keyOf(
   const value = data?.[reference.key];
   if (value !== undefined || reference.optional === true) return value;
   if (data === undefined) throw missing(kind, name);
-  const shown = kind === 'configmap' ? 'ConfigMap' : 'Secret';
-  const message = `couldn't find key ${reference.key} in ${shown} ${namespace}/${name}`;
+  const kindName = kind === 'configmap' ? 'ConfigMap' : 'Secret';
+  const message = `couldn't find key ${reference.key} in ${kindName} ${namespace}/${name}`;
   throw new PodStepError('CreateContainerConfigError', message);
 }
 

@@ -21,9 +21,9 @@ export function containerLimits(pod: Pod, { resources }: Container): ContainerLi
 }
 
 /** The pod-level limits. Undefined if the pod sets no pod-level resources. */
-export function groupLimits({ spec: { resources } }: Pod): ContainerLimits | undefined {
-  const isSaid = Object.keys({ ...resources?.limits, ...resources?.requests }).length > 0;
-  return isSaid ? limitsOf(resources ?? {}) : undefined;
+export function podCgroupLimits({ spec: { resources } }: Pod): ContainerLimits | undefined {
+  const isSet = Object.keys({ ...resources?.limits, ...resources?.requests }).length > 0;
+  return isSet ? limitsOf(resources ?? {}) : undefined;
 }
 
 /**

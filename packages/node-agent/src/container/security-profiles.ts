@@ -30,14 +30,14 @@ async function seccompOf(
   const { localhostProfile = '', type } =
     container.securityContext?.seccompProfile ?? spec.securityContext?.seccompProfile ?? {};
   if (type !== 'Localhost') return type === 'Unconfined' ? 'unconfined' : 'default';
-  const refuse = (why: string) => profileError('seccomp', localhostProfile, why);
-  if (!node.features.includes('seccomp')) throw refuse('the container engine of this node does not support seccomp');
+  const reject = (why: string) => profileError('seccomp', localhostProfile, why);
+  if (!node.features.includes('seccomp')) throw reject('the container engine of this node does not support seccomp');
   const path = join(node.seccompDirectory, join('/', localhostProfile));
   const text = await readText(path).catch((error: unknown) => {
-    throw refuse(messageOf(error));
+    throw reject(messageOf(error));
   });
-  if (text === undefined) throw refuse(`this node has no file ${path}`);
-  if (!isJsonObject(text)) throw refuse(`${path} must contain a JSON object`);
+  if (text === undefined) throw reject(`this node has no file ${path}`);
+  if (!isJsonObject(text)) throw reject(`${path} must contain a JSON object`);
   return { json: text };
 }
 

@@ -15,7 +15,7 @@ export function securitySettings(
   const gid = own.runAsGroup ?? ofPod.runAsGroup ?? names.group;
   // A user name from the annotation is trusted no more than the image's own.
   const imageUser = names.user ?? userOfImage;
-  if (own.runAsNonRoot ?? ofPod.runAsNonRoot ?? false) refuseRoot(pod, container, uid, imageUser);
+  if (own.runAsNonRoot ?? ofPod.runAsNonRoot ?? false) rejectRoot(pod, container, uid, imageUser);
   const groups = [...(ofPod.supplementalGroups ?? []), ...(ofPod.fsGroup === undefined ? [] : [ofPod.fsGroup])];
   return {
     user: userText(uid, gid, imageUser) || (names.user ?? ''),
@@ -42,13 +42,13 @@ function userText(uid: number | undefined, gid: number | string | undefined, ima
   return uid === undefined ? '' : user;
 }
 
-function refuseRoot(pod: Pod, container: Container, uid: number | undefined, imageUser: string): void {
+function rejectRoot(pod: Pod, container: Container, uid: number | undefined, imageUser: string): void {
   const where = `(pod: "${pod.metadata.name}_${pod.metadata.namespace}(${pod.metadata.uid})", container: ${container.name})`;
-  const refuse = (why: string) =>
+  const reject = (why: string) =>
     new PodStepError('CreateContainerConfigError', `container has runAsNonRoot and ${why} ${where}`);
-  if (uid === 0) throw refuse("the container's runAsUser breaks non-root policy");
+  if (uid === 0) throw reject("the container's runAsUser breaks non-root policy");
   if (uid !== undefined) return;
   const user = imageUser.split(':')[0] ?? '';
-  if (/^0*$/.test(user)) throw refuse('image will run as root');
-  if (!/^\d+$/.test(user)) throw refuse(`image has non-numeric user (${user}), cannot verify user is non-root`);
+  if (/^0*$/.test(user)) throw reject('image will run as root');
+  if (!/^\d+$/.test(user)) throw reject(`image has non-numeric user (${user}), cannot verify user is non-root`);
 }

@@ -10,7 +10,7 @@ import {
 } from '@grpc/grpc-js';
 
 /** Generous, because drivers format disks and wait for cloud APIs. */
-const answerLimitMs = 120_000;
+const requestTimeoutMs = 120_000;
 
 /** Reconnect within a second after a driver's crash loop. gRPC's default backoff grows to two minutes. */
 const driverChannel = channelOptions({ 'grpc.max_reconnect_backoff_ms': 1_000 });
@@ -33,24 +33,24 @@ export function clientAt<Client>(type: ClientClass<Client>, socket: string): Cli
 }
 
 /** Calls a bound unary method of a client. Rejects with the driver's error message. */
-export function answerOf<Request, Response>(ask: Method<Request, Response>, request: Request): Promise<Response> {
+export function callDriver<Request, Response>(method: Method<Request, Response>, request: Request): Promise<Response> {
   return new Promise((resolve, reject) => {
-    const options = { deadline: Date.now() + answerLimitMs };
-    ask(request, new Metadata(), options, (error, response) => {
+    const options = { deadline: Date.now() + requestTimeoutMs };
+    method(request, new Metadata(), options, (error, response) => {
       if (error === null) resolve(response);
       else reject(new Error(error.details === '' ? error.message : error.details, { cause: error }));
     });
   });
 }
 
-/** Whether an error from `answerOf` means that the request itself is invalid, so that a retry cannot succeed. */
+/** Whether an error from `callDriver` means that the request itself is invalid, so that a retry cannot succeed. */
 export function isInfeasible(error: unknown): boolean {
   const code = codeOf(error);
   return code === status.INVALID_ARGUMENT || code === status.OUT_OF_RANGE || code === status.NOT_FOUND;
 }
 
 /** Rethrows the error unless it is NOT_FOUND. */
-export function unlessUnknownVolume(error: unknown): void {
+export function ignoreVolumeNotFound(error: unknown): void {
   if (codeOf(error) !== status.NOT_FOUND) throw error;
 }
 

@@ -20,7 +20,7 @@ export function claimedMount(
   return {
     podUid: pod.metadata.uid ?? '',
     name,
-    folderName: volume.metadata.name ?? '',
+    directoryName: volume.metadata.name ?? '',
     driver,
     volumeHandle,
     form: volumeMode === 'Block' ? 'block' : 'filesystem',
@@ -57,7 +57,7 @@ export function inlineMount(pod: Pod, { csi, name }: Volume, config: ConfigView)
   return {
     podUid: uid,
     name,
-    folderName: name,
+    directoryName: name,
     driver,
     volumeHandle: `csi-${createHash('sha256').update(`${uid}${name}`).digest('hex')}`,
     form: 'inline',
@@ -86,10 +86,10 @@ export function isOwnable({ accessModes, driver, form, fsType, readOnly }: Drive
 function attachment(pod: Pod, { metadata }: PersistentVolume, driver: string, config: ConfigView): Texts {
   if (config.get('CSIDriver', '', driver)?.spec.attachRequired === false) return {};
   const name = attachmentName(metadata.name ?? '', pod.spec.nodeName ?? '');
-  const order = config.get('VolumeAttachment', '', name);
-  const { attached = false, attachError, attachmentMetadata = {} } = order?.status ?? {};
+  const volumeAttachment = config.get('VolumeAttachment', '', name);
+  const { attached = false, attachError, attachmentMetadata = {} } = volumeAttachment?.status ?? {};
   // An attachment that is being deleted belongs to an earlier pod and may be detached at any moment.
-  if (attached && order?.metadata.deletionTimestamp === undefined) return attachmentMetadata;
+  if (attached && volumeAttachment?.metadata.deletionTimestamp === undefined) return attachmentMetadata;
   const why = attachError?.message === undefined ? '' : `: ${attachError.message}`;
   throw new Error(`volume ${metadata.name} is not attached to this node yet${why}`);
 }

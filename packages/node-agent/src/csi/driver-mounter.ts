@@ -11,7 +11,7 @@ import type { World } from '@berth/world';
 import type { ConfigView } from '../container/config-store.ts';
 import { messageOf } from '../engine/engine-error.ts';
 import { PodStepError } from '../pod/pod-ports.ts';
-import type { TokenBook } from '../volume/token-book.ts';
+import type { TokenManager } from '../volume/token-manager.ts';
 import { isInfeasible } from './driver-call.ts';
 import { claimedMount, inlineMount, isOwnable, secretTexts } from './driver-mount.ts';
 import type { DriverMount, DriverVolumes } from './driver-volumes.ts';
@@ -38,7 +38,7 @@ export interface VolumeUse {
 export interface DriverMounterOptions {
   readonly volumes: DriverVolumes;
   readonly config: ConfigView;
-  readonly tokens: Pick<TokenBook, 'forDriver'>;
+  readonly tokens: Pick<TokenManager, 'forDriver'>;
   readonly world: Pick<World, 'timers'>;
   readonly report: (report: agentV1.ExpansionReport) => void;
   /** Called when the pod's volumes must be prepared again. */
@@ -66,7 +66,7 @@ export class DriverMounter implements Disposable {
     const { config, volumes } = this.#options;
     const mount = await this.#withTokens(this.#mountOf(use));
     const path = await volumes.mount(mount);
-    if (this.#republishes(use)) this.#comeBack(mount.podUid);
+    if (this.#republishes(use)) this.#scheduleRepublish(mount.podUid);
     return { path, isOwnable: isOwnable(mount, config) && !volumes.setsGroup(mount) };
   }
 
@@ -75,7 +75,7 @@ export class DriverMounter implements Disposable {
     if (!this.#republishes(use)) return;
     const mount = this.#mountOf(use);
     await this.#options.volumes.publish(await this.#withTokens(mount));
-    this.#comeBack(mount.podUid);
+    this.#scheduleRepublish(mount.podUid);
   }
 
   /** Expands a mounted volume if it has grown, and returns the new size. */
@@ -133,7 +133,7 @@ export class DriverMounter implements Disposable {
     return this.#options.config.get('CSIDriver', '', driver)?.spec.requiresRepublish === true;
   }
 
-  #comeBack(podUid: string): void {
+  #scheduleRepublish(podUid: string): void {
     const { onDue, world } = this.#options;
     this.#timers.get(podUid)?.[Symbol.dispose]();
     this.#timers.set(

@@ -4,15 +4,15 @@ import { join } from 'node:path';
 import { type agentV1, csiV1, registrationV1 } from '@berth/wire';
 import type { World } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
-import { unlessMissing } from '../host/whole-file.ts';
+import { undefinedIfMissing } from '../host/atomic-file.ts';
 import type { Log } from '../logging/log.ts';
-import { answerOf, clientAt } from './driver-call.ts';
+import { callDriver, clientAt } from './driver-call.ts';
 
 /** The retry delay for an unresponsive driver or an unreadable directory. */
 const retryMs = 1_000;
-const socketsFolder = 'plugins_registry';
+const socketsDirectory = 'plugins_registry';
 /** Driver pods mount these as hostPath volumes of type `Directory`, and do not start without them. */
-const expectedFolders = ['plugins', socketsFolder, 'pods'];
+const expectedDirectories = ['plugins', socketsDirectory, 'pods'];
 
 /** A CSI driver that is registered on this node. */
 export interface StorageDriver {
@@ -39,7 +39,7 @@ export class DriverRegistry implements Disposable {
   /** By socket identity. Undefined while registration is in progress, or if the plugin is not a CSI driver. */
   readonly #known = new Map<string, StorageDriver | undefined>();
   readonly #closing = new AbortController();
-  #looking: Promise<void> = Promise.resolve();
+  #scanning: Promise<void> = Promise.resolve();
   #watcher: FSWatcher | undefined;
 
   constructor(options: DriverRegistryOptions) {
@@ -49,15 +49,18 @@ export class DriverRegistry implements Disposable {
   /** Never rejects: a node without CSI support can still run other pods. */
   async open(): Promise<void> {
     const { kubeletDir, log, own } = this.#options;
-    const folder = join(kubeletDir, socketsFolder);
+    const directory = join(kubeletDir, socketsDirectory);
     try {
-      for (const name of expectedFolders) await mkdir(own(join(kubeletDir, name)), { recursive: true });
-      this.#watcher = watch(own(folder), () => this.#lookInTurn());
+      for (const name of expectedDirectories) await mkdir(own(join(kubeletDir, name)), { recursive: true });
+      this.#watcher = watch(own(directory), () => this.#queueScan());
     } catch (error) {
-      log.warn({ folder, error: messageOf(error) }, 'cannot watch the plugin registration directory; CSI drivers cannot register on this node');
+      log.warn(
+        { folder: directory, error: messageOf(error) },
+        'cannot watch the plugin registration directory; CSI drivers cannot register on this node',
+      );
       return;
     }
-    this.#lookInTurn();
+    this.#queueScan();
   }
 
   [Symbol.dispose](): void {
@@ -75,17 +78,17 @@ export class DriverRegistry implements Disposable {
     return [...this.#known.values()].filter((driver) => driver !== undefined);
   }
 
-  #lookInTurn(): void {
-    this.#looking = this.#looking.then(() => this.#lookUntilKnown());
+  #queueScan(): void {
+    this.#scanning = this.#scanning.then(() => this.#scanWithRetry());
   }
 
   /** Retries a failed scan, because no further event may arrive to trigger one. */
-  async #lookUntilKnown(): Promise<void> {
+  async #scanWithRetry(): Promise<void> {
     const { log, world } = this.#options;
     const { signal } = this.#closing;
     while (!signal.aborted) {
       try {
-        return await this.#look();
+        return await this.#scan();
       } catch (error) {
         log.warn({ error: messageOf(error) }, 'cannot scan for CSI driver sockets; retrying');
         await world.timers.sleep(retryMs, signal).catch(() => undefined);
@@ -93,9 +96,9 @@ export class DriverRegistry implements Disposable {
     }
   }
 
-  async #look(): Promise<void> {
+  async #scan(): Promise<void> {
     const { kubeletDir, onChange, own } = this.#options;
-    const sockets = await socketsIn(own(join(kubeletDir, socketsFolder)));
+    const sockets = await socketsIn(own(join(kubeletDir, socketsDirectory)));
     if (this.#closing.signal.aborted) return;
     const gone = [...this.#known].filter(([socket]) => !sockets.has(socket));
     for (const [socket, driver] of gone) {
@@ -103,17 +106,17 @@ export class DriverRegistry implements Disposable {
       driver?.node.close();
     }
     if (gone.some(([, driver]) => driver !== undefined)) onChange(this.#drivers());
-    for (const [socket, path] of sockets) if (!this.#known.has(socket)) void this.#meet(socket, path);
+    for (const [socket, path] of sockets) if (!this.#known.has(socket)) void this.#register(socket, path);
   }
 
   /** Retries registration until it succeeds or the socket is gone. */
-  async #meet(socket: string, path: string): Promise<void> {
+  async #register(socket: string, path: string): Promise<void> {
     const { log, onChange, own, world } = this.#options;
     const { signal } = this.#closing;
     this.#known.set(socket, undefined);
     while (!signal.aborted && this.#known.has(socket)) {
       try {
-        const driver = await introduce(path, own);
+        const driver = await handshake(path, own);
         if (driver === undefined) return;
         if (signal.aborted || !this.#known.has(socket)) return driver.node.close();
         this.#known.set(socket, driver);
@@ -131,10 +134,10 @@ export class DriverRegistry implements Disposable {
 /**
  * Socket paths by identity. A restarted registrar creates a new socket with the same name and must be registered again.
  */
-async function socketsIn(folder: string): Promise<ReadonlyMap<string, string>> {
+async function socketsIn(directory: string): Promise<ReadonlyMap<string, string>> {
   const sockets = new Map<string, string>();
-  for (const name of (await readdir(folder).catch(unlessMissing)) ?? []) {
-    const path = join(folder, name);
+  for (const name of (await readdir(directory).catch(undefinedIfMissing)) ?? []) {
+    const path = join(directory, name);
     const found = await stat(path).catch(() => undefined);
     if (found?.isSocket() === true) sockets.set(`${name} ${found.ino} ${found.mtimeMs}`, path);
   }
@@ -142,14 +145,14 @@ async function socketsIn(folder: string): Promise<ReadonlyMap<string, string>> {
 }
 
 /** Returns undefined for plugins that are not CSI drivers. */
-async function introduce(socket: string, own: (path: string) => string): Promise<StorageDriver | undefined> {
+async function handshake(socket: string, own: (path: string) => string): Promise<StorageDriver | undefined> {
   const registration = clientAt(registrationV1.RegistrationClient, socket);
   try {
-    const { endpoint, name, type } = await answerOf(registration.getInfo.bind(registration), {});
+    const { endpoint, name, type } = await callDriver(registration.getInfo.bind(registration), {});
     if (type !== 'CSIPlugin') return undefined;
     const driver = await storageDriver(name, endpoint === '' ? socket : own(endpoint));
     const status = { pluginRegistered: true, error: '' };
-    await answerOf(registration.notifyRegistrationStatus.bind(registration), status);
+    await callDriver(registration.notifyRegistrationStatus.bind(registration), status);
     return driver;
   } finally {
     registration.close();
@@ -159,8 +162,8 @@ async function introduce(socket: string, own: (path: string) => string): Promise
 async function storageDriver(name: string, socket: string): Promise<StorageDriver> {
   const node = clientAt(csiV1.NodeClient, socket);
   try {
-    const { accessibleTopology, maxVolumesPerNode, nodeId } = await answerOf(node.nodeGetInfo.bind(node), {});
-    const { capabilities } = await answerOf(node.nodeGetCapabilities.bind(node), {});
+    const { accessibleTopology, maxVolumesPerNode, nodeId } = await callDriver(node.nodeGetInfo.bind(node), {});
+    const { capabilities } = await callDriver(node.nodeGetCapabilities.bind(node), {});
     const report = { name, nodeId, volumesMax: maxVolumesPerNode, topology: accessibleTopology?.segments ?? {} };
     return { name, node, capabilities: new Set(capabilities.flatMap(({ type }) => type?.value.type ?? [])), report };
   } catch (error) {

@@ -1,15 +1,15 @@
 import { createHash } from 'node:crypto';
 import { dirname, join } from 'node:path';
 import { csiV1 } from '@berth/wire';
-import { Turns } from '../host/turns.ts';
-import { unfinishedSuffix, writeWhole } from '../host/whole-file.ts';
+import { unfinishedSuffix, writeFileAtomically } from '../host/atomic-file.ts';
+import { KeyedMutex } from '../host/keyed-mutex.ts';
 import { listNames, makeDirectory, readText, removeFile, removeIfEmpty } from '../volume/files/agent-files.ts';
 import type { MountTool } from '../volume/mount-tool.ts';
-import type { PodFolders } from '../volume/pod-folders.ts';
-import { answerOf, unlessUnknownVolume } from './driver-call.ts';
+import type { PodDirectories } from '../volume/pod-directories.ts';
+import { callDriver, ignoreVolumeNotFound } from './driver-call.ts';
 import type { DriverRegistry, StorageDriver } from './driver-registry.ts';
 
-const { RPC_Type: can } = csiV1;
+const { RPC_Type: capability } = csiV1;
 
 type Texts = Readonly<Record<string, string>>;
 
@@ -19,7 +19,7 @@ export interface DriverMount {
   /** The volume's name in the pod spec. */
   readonly name: string;
   /** A segment of the publish path, which some drivers parse: the PersistentVolume's name, if there is one. */
-  readonly folderName: string;
+  readonly directoryName: string;
   readonly driver: string;
   readonly volumeHandle: string;
   /** `inline` is an ephemeral inline volume, which is never staged. */
@@ -39,7 +39,7 @@ export interface DriverMount {
 }
 
 /** A record of a mount, stored on disk so that a restarted agent can unmount it. */
-interface MountNote {
+interface MountRecord {
   readonly driver: string;
   readonly volumeHandle: string;
   readonly target: string;
@@ -48,7 +48,7 @@ interface MountNote {
 }
 
 export interface DriverVolumesOptions {
-  readonly folders: PodFolders;
+  readonly directories: PodDirectories;
   readonly mounts: Pick<MountTool, 'isMounted'>;
   readonly drivers: Pick<DriverRegistry, 'find'>;
   /** The kubelet directory, where drivers expect pod volumes. Drivers see it at the same path. */
@@ -58,7 +58,7 @@ export interface DriverVolumesOptions {
 /** Mounts volumes through CSI drivers, with the paths and call order of the kubelet, which drivers rely on. */
 export class DriverVolumes {
   readonly #options: DriverVolumesOptions;
-  readonly #turns = new Turns();
+  readonly #mutex = new KeyedMutex();
 
   constructor(options: DriverVolumesOptions) {
     this.#options = options;
@@ -66,36 +66,36 @@ export class DriverVolumes {
 
   /** Returns the host path at which the volume is mounted. Idempotent. */
   async mount(mount: DriverMount): Promise<string> {
-    const { folders } = this.#options;
+    const { directories } = this.#options;
     const driver = this.#driver(mount.driver);
-    const note = await this.#noteOf(mount, driver);
-    await this.#inTurn(mount, async () => {
-      const file = this.#noteFile(mount.podUid, mount.name);
+    const record = await this.#recordOf(mount, driver);
+    await this.#serialized(mount, async () => {
+      const file = this.#recordFile(mount.podUid, mount.name);
       await makeDirectory(dirname(file));
-      await writeWhole(file, JSON.stringify(note));
-      if (note.staging === '') return;
-      await makeDirectory(folders.own(note.staging));
-      await answerOf(driver.node.nodeStageVolume.bind(driver.node), {
-        ...volumeOf(mount, driver, note),
+      await writeFileAtomically(file, JSON.stringify(record));
+      if (record.staging === '') return;
+      await makeDirectory(directories.own(record.staging));
+      await callDriver(driver.node.nodeStageVolume.bind(driver.node), {
+        ...volumeOf(mount, driver, record),
         publishContext: mount.publishContext,
         secrets: mount.stageSecrets,
         volumeContext: mount.volumeContext,
       });
     });
     await this.publish(mount);
-    return note.target;
+    return record.target;
   }
 
   /** Calls NodePublishVolume, the last step of mounting. Some drivers need it repeated to refresh the contents. */
   async publish(mount: DriverMount): Promise<void> {
     const driver = this.#driver(mount.driver);
-    const note = await this.#noteOf(mount, driver);
-    await this.#inTurn(mount, async () => {
-      await makeDirectory(this.#options.folders.own(dirname(note.target)));
-      await answerOf(driver.node.nodePublishVolume.bind(driver.node), {
-        ...volumeOf(mount, driver, note),
+    const record = await this.#recordOf(mount, driver);
+    await this.#serialized(mount, async () => {
+      await makeDirectory(this.#options.directories.own(dirname(record.target)));
+      await callDriver(driver.node.nodePublishVolume.bind(driver.node), {
+        ...volumeOf(mount, driver, record),
         publishContext: mount.publishContext,
-        targetPath: note.target,
+        targetPath: record.target,
         readonly: mount.readOnly,
         secrets: mount.publishSecrets,
         volumeContext: { ...mount.volumeContext, ...mount.podContext },
@@ -106,29 +106,29 @@ export class DriverVolumes {
   /** Expands a mounted volume. Does nothing if the driver lacks the EXPAND_VOLUME node capability. */
   async expand(mount: DriverMount, requiredBytes: number, secrets: Texts): Promise<void> {
     const driver = this.#driver(mount.driver);
-    if (!driver.capabilities.has(can.EXPAND_VOLUME)) return;
-    const note = await this.#noteOf(mount, driver);
+    if (!driver.capabilities.has(capability.EXPAND_VOLUME)) return;
+    const record = await this.#recordOf(mount, driver);
     const request = {
-      ...volumeOf(mount, driver, note),
-      volumePath: note.target,
+      ...volumeOf(mount, driver, record),
+      volumePath: record.target,
       capacityRange: { requiredBytes },
       secrets,
     };
-    await this.#inTurn(mount, () => answerOf(driver.node.nodeExpandVolume.bind(driver.node), request));
+    await this.#serialized(mount, () => callDriver(driver.node.nodeExpandVolume.bind(driver.node), request));
   }
 
   /** Whether the driver applies `fsGroup` itself. */
   setsGroup({ driver }: DriverMount): boolean {
-    return this.#driver(driver).capabilities.has(can.VOLUME_MOUNT_GROUP);
+    return this.#driver(driver).capabilities.has(capability.VOLUME_MOUNT_GROUP);
   }
 
   /** Unpublishes a pod's volumes, and unstages those that no other pod uses. Rejects while a driver is unavailable. */
   async release(podUid: string): Promise<void> {
-    const notes = await this.#notesOf(podUid);
-    if (notes.size === 0) return;
-    for (const [file, note] of notes) {
-      await this.#inTurn(note, async () => {
-        await this.#undo(note, file);
+    const records = await this.#recordsOf(podUid);
+    if (records.size === 0) return;
+    for (const [file, record] of records) {
+      await this.#serialized(record, async () => {
+        await this.#unmount(record, file);
         await removeFile(file);
       });
     }
@@ -137,15 +137,15 @@ export class DriverVolumes {
   }
 
   /** Serializes operations per volume. Drivers expect that, and of two pods that stop together, one must unstage it. */
-  async #inTurn({ driver, volumeHandle }: DriverMount | MountNote, work: () => Promise<unknown>): Promise<void> {
-    await this.#turns.run(`${driver} ${volumeHandle}`, work);
+  async #serialized({ driver, volumeHandle }: DriverMount | MountRecord, work: () => Promise<unknown>): Promise<void> {
+    await this.#mutex.run(`${driver} ${volumeHandle}`, work);
   }
 
   #volumesOf(podUid: string): string {
     return join(this.#options.kubeletDir, 'pods', podUid, 'volumes/kubernetes.io~csi');
   }
 
-  async #noteOf(mount: DriverMount, { capabilities }: StorageDriver): Promise<MountNote> {
+  async #recordOf(mount: DriverMount, { capabilities }: StorageDriver): Promise<MountRecord> {
     const { driver, form, podUid, volumeHandle } = mount;
     const shared = join(this.#options.kubeletDir, 'plugins/kubernetes.io/csi');
     const place = createHash('sha256').update(volumeHandle).digest('hex');
@@ -153,7 +153,7 @@ export class DriverVolumes {
       form === 'block'
         ? join(shared, 'volumeDevices/publish', `${driver}-${place}`, podUid)
         : await this.#targetOf(mount);
-    const isStaged = form !== 'inline' && capabilities.has(can.STAGE_UNSTAGE_VOLUME);
+    const isStaged = form !== 'inline' && capabilities.has(capability.STAGE_UNSTAGE_VOLUME);
     return { driver, volumeHandle, target, staging: isStaged ? join(shared, driver, place, 'globalmount') : '' };
   }
 
@@ -161,46 +161,46 @@ export class DriverVolumes {
    * One target per pod and volume, because drivers reject a second for `ReadWriteOncePod`. It never changes once
    * recorded.
    */
-  async #targetOf({ driver, folderName, name, podUid, volumeHandle }: DriverMount): Promise<string> {
-    const notes = await this.#notesOf(podUid);
-    const all = [...notes.values()];
-    const noted =
-      notes.get(this.#noteFile(podUid, name)) ??
-      all.find((note) => note.driver === driver && note.volumeHandle === volumeHandle);
-    if (noted !== undefined) return noted.target;
-    const at = (folder: string): string => join(this.#volumesOf(podUid), folder, 'mount');
+  async #targetOf({ driver, directoryName, name, podUid, volumeHandle }: DriverMount): Promise<string> {
+    const records = await this.#recordsOf(podUid);
+    const all = [...records.values()];
+    const existing =
+      records.get(this.#recordFile(podUid, name)) ??
+      all.find((record) => record.driver === driver && record.volumeHandle === volumeHandle);
+    if (existing !== undefined) return existing.target;
+    const at = (directory: string): string => join(this.#volumesOf(podUid), directory, 'mount');
     // An inline volume may have the same name as a PersistentVolume. No valid name contains a tilde.
-    return all.some(({ target }) => target === at(folderName)) ? at(`~${name}`) : at(folderName);
+    return all.some(({ target }) => target === at(directoryName)) ? at(`~${name}`) : at(directoryName);
   }
 
-  #noteFile(podUid: string, name: string): string {
-    const { folders } = this.#options;
-    return folders.own(join(folders.driverNotes(podUid), `${name}.json`));
+  #recordFile(podUid: string, name: string): string {
+    const { directories } = this.#options;
+    return directories.own(join(directories.csiMountRecords(podUid), `${name}.json`));
   }
 
   /** The records by file path. Rejects if one cannot be read, because its volume may be mounted. */
-  async #notesOf(podUid: string): Promise<ReadonlyMap<string, MountNote>> {
-    const { folders } = this.#options;
-    const folder = folders.own(folders.driverNotes(podUid));
-    const notes = new Map<string, MountNote>();
-    for (const name of await listNames(folder)) {
+  async #recordsOf(podUid: string): Promise<ReadonlyMap<string, MountRecord>> {
+    const { directories } = this.#options;
+    const directory = directories.own(directories.csiMountRecords(podUid));
+    const records = new Map<string, MountRecord>();
+    for (const name of await listNames(directory)) {
       if (name.endsWith(unfinishedSuffix)) continue;
-      const note = await readNote(join(folder, name));
-      if (note !== undefined) notes.set(join(folder, name), note);
+      const record = await readRecord(join(directory, name));
+      if (record !== undefined) records.set(join(directory, name), record);
     }
-    return notes;
+    return records;
   }
 
-  async #undo({ driver: name, staging, target, volumeHandle }: MountNote, file: string): Promise<void> {
+  async #unmount({ driver: name, staging, target, volumeHandle }: MountRecord, file: string): Promise<void> {
     const driver = this.#driver(name);
     const request = { volumeId: volumeHandle, targetPath: target };
-    await answerOf(driver.node.nodeUnpublishVolume.bind(driver.node), request).catch((error: unknown) =>
+    await callDriver(driver.node.nodeUnpublishVolume.bind(driver.node), request).catch((error: unknown) =>
       this.#unlessUnmounted(error, name, target),
     );
     await this.#removeEmpty(target, dirname(target));
     if (staging === '' || (await this.#isStagedForOthers(staging, file))) return;
     const unstaging = { volumeId: volumeHandle, stagingTargetPath: staging };
-    await answerOf(driver.node.nodeUnstageVolume.bind(driver.node), unstaging).catch((error: unknown) =>
+    await callDriver(driver.node.nodeUnstageVolume.bind(driver.node), unstaging).catch((error: unknown) =>
       this.#unlessUnmounted(error, name, staging),
     );
     await this.#removeEmpty(staging, dirname(staging));
@@ -208,7 +208,7 @@ export class DriverVolumes {
 
   /** A driver that has lost its state answers NOT_FOUND for a volume that is still mounted, and must not be detached. */
   async #unlessUnmounted(error: unknown, driver: string, path: string): Promise<void> {
-    unlessUnknownVolume(error);
+    ignoreVolumeNotFound(error);
     if (await this.#options.mounts.isMounted(path))
       throw new Error(
         `driver ${driver} does not know the volume, but it is still mounted at ${path}: repair the driver, or unmount that path on the node`,
@@ -217,13 +217,14 @@ export class DriverVolumes {
 
   /** Removes only empty directories, because anything still mounted is in use. */
   async #removeEmpty(...paths: readonly string[]): Promise<void> {
-    for (const path of paths) await removeIfEmpty(this.#options.folders.own(path));
+    for (const path of paths) await removeIfEmpty(this.#options.directories.own(path));
   }
 
   async #isStagedForOthers(staging: string, file: string): Promise<boolean> {
-    const { folders } = this.#options;
-    for (const uid of await listNames(folders.own(folders.onDisk))) {
-      for (const [other, note] of await this.#notesOf(uid)) if (other !== file && note.staging === staging) return true;
+    const { directories } = this.#options;
+    for (const uid of await listNames(directories.own(directories.onDisk))) {
+      for (const [other, record] of await this.#recordsOf(uid))
+        if (other !== file && record.staging === staging) return true;
     }
     return false;
   }
@@ -235,11 +236,11 @@ export class DriverVolumes {
   }
 }
 
-async function readNote(file: string): Promise<MountNote | undefined> {
+async function readRecord(file: string): Promise<MountRecord | undefined> {
   const text = await readText(file);
   if (text === undefined) return undefined;
   try {
-    return JSON.parse(text) as MountNote;
+    return JSON.parse(text) as MountRecord;
   } catch {
     // The host crashed before the record reached the disk, so its mounts are gone too.
     return undefined;
@@ -250,10 +251,10 @@ async function readNote(file: string): Promise<MountNote | undefined> {
 function volumeOf(
   mount: DriverMount,
   driver: StorageDriver,
-  { staging }: MountNote,
+  { staging }: MountRecord,
 ): Pick<csiV1.NodeStageVolumeRequest, 'stagingTargetPath' | 'volumeCapability' | 'volumeId'> {
   const { accessModes, form, fsGroup, fsType, mountOptions, volumeHandle } = mount;
-  const volumeMountGroup = driver.capabilities.has(can.VOLUME_MOUNT_GROUP) ? String(fsGroup ?? '') : '';
+  const volumeMountGroup = driver.capabilities.has(capability.VOLUME_MOUNT_GROUP) ? String(fsGroup ?? '') : '';
   return {
     volumeId: volumeHandle,
     stagingTargetPath: staging,
@@ -271,6 +272,6 @@ function accessModeOf(modes: readonly string[], { capabilities }: StorageDriver)
   const { AccessMode_Mode: known } = csiV1;
   if (modes.includes('ReadWriteMany')) return known.MULTI_NODE_MULTI_WRITER;
   if (modes.includes('ReadOnlyMany') && modes.length === 1) return known.MULTI_NODE_READER_ONLY;
-  if (!capabilities.has(can.SINGLE_NODE_MULTI_WRITER)) return known.SINGLE_NODE_WRITER;
+  if (!capabilities.has(capability.SINGLE_NODE_MULTI_WRITER)) return known.SINGLE_NODE_WRITER;
   return modes.includes('ReadWriteOncePod') ? known.SINGLE_NODE_SINGLE_WRITER : known.SINGLE_NODE_MULTI_WRITER;
 }

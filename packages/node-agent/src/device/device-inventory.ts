@@ -32,7 +32,7 @@ export async function deviceInventory(request: InventoryRequest): Promise<Device
   const { engine, filePrefix, named, onMissing } = request;
   const inventory = new Map<string, Device[]>();
   for (const device of named) {
-    const found = await Promise.all(device.paths.map((path) => isThere(filePrefix + path)));
+    const found = await Promise.all(device.paths.map((path) => exists(filePrefix + path)));
     const missing = device.paths[found.indexOf(false)];
     if (missing !== undefined) onMissing(device, missing);
     else
@@ -58,13 +58,13 @@ export function deviceCapacity(inventory: DeviceInventory): Readonly<Record<stri
 
 /** In PCI bus order, which is how the driver numbers them. */
 async function nvidiaIds(filePrefix: string): Promise<readonly string[]> {
-  const folder = filePrefix + nvidiaGpus;
-  const places = (await readdir(folder).catch(() => [])).sort();
-  const texts = await Promise.all(places.map((place) => readFile(`${folder}/${place}/information`, 'utf8')));
+  const directory = filePrefix + nvidiaGpus;
+  const places = (await readdir(directory).catch(() => [])).sort();
+  const texts = await Promise.all(places.map((place) => readFile(`${directory}/${place}/information`, 'utf8')));
   return texts.flatMap((text) => /^GPU UUID:\s*(\S+)$/m.exec(text)?.[1] ?? []);
 }
 
-function isThere(path: string): Promise<boolean> {
+function exists(path: string): Promise<boolean> {
   return access(path).then(
     () => true,
     () => false,

@@ -68,7 +68,7 @@ export class ClusterZone {
     const name = `${service.name}.${service.namespace}.svc.${this.domain}`.toLowerCase();
     const entry = this.#entry(name);
     if (service.externalName !== '') {
-      entry.alias = withPoint(service.externalName);
+      entry.alias = withTrailingDot(service.externalName);
       return;
     }
     if (service.clusterIp === '') {
@@ -141,7 +141,7 @@ export class ClusterZone {
   }
 }
 
-function withPoint(name: string): string {
+function withTrailingDot(name: string): string {
   const lower = name.toLowerCase();
   return lower.endsWith('.') ? lower : `${lower}.`;
 }

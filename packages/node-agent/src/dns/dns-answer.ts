@@ -26,7 +26,7 @@ export function dnsAnswer(
   question: Question,
   shuffle: <T>(items: readonly T[]) => readonly T[],
 ): DnsAnswer {
-  const asked = withPoint(question.name.toLowerCase());
+  const asked = withTrailingDot(question.name.toLowerCase());
   if (question.type === 'PTR') return reverseAnswer(zone, question, asked);
   if (!zone.owns(asked)) return { kind: 'ask-others' };
   const { name } = question;
@@ -48,7 +48,7 @@ function recordsOf(
   if (type !== 'SRV') return [];
   const weight = Math.max(1, Math.floor(100 / Math.max(1, entry.services.length)));
   return entry.services.map(({ port, target }) => {
-    return { type: 'SRV', name, ttl, data: { priority: 0, weight, port, target: withoutPoint(target) } };
+    return { type: 'SRV', name, ttl, data: { priority: 0, weight, port, target: withoutTrailingDot(target) } };
   });
 }
 
@@ -58,18 +58,21 @@ function aliasAnswer(
   alias: string,
   shuffle: <T>(items: readonly T[]) => readonly T[],
 ): DnsAnswer {
-  const link: Answer = { type: 'CNAME', name: question.name, ttl, data: withoutPoint(alias) };
+  const link: Answer = { type: 'CNAME', name: question.name, ttl, data: withoutTrailingDot(alias) };
   if (question.type === 'CNAME') return own([link]);
   if (!zone.owns(alias)) return { kind: 'follow', answers: [link], target: alias };
   // Follow one CNAME within the cluster. Kubernetes does not guarantee chains of aliases.
   const target = zone.find(alias);
-  return own([link, ...(target === undefined ? [] : recordsOf(target, question.type, withoutPoint(alias), shuffle))]);
+  return own([
+    link,
+    ...(target === undefined ? [] : recordsOf(target, question.type, withoutTrailingDot(alias), shuffle)),
+  ]);
 }
 
 function reverseAnswer(zone: ClusterZone, question: Question, asked: string): DnsAnswer {
   const address = /^(\d+)\.(\d+)\.(\d+)\.(\d+)\.in-addr\.arpa\.$/.exec(asked)?.slice(1).reverse().join('.');
   const name = address === undefined ? undefined : zone.nameOf(address);
-  if (name !== undefined) return own([{ type: 'PTR', name: question.name, ttl, data: withoutPoint(name) }]);
+  if (name !== undefined) return own([{ type: 'PTR', name: question.name, ttl, data: withoutTrailingDot(name) }]);
   return zone.owns(asked) ? noRecords(zone, dnsRcode.noSuchName) : { kind: 'ask-others' };
 }
 
@@ -83,7 +86,7 @@ function own(answers: readonly Answer[]): DnsAnswer {
 
 /** Includes the SOA record, so that resolvers cache the negative answer briefly (RFC 2308). */
 function noRecords(zone: ClusterZone, rcode: DnsRcode): DnsAnswer {
-  const domain = withoutPoint(zone.domain);
+  const domain = withoutTrailingDot(zone.domain);
   const authority: Answer = {
     type: 'SOA',
     name: domain,
@@ -101,11 +104,11 @@ function noRecords(zone: ClusterZone, rcode: DnsRcode): DnsAnswer {
   return { kind: 'own', rcode, answers: [], authorities: [authority] };
 }
 
-function withPoint(name: string): string {
+function withTrailingDot(name: string): string {
   return name.endsWith('.') ? name : `${name}.`;
 }
 
 /** dns-packet writes names without the trailing dot. */
-function withoutPoint(name: string): string {
+function withoutTrailingDot(name: string): string {
   return name.replace(/\.$/, '');
 }

@@ -7,9 +7,9 @@ import { type NameServer, parseNameServer } from './upstream-servers.ts';
 
 const attemptMs = 2000;
 /** The limit of concurrent queries. Further queries fail, so that a flood cannot exhaust the sockets. */
-const underWayMax = 512;
+const inFlightMax = 512;
 /** A client gets this many even when other clients have reached the limit. */
-const underWayPerClient = 16;
+const inFlightPerClient = 16;
 
 export interface ForwardedQuery {
   /** The queried name, which selects the upstream servers. */
@@ -22,7 +22,7 @@ export interface ForwardedQuery {
 export class DnsForwarder {
   readonly #world: World;
   readonly #upstreams: (name: string) => Promise<readonly string[]>;
-  readonly #slots = new SharedSlots({ shared: underWayMax, guaranteed: underWayPerClient });
+  readonly #slots = new SharedSlots({ shared: inFlightMax, guaranteed: inFlightPerClient });
 
   /** `upstreams` returns addresses in the format of `parseNameServer`. */
   constructor(world: World, upstreams: (name: string) => Promise<readonly string[]>) {

@@ -17,15 +17,15 @@ export function encodeResponse(response: Packet, bytesMax: number): Uint8Array {
   const head = encode({ ...response, answers: [], authorities: [], additionals: [] });
   // Always reserve space for the additional records, which carry the EDNS size limit.
   const tail = Buffer.concat(additionals.map(encodeRecord));
-  const places = new Map(questions.slice(0, 1).map(({ name }) => [name, headerBytes]));
+  const offsets = new Map(questions.slice(0, 1).map(({ name }) => [name, headerBytes]));
   const parts: Uint8Array[] = [head];
   let end = head.length;
   const add = (records: readonly Answer[]): number => {
     for (const [index, record] of records.entries()) {
-      const place = places.get(record.name);
-      const bytes = place === undefined ? encodeRecord(record) : withPointer(encodeRecord(record), place);
+      const offset = offsets.get(record.name);
+      const bytes = offset === undefined ? encodeRecord(record) : withPointer(encodeRecord(record), offset);
       if (end + bytes.length + tail.length > bytesMax) return index;
-      if (place === undefined && end <= pointerMax) places.set(record.name, end);
+      if (offset === undefined && end <= pointerMax) offsets.set(record.name, end);
       parts.push(bytes);
       end += bytes.length;
     }
@@ -46,10 +46,10 @@ function encodeRecord(record: Answer): Buffer {
   return encode({ type: 'response', answers: [record] }).subarray(headerBytes);
 }
 
-function withPointer(record: Buffer, place: number): Buffer {
+function withPointer(record: Buffer, offset: number): Buffer {
   let nameEnd = 0;
   while (record[nameEnd] !== 0) nameEnd += (record[nameEnd] ?? 0) + 1;
   const pointer = Buffer.alloc(2);
-  pointer.writeUInt16BE(pointerMark | place);
+  pointer.writeUInt16BE(pointerMark | offset);
   return Buffer.concat([pointer, record.subarray(nameEnd + 1)]);
 }

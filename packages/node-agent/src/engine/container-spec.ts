@@ -26,7 +26,7 @@ export interface ContainerSpec {
   /** Namespaced IPC sysctls, e.g. `kernel.shmmax`. */
   readonly sysctls: Readonly<Record<string, string>>;
   /** The parent cgroup, in the format of the engine's cgroup driver. If absent, the engine chooses. */
-  readonly parentGroup?: string;
+  readonly cgroupParent?: string;
   /** One of the engine's runtimes; absent = its default. */
   readonly runtime?: string;
   /** Runs an init process as PID 1. */

@@ -4,13 +4,13 @@ import Docker from 'dockerode';
 const newestVersion = '1.50';
 
 /** Docker answers queries from memory. After this long without a response it counts as unreachable. */
-const answerLimitMs = 60_000;
+const requestTimeoutMs = 60_000;
 /** Creating, starting and removing containers wait for the disk. */
-const workLimitMs = 300_000;
+const operationTimeoutMs = 300_000;
 
 /** Clients for one engine that differ in their timeouts. */
 export interface DockerConnection {
-  readonly questions: Docker;
+  readonly queries: Docker;
   readonly work: Docker;
   /** For streaming responses, without a timeout: events, logs, exec and pulls. */
   readonly streams: Docker;
@@ -21,21 +21,21 @@ export function connectDocker(socketPath: string, limitMs?: number): DockerConne
   // Unless `host` is given explicitly, dockerode uses DOCKER_HOST and ignores the socket.
   const options = { socketPath, host: undefined, protocol: 'http', pathPrefix: '/' } as const;
   return {
-    questions: new Docker({ ...options, timeout: limitMs ?? answerLimitMs }),
-    work: new Docker({ ...options, timeout: limitMs ?? workLimitMs }),
+    queries: new Docker({ ...options, timeout: limitMs ?? requestTimeoutMs }),
+    work: new Docker({ ...options, timeout: limitMs ?? operationTimeoutMs }),
     streams: new Docker({ ...options, timeout: 0 }),
   };
 }
 
 /** Negotiates the API version. Call it after every reconnection, because the engine may have been upgraded. */
-export async function agreeOnVersion({ questions, work, streams }: DockerConnection): Promise<void> {
-  const speak = (version: string | undefined) => {
-    for (const { modem } of [questions, work, streams]) Object.assign(modem, { version });
+export async function negotiateVersion({ queries, work, streams }: DockerConnection): Promise<void> {
+  const setVersion = (version: string | undefined) => {
+    for (const { modem } of [queries, work, streams]) Object.assign(modem, { version });
   };
   // Without a version in the path, the engine uses its default.
-  speak(undefined);
-  const { ApiVersion: newest, MinAPIVersion: oldest } = await questions.version();
-  speak(`v${commonVersion(newest, oldest)}`);
+  setVersion(undefined);
+  const { ApiVersion: newest, MinAPIVersion: oldest } = await queries.version();
+  setVersion(`v${commonVersion(newest, oldest)}`);
 }
 
 /** The newest version that both sides support, or the engine's oldest if it has dropped ours. */

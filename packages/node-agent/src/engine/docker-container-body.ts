@@ -47,7 +47,7 @@ function hostConfig(spec: ContainerSpec): Docker.HostConfig {
     ],
     Sysctls: { ...spec.sysctls },
     ...dockerLimits(resources),
-    ...(spec.parentGroup === undefined ? {} : { CgroupParent: spec.parentGroup }),
+    ...(spec.cgroupParent === undefined ? {} : { CgroupParent: spec.cgroupParent }),
     ...((spec.pidsMax ?? 0) === 0 ? {} : { PidsLimit: spec.pidsMax }),
     OomScoreAdj: resources.oomScoreAdjust,
     ...(spec.runtime === undefined ? {} : { Runtime: spec.runtime }),

@@ -3,13 +3,13 @@ import { imageDeclarations } from '@berth/api';
 import { realWorld, type World } from '@berth/world';
 import type { ContainerRecord } from './container-record.ts';
 import type { ContainerLimits, ContainerSpec } from './container-spec.ts';
-import { agreeOnVersion, connectDocker, type DockerConnection } from './docker-connection.ts';
+import { connectDocker, type DockerConnection, negotiateVersion } from './docker-connection.ts';
 import { dockerContainerBody, dockerLimits } from './docker-container-body.ts';
 import { engineErrorOf } from './docker-error.ts';
 import { runDockerExec } from './docker-exec.ts';
 import { DockerImageFiles, directoryArchive } from './docker-image-files.ts';
 import { importDockerImage, listDockerImages, loadDockerImages, pullDockerImage } from './docker-images.ts';
-import { type DockerLogPlace, dockerLogFile, dockerLogs } from './docker-logs.ts';
+import { type DockerLogContext, dockerLogFile, dockerLogs } from './docker-logs.ts';
 import { attachDocker, openDockerExec } from './docker-process.ts';
 import { containerRecord } from './docker-record.ts';
 import { watchDocker } from './docker-watch.ts';
@@ -40,7 +40,7 @@ export interface DockerEngineOptions {
   /** The prefix through which this process reaches the engine's paths. Absent if both see the same files. */
   readonly filePrefix?: string;
   /** The request timeout. Defaults to one minute for queries and five minutes for slow operations. */
-  readonly answerLimitMs?: number;
+  readonly requestTimeoutMs?: number;
   readonly world: World;
 }
 
@@ -55,7 +55,7 @@ export class DockerEngine implements Engine {
   #rootDirectory: string | undefined;
 
   constructor(options: DockerEngineOptions) {
-    this.#docker = connectDocker(options.socketPath, options.answerLimitMs);
+    this.#docker = connectDocker(options.socketPath, options.requestTimeoutMs);
     this.#world = options.world;
     this.#filePrefix = options.filePrefix ?? '';
     this.#imageFiles = new DockerImageFiles(this.#docker, options.world);
@@ -63,8 +63,8 @@ export class DockerEngine implements Engine {
 
   async info(): Promise<EngineInfo> {
     const info = await this.#call('reading the engine info', async () => {
-      await agreeOnVersion(this.#docker);
-      return this.#docker.questions.info();
+      await negotiateVersion(this.#docker);
+      return this.#docker.queries.info();
     });
     this.#rootDirectory = info.DockerRootDir;
     return {
@@ -79,12 +79,12 @@ export class DockerEngine implements Engine {
       rootDirectory: info.DockerRootDir,
       hasSystemContainerdStore: hasSystemContainerdStore(info),
       defaultRegistry: registryHost(info.IndexServerAddress ?? ''),
-      groupKeeper: info.CgroupDriver ?? 'cgroupfs',
+      cgroupDriver: info.CgroupDriver ?? 'cgroupfs',
       runtimes: Object.keys(info.Runtimes ?? {}),
       securityFeatures: securityFeaturesOf(info.SecurityOptions ?? []),
       hindrances: [
-        ...hindrancesOf(info.SecurityOptions ?? []),
-        ...(info.DockerRootDir?.startsWith('/var/snap/') ? [snapHindrance] : []),
+        ...incompatibilitiesOf(info.SecurityOptions ?? []),
+        ...(info.DockerRootDir?.startsWith('/var/snap/') ? [snapIncompatibility] : []),
       ],
     };
   }
@@ -92,7 +92,7 @@ export class DockerEngine implements Engine {
   async list(labels: Readonly<Record<string, string>>): Promise<readonly ContainerRecord[]> {
     const filters = { label: labelFilter(labels) };
     const found = await this.#call('listing containers', () =>
-      this.#docker.questions.listContainers({ all: true, filters }),
+      this.#docker.queries.listContainers({ all: true, filters }),
     );
     const records = await Promise.all(
       found.map(({ Id }) =>
@@ -106,7 +106,7 @@ export class DockerEngine implements Engine {
   }
 
   async inspect(containerId: string): Promise<ContainerRecord> {
-    const inspect = () => this.#docker.questions.getContainer(containerId).inspect();
+    const inspect = () => this.#docker.queries.getContainer(containerId).inspect();
     return await this.#digests.addTo(containerRecord(await this.#call('inspecting a container', inspect)));
   }
 
@@ -140,10 +140,10 @@ export class DockerEngine implements Engine {
   async writtenBytes(containerId: string): Promise<number> {
     // The typings lack this option and its result. Docker walks the files to compute it, which can be slow.
     const question: object = { size: true };
-    const answer: object = await this.#call('measuring a container', () =>
+    const response: object = await this.#call('measuring a container', () =>
       this.#docker.work.getContainer(containerId).inspect(question),
     );
-    return 'SizeRw' in answer ? Number(answer.SizeRw) : 0;
+    return 'SizeRw' in response ? Number(response.SizeRw) : 0;
   }
 
   async signal(containerId: string, signal: string): Promise<void> {
@@ -186,14 +186,14 @@ export class DockerEngine implements Engine {
   }
 
   logs(containerId: string, request: LogRequest, signal: AbortSignal): AsyncIterable<LogChunk> {
-    return dockerLogs(this.#logPlace(this.#docker.streams), containerId, request, signal);
+    return dockerLogs(this.#logContext(this.#docker.streams), containerId, request, signal);
   }
 
   logFile(containerId: string): Promise<EngineLogFile> {
-    return this.#call('finding a log', () => dockerLogFile(this.#logPlace(this.#docker.questions), containerId));
+    return this.#call('finding a log', () => dockerLogFile(this.#logContext(this.#docker.queries), containerId));
   }
 
-  #logPlace(docker: DockerLogPlace['docker']): DockerLogPlace {
+  #logContext(docker: DockerLogContext['docker']): DockerLogContext {
     return {
       docker,
       filePrefix: this.#filePrefix,
@@ -205,7 +205,7 @@ export class DockerEngine implements Engine {
   async inspectImage(reference: string): Promise<ImageRecord | undefined> {
     try {
       const image = await this.#call(`inspecting image ${reference}`, () =>
-        this.#docker.questions.getImage(reference).inspect(),
+        this.#docker.queries.getImage(reference).inspect(),
       );
       return {
         id: image.Id,
@@ -232,7 +232,7 @@ export class DockerEngine implements Engine {
   }
 
   listImages(): Promise<readonly ImageRecord[]> {
-    return this.#call('listing images', () => listDockerImages(this.#docker.questions));
+    return this.#call('listing images', () => listDockerImages(this.#docker.queries));
   }
 
   async removeImage(imageId: string): Promise<'removed' | 'in-use' | 'missing'> {
@@ -241,7 +241,7 @@ export class DockerEngine implements Engine {
     // Docker would remove all tags but the last from an image that is in use.
     const filters = { ancestor: [imageId] };
     const users = await this.#call(`looking for containers of image ${imageId}`, () =>
-      this.#docker.questions.listContainers({ all: true, filters }),
+      this.#docker.queries.listContainers({ all: true, filters }),
     );
     if (users.length > 0) return 'in-use';
     // Removing an image with several tags by ID needs `force`, which would also remove an image that is in use.
@@ -299,7 +299,7 @@ export class DockerEngine implements Engine {
   watch(labels: Readonly<Record<string, string>>, watcher: EngineWatcher, signal: AbortSignal): Promise<void> {
     const sinceSeconds = Math.floor(this.#world.clock.wallMs() / 1000) - 1;
     return this.#call('watching containers', async () => {
-      await agreeOnVersion(this.#docker);
+      await negotiateVersion(this.#docker);
       await watchDocker(this.#docker.streams, { labels: labelFilter(labels), sinceSeconds }, watcher, signal);
     });
   }
@@ -323,19 +323,17 @@ export async function inspectEngine(socketPath: string): Promise<Pick<EngineInfo
 }
 
 /** Engine configurations that cannot run pods. The agent and the engine must share the host's user ID space. */
-export function hindrancesOf(securityOptions: readonly string[]): readonly string[] {
+export function incompatibilitiesOf(securityOptions: readonly string[]): readonly string[] {
   const names = securityFeaturesOf(securityOptions);
   return [
     ...(names.includes('userns')
       ? ['it uses user namespace remapping: remove "userns-remap" from its daemon.json']
       : []),
-    ...(names.includes('rootless')
-      ? ['it runs in rootless mode: install Docker Engine system-wide']
-      : []),
+    ...(names.includes('rootless') ? ['it runs in rootless mode: install Docker Engine system-wide'] : []),
   ];
 }
 
-export const snapHindrance =
+export const snapIncompatibility =
   "it is the Docker snap, which cannot access pod files under /var/lib: install Docker Engine from your distribution's or Docker's packages";
 
 interface StoreInfo {

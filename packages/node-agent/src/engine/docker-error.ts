@@ -18,7 +18,7 @@ export function engineErrorOf(thrown: unknown, during: string): EngineError {
   const failure = describe(thrown);
   if (failure.statusCode !== undefined) {
     const code = byStatus[failure.statusCode] ?? 'failed';
-    return new EngineError(code, wordsOf(failure), { cause: thrown });
+    return new EngineError(code, dockerMessage(failure), { cause: thrown });
   }
   if (failure.code !== undefined && unreachableCodes.has(failure.code)) {
     return new EngineError('unreachable', `the container engine is not responding (${failure.code}): ${during}`, {
@@ -40,7 +40,7 @@ function describe(thrown: unknown): DockerFailure {
 }
 
 /** The engine's message, without dockerode's prefix, such as "(HTTP code 404) no such container - ". */
-function wordsOf(failure: DockerFailure): string {
+function dockerMessage(failure: DockerFailure): string {
   const json = failure.json;
   if (typeof json === 'object' && json !== null && 'message' in json && typeof json.message === 'string') {
     return json.message.trim();

@@ -5,10 +5,10 @@ import { belongsToContainer } from '../host/process-owner.ts';
 import { demultiplex } from './docker-output.ts';
 import type { ExecRequest, ExecResult } from './engine.ts';
 
-const lookAgainMs = 200;
-const endLimitMs = 30_000;
+const pollIntervalMs = 200;
+const killTimeoutMs = 30_000;
 /** The time that a busy engine may need to start a command. */
-const beginLimitMs = 60_000;
+const startTimeoutMs = 60_000;
 
 /**
  * Runs a command in a container. The timeout counts from the start of the process, so that a busy host does not fail
@@ -31,12 +31,12 @@ export async function runDockerExec(
   const stream = await exec.start({ hijack: true, stdin: false });
   const over = new AbortController();
   let timedOut = false;
-  void timeOf(exec, world, request.timeoutMs, over.signal).then(
+  void waitForTimeout(exec, world, request.timeoutMs, over.signal).then(
     () => {
       timedOut = true;
-      const ended = endExec(exec, world, containerId);
+      const ended = killExec(exec, world, containerId);
       // Wait for the kill, so that the next command does not overlap this one, but not indefinitely.
-      void Promise.race([ended, world.timers.sleep(endLimitMs)]).finally(() => stream.destroy());
+      void Promise.race([ended, world.timers.sleep(killTimeoutMs)]).finally(() => stream.destroy());
     },
     () => undefined,
   );
@@ -47,17 +47,17 @@ export async function runDockerExec(
 }
 
 /** Resolves when the command times out. Rejects if it finishes first. */
-async function timeOf(exec: Docker.Exec, world: World, timeoutMs: number, over: AbortSignal): Promise<void> {
+async function waitForTimeout(exec: Docker.Exec, world: World, timeoutMs: number, over: AbortSignal): Promise<void> {
   await world.timers.sleep(timeoutMs, over);
-  if (await hasBegun(exec)) return;
-  const untilMs = world.clock.monotonicMs() + beginLimitMs;
-  do await world.timers.sleep(lookAgainMs, over);
-  while (!(await hasBegun(exec)) && world.clock.monotonicMs() < untilMs);
+  if (await hasStarted(exec)) return;
+  const untilMs = world.clock.monotonicMs() + startTimeoutMs;
+  do await world.timers.sleep(pollIntervalMs, over);
+  while (!(await hasStarted(exec)) && world.clock.monotonicMs() < untilMs);
   await world.timers.sleep(timeoutMs, over);
 }
 
 /** Also true if the engine cannot be queried. */
-function hasBegun(exec: Docker.Exec): Promise<boolean> {
+function hasStarted(exec: Docker.Exec): Promise<boolean> {
   return exec.inspect().then(
     ({ ExitCode: exitCode, Pid: pid }) => pid > 0 || exitCode !== null,
     () => true,
@@ -65,7 +65,7 @@ function hasBegun(exec: Docker.Exec): Promise<boolean> {
 }
 
 /** Kills a command and its children. In a CPU-starved container it may not have started yet, so wait until it has. */
-async function endExec(exec: Docker.Exec, world: World, containerId: string): Promise<void> {
+async function killExec(exec: Docker.Exec, world: World, containerId: string): Promise<void> {
   try {
     for (;;) {
       const { Pid: pid, Running: isRunning, ExitCode: exitCode } = await exec.inspect();
@@ -74,7 +74,7 @@ async function endExec(exec: Docker.Exec, world: World, containerId: string): Pr
         if (await belongsToContainer(pid, containerId)) killGroup(pid);
         return;
       }
-      await world.timers.sleep(lookAgainMs);
+      await world.timers.sleep(pollIntervalMs);
     }
   } catch {
     // The command exited, or the container or the engine is gone, so there is nothing to kill.
@@ -95,9 +95,9 @@ async function readOutput(stream: Duplex, bytesMax: number): Promise<string> {
   let bytesKept = 0;
   try {
     for await (const { bytes } of demultiplex(stream, false)) {
-      const room = bytesMax - bytesKept;
-      if (room <= 0) continue;
-      const part = bytes.subarray(0, room);
+      const remaining = bytesMax - bytesKept;
+      if (remaining <= 0) continue;
+      const part = bytes.subarray(0, remaining);
       kept.push(part);
       bytesKept += part.length;
     }

@@ -53,7 +53,7 @@ export class DockerImageFiles {
   /** Removes containers left by a lost response or a killed agent. They would prevent the removal of their images. */
   async #removeLeftovers(labels: Labels): Promise<void> {
     const label = [readingLabel, ...Object.entries(labels).map(([key, value]) => `${key}=${value}`)];
-    for (const { Id, Labels } of await this.#docker.questions.listContainers({ all: true, filters: { label } })) {
+    for (const { Id, Labels } of await this.#docker.queries.listContainers({ all: true, filters: { label } })) {
       // A failed removal must not block a pod. The next read tries again.
       if (!this.#readings.has(Labels[readingLabel] ?? ''))
         await remove(this.#docker.work.getContainer(Id)).catch(() => undefined);

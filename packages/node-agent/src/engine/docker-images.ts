@@ -38,12 +38,12 @@ export async function importDockerImage(
   { entrypoint, purpose }: ImageContent,
 ): Promise<void> {
   const at = reference.lastIndexOf(':');
-  const answer = (await docker.importImage(archive, {
+  const response = (await docker.importImage(archive, {
     repo: reference.slice(0, at),
     tag: reference.slice(at + 1),
     changes: `ENTRYPOINT ${JSON.stringify(entrypoint)}\nLABEL ${purposeLabel}=${purpose}`,
   })) as Readable;
-  await drainProgress(answer);
+  await drainProgress(response);
 }
 
 /** Reads the archive to its end, even if the engine rejects it. */

@@ -7,15 +7,15 @@ import { jsonLog } from './json-log.ts';
 import { LogFiles } from './log-files.ts';
 import type { EngineLogFile } from './log-format.ts';
 import { LogLines } from './log-lines.ts';
-import { placeOfTail } from './log-tail.ts';
+import { tailPosition } from './log-tail.ts';
 import { recordLog } from './record-log.ts';
 
 /** The polling interval for new lines when following a log. */
 const pauseMs = 50;
 /** The retry delay while the engine is unreachable. Its containers may keep running. */
-const askAgainMs = 1000;
+const retryDelayMs = 1000;
 
-export interface DockerLogPlace {
+export interface DockerLogContext {
   readonly docker: Docker;
   /** The prefix through which this process reaches the engine's paths. Empty if both see the same files. */
   readonly filePrefix: string;
@@ -29,30 +29,30 @@ export interface DockerLogPlace {
  * loses files that are rotated while it waits for a slow reader.
  */
 export async function* dockerLogs(
-  place: DockerLogPlace,
+  context: DockerLogContext,
   containerId: string,
   { follow, timestamps, tailLines, sinceMs }: LogRequest,
   signal: AbortSignal,
 ): AsyncGenerator<LogChunk> {
-  const { docker, world } = place;
+  const { docker, world } = context;
   const stop = new AbortController();
   const either = AbortSignal.any([signal, stop.signal]);
   try {
     const container = docker.getContainer(containerId);
-    const { path, format } = await dockerLogFile(place, containerId);
+    const { path, format } = await dockerLogFile(context, containerId);
     await using files = await LogFiles.open(path, { follow, world });
-    if (tailLines !== undefined) await files.goTo(await placeOfTail(files, format, tailLines));
+    if (tailLines !== undefined) await files.goTo(await tailPosition(files, format, tailLines));
     const lines = new LogLines({ format, timestamps, sinceMs });
     let ended = !follow;
     if (follow) {
-      void untilEnded(container, world, either).then(() => {
+      void untilExited(container, world, either).then(() => {
         ended = true;
       });
     }
     while (!signal.aborted) {
       // Check before reading: once the container has exited, all of its output is in the files.
       const isLast = ended;
-      if (isLast && follow) await files.look();
+      if (isLast && follow) await files.scan();
       const bytes = await files.read();
       if (bytes !== undefined) yield* lines.take(bytes);
       else if (isLast) break;
@@ -68,7 +68,7 @@ export async function* dockerLogs(
 
 /** Docker reports `LogPath` only for the `json-file` driver, which earlier versions of the agent used. */
 export async function dockerLogFile(
-  { docker, filePrefix, rootDirectory }: DockerLogPlace,
+  { docker, filePrefix, rootDirectory }: DockerLogContext,
   containerId: string,
 ): Promise<EngineLogFile> {
   const { HostConfig, Id, LogPath } = await docker.getContainer(containerId).inspect();
@@ -77,14 +77,14 @@ export async function dockerLogFile(
 }
 
 /** Resolves when the container no longer runs; by then Docker has written all of its output. */
-async function untilEnded(container: Docker.Container, world: World, signal: AbortSignal): Promise<void> {
+async function untilExited(container: Docker.Container, world: World, signal: AbortSignal): Promise<void> {
   while (!signal.aborted) {
     try {
       await container.wait({ abortSignal: signal });
       return;
     } catch (error) {
       if (isNotFound(engineErrorOf(error, 'waiting for a container'))) return;
-      await world.timers.sleep(askAgainMs, signal).catch(() => undefined);
+      await world.timers.sleep(retryDelayMs, signal).catch(() => undefined);
     }
   }
 }

@@ -6,8 +6,8 @@ import { belongsToContainer } from '../host/process-owner.ts';
 import type { AttachRequest, LiveProcess, LogChunk, OpenExecRequest, TerminalSize } from './engine.ts';
 
 /** The bounds of the polling interval for a command's exit, after its output has closed. */
-const lookMsMin = 5;
-const lookMsMax = 500;
+const pollMsMin = 5;
+const pollMsMax = 500;
 /**
  * The longest polling interval for an abandoned command that has not started. A busy host can have many for minutes.
  */
@@ -146,7 +146,7 @@ async function resize(
 
 /** A command may close its output and keep running, so poll until it exits. */
 async function exitCodeOf(exec: Docker.Exec, world: World): Promise<number> {
-  for (let pauseMs = lookMsMin; ; pauseMs = Math.min(pauseMs * 2, lookMsMax)) {
+  for (let pauseMs = pollMsMin; ; pauseMs = Math.min(pauseMs * 2, pollMsMax)) {
     const { Running: running, ExitCode: exitCode } = await exec.inspect();
     if (!running && exitCode !== null) return exitCode;
     await world.timers.sleep(pauseMs);
@@ -161,7 +161,7 @@ async function hangUp(exec: Docker.Exec, world: World, containerId: string): Pro
   const startedMs = world.clock.monotonicMs();
   let hungUpMs: number | undefined;
   try {
-    for (let pauseMs = lookMsMin; ; pauseMs = Math.min(pauseMs * 2, hungUpMs === undefined ? beginMsMax : lookMsMax)) {
+    for (let pauseMs = pollMsMin; ; pauseMs = Math.min(pauseMs * 2, hungUpMs === undefined ? beginMsMax : pollMsMax)) {
       const { ExitCode: exitCode, Pid: pid, Running: running } = await exec.inspect();
       const nowMs = world.clock.monotonicMs();
       if (exitCode !== null && !running) return;

@@ -1,6 +1,6 @@
 export { messageOf } from '@berth/world';
 /**
-  * How an engine call can fail. Callers branch on the code, never on the message.
+ * How an engine call can fail. Callers branch on the code, never on the message.
  *
  * | code | meaning | can a retry help |
  * |---|---|---|

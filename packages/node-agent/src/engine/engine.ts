@@ -121,7 +121,7 @@ export interface EngineInfo {
   /** The `host[:port]` of the registry for image references without one. */
   readonly defaultRegistry: string;
   /** The cgroup driver: `cgroupfs` or `systemd`. */
-  readonly groupKeeper: string;
+  readonly cgroupDriver: string;
   /** The names of the configured runtimes, e.g. `runc`. */
   readonly runtimes: readonly string[];
   /** The enabled security features, such as `seccomp`, `apparmor` and `selinux`. */

@@ -94,7 +94,7 @@ export class FakeEngine implements Engine {
       oomKilled,
       startError: '',
     });
-    this.#tell(container, 'died', exitCode);
+    this.#emit(container, 'died', exitCode);
   }
 
   /** Simulates an external `docker rm -f`. */
@@ -103,7 +103,7 @@ export class FakeEngine implements Engine {
     if (container === undefined) return;
     this.end(containerId, 137);
     this.#containers.delete(containerId);
-    this.#tell(container, 'removed');
+    this.#emit(container, 'removed');
   }
 
   /** Simulates an external `docker restart` that takes `pauseMs`. */
@@ -111,7 +111,7 @@ export class FakeEngine implements Engine {
     const container = this.#containers.get(containerId);
     if (container?.record.state.kind !== 'running') return;
     this.end(containerId, 137);
-    this.#tell(container, 'stopped');
+    this.#emit(container, 'stopped');
     container.timer = this.#world.timers.after(pauseMs, () => this.startAgain(containerId));
   }
 
@@ -121,7 +121,7 @@ export class FakeEngine implements Engine {
     if (container === undefined || container.record.state.kind === 'created') return;
     container.timer?.[Symbol.dispose]();
     this.#setState(container, { kind: 'running', pid: 2000 + this.#made, startedAtMs: this.#now() });
-    this.#tell(container, 'started');
+    this.#emit(container, 'started');
   }
 
   /** Simulates an external `docker image prune -a`. */
@@ -147,7 +147,7 @@ export class FakeEngine implements Engine {
       memoryBytes: 16 * 2 ** 30,
       rootDirectory: '/',
       defaultRegistry: 'registry.example',
-      groupKeeper: 'cgroupfs',
+      cgroupDriver: 'cgroupfs',
       runtimes: ['fake'],
       hasSystemContainerdStore: false,
       securityFeatures: [],
@@ -192,7 +192,7 @@ export class FakeEngine implements Engine {
       state: { kind: 'created' },
     };
     this.#containers.set(record.id, { spec, record, timer: undefined });
-    this.#note('create', record);
+    this.#logCall('create', record);
     return record.id;
   }
 
@@ -200,7 +200,7 @@ export class FakeEngine implements Engine {
     await this.#begin('start');
     const container = this.#container(containerId);
     const program = this.#images.get(container.record.image) ?? {};
-    this.#note('start', container.record);
+    this.#logCall('start', container.record);
     if (program.startError !== undefined) {
       const { startError } = program;
       this.#setState(container, {
@@ -213,7 +213,7 @@ export class FakeEngine implements Engine {
       throw new EngineError('start-failed', startError);
     }
     this.#setState(container, { kind: 'running', pid: 1000 + this.#made, startedAtMs: this.#now() });
-    this.#tell(container, 'started');
+    this.#emit(container, 'started');
     if (program.endsAfterMs === undefined) return;
     const { endsAfterMs, exitCode = 0 } = program;
     container.timer = this.#world.timers.after(endsAfterMs, () => this.end(containerId, exitCode));
@@ -222,7 +222,7 @@ export class FakeEngine implements Engine {
   async resize(containerId: string, limits: ContainerLimits): Promise<void> {
     await this.#begin('resize');
     const container = this.#container(containerId);
-    this.#note('resize', container.record);
+    this.#logCall('resize', container.record);
     container.record = { ...container.record, limits };
   }
 
@@ -230,7 +230,7 @@ export class FakeEngine implements Engine {
     await this.#begin('signal');
     const container = this.#containers.get(containerId);
     if (container?.record.state.kind !== 'running') return;
-    this.#note(`signal ${signal}`, container.record);
+    this.#logCall(`signal ${signal}`, container.record);
     const program = this.#images.get(container.record.image) ?? {};
     if (signal === 'SIGKILL') this.end(containerId, 137);
     else if (program.ignoresSignals !== true) this.end(containerId, 143);
@@ -240,10 +240,10 @@ export class FakeEngine implements Engine {
     await this.#begin('remove');
     const container = this.#containers.get(containerId);
     if (container === undefined) return;
-    this.#note('remove', container.record);
+    this.#logCall('remove', container.record);
     this.end(containerId, 137);
     this.#containers.delete(containerId);
-    this.#tell(container, 'removed');
+    this.#emit(container, 'removed');
   }
 
   async exec(containerId: string, request: ExecRequest): Promise<ExecResult> {
@@ -357,13 +357,13 @@ export class FakeEngine implements Engine {
     container.record = { ...container.record, state };
   }
 
-  #tell(container: FakeContainer, kind: EngineEvent['kind'], exitCode?: number): void {
+  #emit(container: FakeContainer, kind: EngineEvent['kind'], exitCode?: number): void {
     const { id: containerId, labels } = container.record;
     const event = { kind, containerId, labels, atMs: this.#now(), ...(exitCode === undefined ? {} : { exitCode }) };
     for (const pass of this.#watchers) pass(event);
   }
 
-  #note(what: string, record: ContainerRecord): void {
+  #logCall(what: string, record: ContainerRecord): void {
     const name = record.labels['berth.dev/container'] ?? record.labels['berth.dev/role'] ?? record.name;
     this.calls.push(`${what} ${name}/${record.labels['berth.dev/attempt'] ?? ''}`);
   }

@@ -4,11 +4,11 @@ import { EngineError } from './engine-error.ts';
 
 const chunkBytes = 256 * 1024;
 /** A file of 10 MiB can fill in half a second, and four are kept. At this interval no file is missed. */
-const lookEveryMs = 100;
+const scanIntervalMs = 100;
 /** The limit of files held open for a slow reader: 500 MiB of disk at 10 MiB each. */
 const filesHeldMax = 50;
 /** After this many consecutive scans that miss the newest known file, the file counts as lost. */
-const looksInVainMax = 20;
+const failedScansMax = 20;
 
 interface HeldFile {
   readonly handle: FileHandle;
@@ -18,7 +18,7 @@ interface HeldFile {
 }
 
 /** A position in a log: a file index (0 is the oldest) and an offset in that file. */
-export interface LogPlace {
+export interface LogPosition {
   readonly file: number;
   readonly offset: number;
 }
@@ -33,9 +33,9 @@ export class LogFiles implements AsyncDisposable {
   readonly #files: HeldFile[] = [];
   readonly #buffer = Buffer.allocUnsafe(chunkBytes);
   #timer: Disposable | undefined;
-  #looking: Promise<void> = Promise.resolve();
-  #place: LogPlace = { file: 0, offset: 0 };
-  #looksInVain = 0;
+  #scanning: Promise<void> = Promise.resolve();
+  #position: LogPosition = { file: 0, offset: 0 };
+  #failedScans = 0;
 
   private constructor(path: string, follow: boolean) {
     this.#path = path;
@@ -46,13 +46,13 @@ export class LogFiles implements AsyncDisposable {
   static async open(path: string, { follow, world }: { follow: boolean; world?: World }): Promise<LogFiles> {
     const log = new LogFiles(path, follow);
     await log.#hold();
-    if (follow) log.#timer = world?.timers.every(lookEveryMs, () => void log.look());
+    if (follow) log.#timer = world?.timers.every(scanIntervalMs, () => void log.scan());
     return log;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#timer?.[Symbol.dispose]();
-    await this.#looking.catch(() => undefined);
+    await this.#scanning.catch(() => undefined);
     for (const { handle } of this.#files) await handle.close();
   }
 
@@ -64,19 +64,19 @@ export class LogFiles implements AsyncDisposable {
   }
 
   /** Where the next read begins. */
-  get place(): LogPlace {
-    return this.#place;
+  get position(): LogPosition {
+    return this.#position;
   }
 
   /** True if the last scan missed the newest known file, so that there may be a gap before the current files. */
   get hasGap(): boolean {
-    return this.#looksInVain > 0;
+    return this.#failedScans > 0;
   }
 
   /** Closes the files before that position, so that their disk space can be freed. */
-  async goTo(place: LogPlace): Promise<void> {
-    const skipped = this.#files.slice(this.#place.file, place.file);
-    this.#place = place;
+  async goTo(position: LogPosition): Promise<void> {
+    const skipped = this.#files.slice(this.#position.file, position.file);
+    this.#position = position;
     for (const { handle } of skipped) await handle.close();
   }
 
@@ -87,18 +87,18 @@ export class LogFiles implements AsyncDisposable {
   }
 
   /** Scans for new files. Rejects if some were deleted before they were seen, or the reader is too far behind. */
-  look(): Promise<void> {
-    this.#looking = this.#looking.then(() => this.#hold());
+  scan(): Promise<void> {
+    this.#scanning = this.#scanning.then(() => this.#hold());
     // The next read reports the error.
-    this.#looking.catch(() => undefined);
-    return this.#looking;
+    this.#scanning.catch(() => undefined);
+    return this.#scanning;
   }
 
   /** The next bytes, valid until the next call. Undefined if none are available. */
   async read(): Promise<Buffer | undefined> {
     for (;;) {
-      await this.#looking;
-      const { file, offset } = this.#place;
+      await this.#scanning;
+      const { file, offset } = this.#position;
       const held = this.#files[file];
       if (held === undefined) return undefined;
       // Check before reading, so that everything written before the rotation is read.
@@ -106,12 +106,12 @@ export class LogFiles implements AsyncDisposable {
       const most = Math.min(chunkBytes, (held.endOffset ?? Number.POSITIVE_INFINITY) - offset);
       const { bytesRead } = await held.handle.read(this.#buffer, 0, most, offset);
       if (bytesRead > 0) {
-        this.#place = { file, offset: offset + bytesRead };
+        this.#position = { file, offset: offset + bytesRead };
         return this.#buffer.subarray(0, bytesRead);
       }
       if (!isReplaced) return undefined;
       await held.handle.close();
-      this.#place = { file: file + 1, offset: 0 };
+      this.#position = { file: file + 1, offset: 0 };
     }
   }
 
@@ -131,11 +131,11 @@ export class LogFiles implements AsyncDisposable {
       else found.unshift({ handle, inode, endOffset: this.#follow ? undefined : Number(size) });
       if (newest !== undefined && isJoined) break;
     }
-    this.#looksInVain = isJoined ? 0 : this.#looksInVain + 1;
+    this.#failedScans = isJoined ? 0 : this.#failedScans + 1;
     if (isJoined) this.#files.push(...found);
     else for (const { handle } of found) await handle.close();
-    if (this.#looksInVain > looksInVainMax) throw behind('the log was rotated faster than it could be read');
-    if (this.#files.length - this.#place.file > filesHeldMax)
+    if (this.#failedScans > failedScansMax) throw behind('the log was rotated faster than it could be read');
+    if (this.#files.length - this.#position.file > filesHeldMax)
       throw behind(`the reader is ${filesHeldMax} files behind the container's output`);
   }
 }

@@ -1,24 +1,24 @@
 import type { FileHandle } from 'node:fs/promises';
-import type { LogFiles, LogPlace } from './log-files.ts';
+import type { LogFiles, LogPosition } from './log-files.ts';
 import type { LogEntry, LogFormat } from './log-format.ts';
 
 const chunkBytes = 64 * 1024;
 
 /** Where the last `lines` lines of a log begin; a line that Docker keeps in pieces counts once. */
-export async function placeOfTail(files: LogFiles, format: LogFormat, lines: number): Promise<LogPlace> {
+export async function tailPosition(files: LogFiles, format: LogFormat, lines: number): Promise<LogPosition> {
   let left = lines;
   let isLast = true;
-  let place: LogPlace = { file: 0, offset: 0 };
+  let position: LogPosition = { file: 0, offset: 0 };
   for await (const { file, handle, bytes } of files.backwards()) {
-    if (isLast) place = { file, offset: bytes };
+    if (isLast) position = { file, offset: bytes };
     for await (const { entry, offset } of entriesBackwards(handle, format, bytes)) {
       // A fragment without a line feed belongs to the next entry. At the end of the log it counts as a line.
       if (entry !== undefined && (isLast || entry.isLineEnd)) {
-        if (left === 0) return place;
+        if (left === 0) return position;
         left -= 1;
         isLast = false;
       }
-      place = { file, offset };
+      position = { file, offset };
     }
   }
   return { file: 0, offset: 0 };

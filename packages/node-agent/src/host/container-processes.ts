@@ -21,7 +21,7 @@ export class ContainerProcesses implements ProcessView {
   }
 
   /** Sets `memory.oom.group`, for which Docker has no option. cgroup v1 does not support it. */
-  async endTogether(pid: number): Promise<void> {
+  async enableOomGroupKill(pid: number): Promise<void> {
     this.#isUnified ??= access(this.#commands.filePrefix + unifiedMark).then(
       () => true,
       () => false,
@@ -29,6 +29,6 @@ export class ContainerProcesses implements ProcessView {
     if (!(await this.#isUnified)) return;
     const script = `group=$(sed -n 's/^0:://p' /proc/${pid}/cgroup) && echo 1 > "/sys/fs/cgroup$group/memory.oom.group"`;
     // The process may have exited already.
-    await this.#commands.runOnMachine('sh', ['-c', script]).catch(() => undefined);
+    await this.#commands.runOnHost('sh', ['-c', script]).catch(() => undefined);
   }
 }

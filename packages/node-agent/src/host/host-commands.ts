@@ -48,15 +48,15 @@ export class HostCommands {
    * Reads a `/proc` file with cgroup paths as a host process sees it. The paths depend on the reader's cgroup
    * namespace.
    */
-  readGroups(path: string): Promise<string> {
-    return this.#machinePid === undefined ? readFile(path, 'utf8') : this.runOnMachine('cat', [path]);
+  readCgroupFile(path: string): Promise<string> {
+    return this.#machinePid === undefined ? readFile(path, 'utf8') : this.runOnHost('cat', [path]);
   }
 
   /** Rejects if one of the programs is missing. `packages` names the packages that provide them. */
   async require(programs: readonly string[], packages: string): Promise<void> {
     const missing: string[] = [];
     for (const program of programs) {
-      const places = searchPath.split(':').map((folder) => join(folder, program));
+      const places = searchPath.split(':').map((directory) => join(directory, program));
       const found = await Promise.all(
         places.map((place) =>
           access(place, constants.X_OK).then(
@@ -103,7 +103,7 @@ export class HostCommands {
   }
 
   /** Like `run`, but in the host's mount namespace. */
-  async runOnMachine(program: string, args: readonly string[]): Promise<string> {
+  async runOnHost(program: string, args: readonly string[]): Promise<string> {
     if (this.#machinePid === undefined) return this.run(program, args);
     // BusyBox's nsenter lacks --cgroup, so pass it only if the cgroup namespaces differ.
     const [own, wanted] = await Promise.all(

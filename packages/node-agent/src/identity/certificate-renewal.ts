@@ -6,12 +6,12 @@ import { certificateRequest, newPrivateKey } from './certificate-request.ts';
 import { clusterRequest, JoinError } from './cluster-request.ts';
 import { joinAt } from './join-cluster.ts';
 import { type IdentityFiles, type KnownServer, type NodeIdentity, parseServers } from './node-identity.ts';
-import { serverFault } from './server-proof.ts';
+import { checkServerCertificate } from './server-certificate.ts';
 
 const retryMsMin = 60_000;
 const retryMsMax = 3_600_000;
 /** A clock change is noticed within this time. */
-const napMsMax = 60_000;
+const sleepMsMax = 60_000;
 /** Renewals caused by a CA rotation are spread over this time. */
 const spreadMs = 2_000;
 
@@ -24,7 +24,7 @@ export interface RenewalOptions {
   /** Called with the complete server list from the response. */
   readonly onServers: (servers: readonly KnownServer[]) => void;
   /** Resolves when the set of trusted CAs next changes. */
-  readonly authoritiesChanged: () => Promise<void>;
+  readonly caBundleChanged: () => Promise<void>;
   /** The join token that the agent was started with. */
   readonly token?: string | undefined;
   readonly files: IdentityFiles;
@@ -38,13 +38,13 @@ export async function keepCertificateFresh(options: RenewalOptions): Promise<voi
   const { world, log, signal } = options;
   let pauseMs = 0;
   while (!signal.aborted) {
-    const changed = options.authoritiesChanged();
-    const nap = new AbortController();
+    const changed = options.caBundleChanged();
+    const wakeUp = new AbortController();
     const isDue = await Promise.race([
-      sleepUntilDue(options, pauseMs, AbortSignal.any([signal, nap.signal])).then(() => true),
+      sleepUntilDue(options, pauseMs, AbortSignal.any([signal, wakeUp.signal])).then(() => true),
       changed.then(() => false),
     ]);
-    nap.abort();
+    wakeUp.abort();
     if (signal.aborted) return;
     if (!isDue) {
       pauseMs = 0;
@@ -54,7 +54,7 @@ export async function keepCertificateFresh(options: RenewalOptions): Promise<voi
     try {
       await renewOrRejoin(options);
       log.info({}, 'certificate renewed');
-      pauseMs = isInFirstPart(options.identity(), world) ? 0 : longerPauseMs;
+      pauseMs = isBeforeRenewalTime(options.identity(), world) ? 0 : longerPauseMs;
       if (pauseMs > 0)
         log.warn(
           { againInMs: pauseMs },
@@ -89,7 +89,7 @@ async function renewOrRejoin(options: RenewalOptions): Promise<void> {
 }
 
 /** Whether this node's clock is within the first two thirds of the certificate's life. */
-function isInFirstPart({ certificate }: NodeIdentity, world: World): boolean {
+function isBeforeRenewalTime({ certificate }: NodeIdentity, world: World): boolean {
   const { validFromDate, validToDate } = new X509Certificate(certificate);
   const ageMs = world.clock.wallMs() - validFromDate.getTime();
   return ageMs >= 0 && ageMs < ((validToDate.getTime() - validFromDate.getTime()) * 2) / 3;
@@ -112,15 +112,15 @@ export function renewalTimeMs(
   return validFromDate.getTime() + lifeMs * (2 / 3 + spread);
 }
 
-type RenewalMeans = Pick<RenewalOptions, 'identity' | 'files' | 'onRenewed' | 'onServers' | 'signal'>;
+type RenewalDependencies = Pick<RenewalOptions, 'identity' | 'files' | 'onRenewed' | 'onServers' | 'signal'>;
 
 /** Renews with a new key, at the first of `servers` that responds. */
-export async function renew(means: RenewalMeans, servers: readonly string[]): Promise<void> {
-  const { signal } = means;
-  const current = means.identity();
+export async function renew(dependencies: RenewalDependencies, servers: readonly string[]): Promise<void> {
+  const { signal } = dependencies;
+  const current = dependencies.identity();
   const privateKey = newPrivateKey();
   const renewed = await atFirstServer(servers, signal, async (server) => {
-    const answer = await clusterRequest({
+    const response = await clusterRequest({
       server,
       path: '/berth/v1/certificates/renew',
       method: 'POST',
@@ -130,18 +130,18 @@ export async function renew(means: RenewalMeans, servers: readonly string[]): Pr
         ca: current.caCertificate,
         key: current.privateKey,
         cert: current.certificate,
-        checkServerIdentity: (_host, certificate) => serverFault(certificate),
+        checkServerIdentity: (_host, certificate) => checkServerCertificate(certificate),
       },
     });
-    const { certificate, caCertificate } = answer;
+    const { certificate, caCertificate } = response;
     if (typeof certificate !== 'string' || typeof caCertificate !== 'string')
       throw new Error('the renewal response contains no certificate');
-    return { ...current, privateKey, certificate, caCertificate, servers: parseServers(answer['servers']) };
+    return { ...current, privateKey, certificate, caCertificate, servers: parseServers(response['servers']) };
   });
-  await adopt(means, renewed);
+  await adopt(dependencies, renewed);
 }
 
-async function adopt({ files, onRenewed, onServers }: RenewalMeans, identity: NodeIdentity): Promise<void> {
+async function adopt({ files, onRenewed, onServers }: RenewalDependencies, identity: NodeIdentity): Promise<void> {
   await files.save(identity);
   onRenewed(identity);
   onServers(identity.servers);
@@ -178,6 +178,6 @@ async function sleepUntilDue({ identity, world }: RenewalOptions, pauseMs: numbe
   while (!signal.aborted) {
     const nowMs = world.clock.wallMs();
     if (nowMs >= dueMs || nowMs < validFromMs) return;
-    await sleep(Math.min(dueMs - nowMs, napMsMax));
+    await sleep(Math.min(dueMs - nowMs, sleepMsMax));
   }
 }

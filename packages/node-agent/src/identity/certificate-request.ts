@@ -33,7 +33,8 @@ function signingOf({ asymmetricKeyDetails, asymmetricKeyType }: KeyObject): Sign
   if (asymmetricKeyType === 'rsa') return rsaSigning;
   if (asymmetricKeyType === 'ed25519') return edwardsSigning;
   const signing = ecSigning[asymmetricKeyDetails?.namedCurve ?? ''];
-  if (signing === undefined) throw new Error(`cannot sign a certificate request with a key of type ${asymmetricKeyType}`);
+  if (signing === undefined)
+    throw new Error(`cannot sign a certificate request with a key of type ${asymmetricKeyType}`);
   return signing;
 }
 

@@ -40,7 +40,7 @@ export type ClusterTrust =
     };
 
 const timeoutMs = 10_000;
-const answerBytesMax = 2 ** 20;
+const responseBytesMax = 2 ** 20;
 
 /** Sends one request on a new connection, so that its trust settings always apply. Rejects with a `JoinError`. */
 export async function clusterRequest(asked: ClusterRequest): Promise<Readonly<Record<string, unknown>>> {
@@ -72,16 +72,18 @@ function exchange(
   const timeout = AbortSignal.timeout(timeoutMs);
   const limit = signal === undefined ? timeout : AbortSignal.any([timeout, signal]);
   const options = { method, agent: false as const, headers, signal: limit, ...trust };
-  const call = request(url, options, (answer) => {
+  const call = request(url, options, (response) => {
     const chunks: Buffer[] = [];
     let size = 0;
-    answer.on('data', (chunk: Buffer) => {
+    response.on('data', (chunk: Buffer) => {
       size += chunk.length;
-      if (size <= answerBytesMax) chunks.push(chunk);
-      else answer.destroy(new Error(`the response is larger than ${answerBytesMax} bytes`));
+      if (size <= responseBytesMax) chunks.push(chunk);
+      else response.destroy(new Error(`the response is larger than ${responseBytesMax} bytes`));
     });
-    answer.on('error', fail);
-    answer.on('end', () => resolve({ status: answer.statusCode ?? 0, text: Buffer.concat(chunks).toString('utf8') }));
+    response.on('error', fail);
+    response.on('end', () =>
+      resolve({ status: response.statusCode ?? 0, text: Buffer.concat(chunks).toString('utf8') }),
+    );
   });
   call.on('error', fail);
   call.end(body === undefined ? undefined : JSON.stringify(body));

@@ -9,20 +9,20 @@ import type { NodeIdentity, Removal } from './node-identity.ts';
  */
 export async function findIdentity(
   { name: nodeName, dataDir, servers, token }: Pick<AgentOptions, 'name' | 'dataDir' | 'servers' | 'token'>,
-  means: Pick<JoinOptions, 'files' | 'world' | 'log' | 'signal'>,
+  dependencies: Pick<JoinOptions, 'files' | 'world' | 'log' | 'signal'>,
 ): Promise<NodeIdentity> {
-  const { files } = means;
+  const { files } = dependencies;
   const known = await loadOwnIdentity({ name: nodeName, dataDir }, files);
   const removal = await files.loadRemoval();
-  const joinsAnew = removal !== undefined && token !== undefined && removal.token !== parseJoinToken(token)?.id;
-  if (known !== undefined && !joinsAnew) return known;
+  const rejoins = removal !== undefined && token !== undefined && removal.token !== parseJoinToken(token)?.id;
+  if (known !== undefined && !rejoins) return known;
   if (token === undefined) {
     throw new Error(
       `node ${nodeName} has not joined a cluster yet: pass --server and --token (from \`berth token create\`)`,
     );
   }
   const former = known?.servers.map(({ apiAddress }) => `https://${apiAddress}`) ?? [];
-  return await joinCluster({ nodeName, servers: servers.length > 0 ? servers : former, token, ...means });
+  return await joinCluster({ nodeName, servers: servers.length > 0 ? servers : former, token, ...dependencies });
 }
 
 /** Undefined when the node has not joined yet. Rejects when the data directory belongs to another node. */

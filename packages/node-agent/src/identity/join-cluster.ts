@@ -5,7 +5,7 @@ import { certificateRequest, newPrivateKey } from './certificate-request.ts';
 import { clusterRequest, JoinError } from './cluster-request.ts';
 import { parseJoinToken } from './join-token.ts';
 import { type ClusterSettings, type IdentityFiles, type NodeIdentity, parseServers } from './node-identity.ts';
-import { serverFault } from './server-proof.ts';
+import { checkServerCertificate } from './server-certificate.ts';
 
 const retryMsMin = 500;
 const retryMsMax = 10_000;
@@ -29,7 +29,7 @@ export async function joinCluster(options: JoinOptions): Promise<NodeIdentity> {
   const { nodeName, servers, files, world, log, signal } = options;
   const { token } = options;
   caHashOf(token);
-  if (servers.length === 0) throw refusal('no server address was given: pass --server https://HOST:6443');
+  if (servers.length === 0) throw rejection('no server address was given: pass --server https://HOST:6443');
   const privateKey = (await files.loadJoiningKey()) ?? newPrivateKey();
   await files.saveJoiningKey(privateKey);
   for (let attempt = 0, pauseMs = retryMsMin; ; attempt += 1) {
@@ -51,9 +51,9 @@ export async function joinCluster(options: JoinOptions): Promise<NodeIdentity> {
 /** Throws if the text is not an agent join token. */
 function caHashOf(text: string): string {
   const token = parseJoinToken(text);
-  if (token === undefined) throw refusal('the join token must look like "berth1.agent.<id>.<secret>.<ca-hash>"');
+  if (token === undefined) throw rejection('the join token must look like "berth1.agent.<id>.<secret>.<ca-hash>"');
   if (token.role !== 'agent')
-    throw refusal('this token is for servers; create one for a node with `berth token create --role agent`');
+    throw rejection('this token is for servers; create one for a node with `berth token create --role agent`');
   return token.caHash;
 }
 
@@ -70,24 +70,24 @@ export async function joinAt(
     trust: { rejectUnauthorized: false },
   });
   const ca = verifiedCa(server, first['caCertificate'], caHashOf(token));
-  const answer = await clusterRequest({
+  const response = await clusterRequest({
     server,
     path: '/berth/v1/join',
     method: 'POST',
     body: { token: token.trim(), name: nodeName, certificateRequest: certificateRequest(privateKey, nodeName) },
-    trust: { ca, checkServerIdentity: (_host, certificate) => serverFault(certificate) },
+    trust: { ca, checkServerIdentity: (_host, certificate) => checkServerCertificate(certificate) },
   });
-  return { nodeName, privateKey, ...joinAnswer(answer) };
+  return { nodeName, privateKey, ...parseJoinResponse(response) };
 }
 
 function verifiedCa(server: string, pem: unknown, wanted: string): string {
   const found = typeof pem === 'string' ? hashOf(pem) : undefined;
   if (typeof pem !== 'string' || found === undefined) {
-    throw refusal(`${server} did not return a CA certificate: is it a Berth server?`);
+    throw rejection(`${server} did not return a CA certificate: is it a Berth server?`);
   }
   if (found !== wanted) {
     const host = new URL(server).host;
-    throw refusal(
+    throw rejection(
       `the server at ${host} belongs to another cluster: its CA certificate has hash ${found}, but the token expects ${wanted}`,
     );
   }
@@ -102,8 +102,8 @@ function hashOf(pem: string): string | undefined {
   }
 }
 
-function joinAnswer(answer: Readonly<Record<string, unknown>>): Omit<NodeIdentity, 'nodeName' | 'privateKey'> {
-  const { certificate, caCertificate, clusterId, servers, settings } = answer;
+function parseJoinResponse(response: Readonly<Record<string, unknown>>): Omit<NodeIdentity, 'nodeName' | 'privateKey'> {
+  const { certificate, caCertificate, clusterId, servers, settings } = response;
   if (typeof certificate !== 'string' || typeof caCertificate !== 'string' || typeof clusterId !== 'string') {
     throw new JoinError('the join response contains no certificate', { retry: true });
   }
@@ -116,6 +116,6 @@ function joinAnswer(answer: Readonly<Record<string, unknown>>): Omit<NodeIdentit
   };
 }
 
-function refusal(message: string): JoinError {
+function rejection(message: string): JoinError {
   return new JoinError(message, { retry: false });
 }

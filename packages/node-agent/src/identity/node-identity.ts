@@ -42,13 +42,13 @@ export interface Removal {
   readonly token?: string;
 }
 
-const identityFolder = 'identity';
+const identityDirectory = 'identity';
 const identityFile = 'identity.json';
 const removalFile = 'removed.json';
 
 /** Whether the node with this data directory has joined and was not removed since: then it needs no token. */
 export function isMember(dataDir: string): boolean {
-  const has = (file: string): boolean => existsSync(join(dataDir, identityFolder, file));
+  const has = (file: string): boolean => existsSync(join(dataDir, identityDirectory, file));
   return has(identityFile) && !has(removalFile);
 }
 
@@ -57,12 +57,12 @@ export function isMember(dataDir: string): boolean {
  * 0600.
  */
 export class IdentityFiles {
-  readonly #folder: string;
+  readonly #directory: string;
   /** One file is written at a time. */
   #writing: Promise<void> = Promise.resolve();
 
   constructor(dataDir: string) {
-    this.#folder = join(dataDir, identityFolder);
+    this.#directory = join(dataDir, identityDirectory);
   }
 
   /** Undefined when the node has not joined yet. Throws when the file is damaged. */
@@ -75,7 +75,7 @@ export class IdentityFiles {
         throw new Error('the key does not belong to the certificate');
       return identity;
     } catch (error) {
-      const path = join(this.#folder, identityFile);
+      const path = join(this.#directory, identityFile);
       throw new Error(
         `${path} is damaged: restore it from a backup. Or delete only this file, run "berth node remove" for this node, and start the agent with a new token`,
         { cause: error },
@@ -86,8 +86,8 @@ export class IdentityFiles {
   /** Key and certificate change together: one file. */
   async save(identity: NodeIdentity): Promise<void> {
     await this.#write(identityFile, `${JSON.stringify(identity, undefined, 2)}\n`);
-    await rm(join(this.#folder, 'joining.key'), { force: true });
-    await rm(join(this.#folder, removalFile), { force: true });
+    await rm(join(this.#directory, 'joining.key'), { force: true });
+    await rm(join(this.#directory, removalFile), { force: true });
   }
 
   /**
@@ -142,7 +142,7 @@ export class IdentityFiles {
 
   async #read(name: string): Promise<string | undefined> {
     try {
-      return await readFile(join(this.#folder, name), 'utf8');
+      return await readFile(join(this.#directory, name), 'utf8');
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
       throw error;
@@ -156,9 +156,9 @@ export class IdentityFiles {
   }
 
   async #replace(name: string, text: string): Promise<void> {
-    await mkdir(this.#folder, { recursive: true, mode: 0o700 });
-    await chmod(this.#folder, 0o700);
-    const temporary = join(this.#folder, `.${name}.new`);
+    await mkdir(this.#directory, { recursive: true, mode: 0o700 });
+    await chmod(this.#directory, 0o700);
+    const temporary = join(this.#directory, `.${name}.new`);
     await rm(temporary, { force: true });
     const file = await open(temporary, 'wx', 0o600);
     try {
@@ -167,7 +167,7 @@ export class IdentityFiles {
     } finally {
       await file.close();
     }
-    await rename(temporary, join(this.#folder, name));
+    await rename(temporary, join(this.#directory, name));
   }
 }
 

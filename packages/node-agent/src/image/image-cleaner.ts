@@ -7,7 +7,7 @@ import type { DiskSpace } from '../node/machine-facts.ts';
 import type { ImageUse } from './image-use.ts';
 
 /** As often as the kubelet. */
-const lookEveryMs = 300_000;
+const scanIntervalMs = 300_000;
 
 /** The image garbage collection policy. The defaults are the kubelet's. */
 export interface ImageCleaningOptions {
@@ -37,34 +37,34 @@ export interface ImageCleanerOptions extends ImageCleaningOptions {
 export class ImageCleaner implements AsyncDisposable {
   readonly #options: ImageCleanerOptions;
   readonly #timer: Disposable;
-  #looking: Promise<void> = Promise.resolve();
+  #scanning: Promise<void> = Promise.resolve();
   #isClosed = false;
 
   constructor(options: ImageCleanerOptions) {
     this.#options = options;
-    this.#timer = options.world.timers.every(lookEveryMs, () => void this.look());
+    this.#timer = options.world.timers.every(scanIntervalMs, () => void this.scan());
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isClosed = true;
     this.#timer[Symbol.dispose]();
-    await this.#looking;
+    await this.#scanning;
   }
 
   /** Resolves when enough space is free or no more images can be removed. */
-  look(): Promise<void> {
-    this.#looking = this.#looking.then(() =>
+  scan(): Promise<void> {
+    this.#scanning = this.#scanning.then(() =>
       this.#clean().catch((error: unknown) => {
         this.#options.log.warn({ error: messageOf(error) }, 'image garbage collection failed');
       }),
     );
-    return this.#looking;
+    return this.#scanning;
   }
 
   async #clean(): Promise<void> {
     const { use, usedNow, highPercent, lowPercent, minimumAgeMs, world, log } = this.#options;
-    for (const imageId of usedNow()) use.note(imageId);
-    await this.#noteLoaded();
+    for (const imageId of usedNow()) use.record(imageId);
+    await this.#recordLoaded();
     await use.save();
     if (highPercent >= 100 || (await this.#percentUsed()) < highPercent) return;
     for (const imageId of await this.#removalOrder(use.before(world.clock.wallMs() - minimumAgeMs))) {
@@ -95,12 +95,12 @@ export class ImageCleaner implements AsyncDisposable {
   }
 
   /** Images that were loaded for a namespace may be removed too, even if no pod has ever used them. */
-  async #noteLoaded(): Promise<void> {
+  async #recordLoaded(): Promise<void> {
     const { engine, use } = this.#options;
     const known = new Set(use.before(Number.POSITIVE_INFINITY));
     for (const { id, names } of await engine.listImages()) {
       const isLoaded = names.length > 0 && names.every((name) => imageNamespace(name) !== undefined);
-      if (isLoaded && !known.has(id)) use.note(id);
+      if (isLoaded && !known.has(id)) use.record(id);
     }
   }
 

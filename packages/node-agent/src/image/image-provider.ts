@@ -52,7 +52,7 @@ export class EngineImageProvider implements ImageProvider {
     if (missing.length > 0) {
       // The kubelet's message.
       const message = `Unable to retrieve some image pull secrets (${missing.join(', ')}); attempting to pull the image may not succeed.`;
-      events.tell(pod, {
+      events.emit(pod, {
         type: 'Warning',
         container: '',
         role: 'container',
@@ -70,31 +70,31 @@ export class EngineImageProvider implements ImageProvider {
     const { name } = container.spec;
     const { reference: image, pullPolicy: imagePullPolicy = 'IfNotPresent' } = wanted;
     const credentials = registryCredentials(pod, image, defaultRegistry, config);
-    const tell = (type: 'Normal' | 'Warning', reason: string, message: string) =>
-      events.tell(pod, { type, container: name, role: container.role, reason, message });
+    const emit = (type: 'Normal' | 'Warning', reason: string, message: string) =>
+      events.emit(pod, { type, container: name, role: container.role, reason, message });
     const isLoaded = imageNamespace(image) !== undefined;
     const owner = ownerOfPod(pod, config);
     const found = imagePullPolicy === 'Always' && !isLoaded ? undefined : await this.#find(image, owner);
     if (found !== undefined && (isLoaded || (await this.#hasCredentialsFor(found, credentials)))) {
       onUse?.(found.id);
-      tell('Normal', 'Pulled', `Container image "${image}" already present on machine`);
+      emit('Normal', 'Pulled', `Container image "${image}" already present on machine`);
       return;
     }
     if (imagePullPolicy === 'Never' || isLoaded) {
       const message = isLoaded
         ? `Container image "${image}" has not been loaded onto this node for the namespace ${owner.namespace}`
         : `Container image "${image}" is not present with pull policy of Never`;
-      tell('Warning', 'ErrImageNeverPull', message);
+      emit('Warning', 'ErrImageNeverPull', message);
       throw new PodStepError('ErrImageNeverPull', message);
     }
-    tell('Normal', 'Pulling', `Pulling image "${image}"`);
+    emit('Normal', 'Pulling', `Pulling image "${image}"`);
     const sinceMs = this.#options.world.clock.monotonicMs();
     try {
       await this.#pulls.pull(image, credentials, signal);
     } catch (error) {
       if (error instanceof EngineError && error.code === 'registry') {
-        tell('Warning', 'Failed', `Failed to pull image "${image}": ${error.message}`);
-        tell('Warning', 'Failed', 'Error: ErrImagePull');
+        emit('Warning', 'Failed', `Failed to pull image "${image}": ${error.message}`);
+        emit('Warning', 'Failed', 'Error: ErrImagePull');
         throw new PodStepError('ErrImagePull', error.message, { cause: error });
       }
       throw error;
@@ -102,7 +102,7 @@ export class EngineImageProvider implements ImageProvider {
     const seconds = (this.#options.world.clock.monotonicMs() - sinceMs) / 1000;
     const { id = '', sizeBytes: size = 0 } = (await engine.inspectImage(image)) ?? {};
     onUse?.(id);
-    tell(
+    emit(
       'Normal',
       'Pulled',
       `Successfully pulled image "${image}" in ${seconds.toFixed(3)}s. Image size: ${size} bytes.`,

@@ -57,7 +57,7 @@ export class ImagePulls {
 
   /** A secret that the registry no longer accepts must not keep a valid one from being tried. */
   async #tryEach(image: string, credentials: readonly RegistryCredentials[], signal: AbortSignal): Promise<void> {
-    const refusals = new Set<string>();
+    const errors = new Set<string>();
     const stalled = new AbortController();
     for (const one of credentials.length === 0 ? [undefined] : credentials) {
       signal.throwIfAborted();
@@ -66,10 +66,10 @@ export class ImagePulls {
         return await (this.#options.privateImages?.recording(image, one, pull) ?? pull());
       } catch (error) {
         if (!(error instanceof EngineError) || error.code !== 'registry' || stalled.signal.aborted) throw error;
-        refusals.add(error.message);
+        errors.add(error.message);
       }
     }
-    throw new EngineError('registry', [...refusals].join('; '));
+    throw new EngineError('registry', [...errors].join('; '));
   }
 
   async #pullOnce(

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import type { World } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
-import { writeWhole } from '../host/whole-file.ts';
+import { writeFileAtomically } from '../host/atomic-file.ts';
 import type { Log } from '../logging/log.ts';
 
 /** Records in a file when this node's pods last used each image. Only these images may be garbage-collected. */
@@ -35,7 +35,7 @@ export class ImageUse {
   }
 
   /** Records that a container of this node uses the image now. */
-  note(imageId: string): void {
+  record(imageId: string): void {
     if (imageId === '') return;
     const isNew = !this.#lastUsedMs.has(imageId);
     this.#lastUsedMs.set(imageId, this.#world.clock.wallMs());
@@ -56,7 +56,7 @@ export class ImageUse {
   save(): Promise<void> {
     this.#saving = this.#saving.then(async () => {
       const text = `${JSON.stringify(Object.fromEntries(this.#lastUsedMs))}\n`;
-      await writeWhole(this.#path, text);
+      await writeFileAtomically(this.#path, text);
     });
     this.#saving = this.#saving.catch((error: unknown) => {
       this.#log.warn({ error: messageOf(error) }, 'cannot save the image usage file');

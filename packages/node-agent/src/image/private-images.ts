@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import type { Engine, RegistryCredentials } from '../engine/engine.ts';
 import { EngineError, messageOf } from '../engine/engine-error.ts';
-import { Turns } from '../host/turns.ts';
-import { writeWhole } from '../host/whole-file.ts';
+import { writeFileAtomically } from '../host/atomic-file.ts';
+import { KeyedMutex } from '../host/keyed-mutex.ts';
 import type { Log } from '../logging/log.ts';
 import { readText } from '../volume/files/agent-files.ts';
 
@@ -34,7 +34,7 @@ export class PrivateImages {
   /** Hashes of credentials, by image id. */
   readonly #images = new Map<string, readonly string[]>();
   readonly #pulls = new Set<OpenPull>();
-  readonly #writes = new Turns();
+  readonly #writes = new KeyedMutex();
 
   private constructor(path: string, engine: ImageEngine, log: Log) {
     this.#path = path;
@@ -116,7 +116,7 @@ export class PrivateImages {
   #save(): Promise<void> {
     return this.#writes.run('', async () => {
       const record: StoredRecord = { images: Object.fromEntries(this.#images), pulls: [...this.#pulls] };
-      await writeWhole(this.#path, JSON.stringify(record)).catch((error: unknown) =>
+      await writeFileAtomically(this.#path, JSON.stringify(record)).catch((error: unknown) =>
         this.#log.warn({ path: this.#path, error: messageOf(error) }, 'cannot save the record of private images'),
       );
     });

@@ -33,9 +33,9 @@ export function credentialsIn(
   const repository = repositoryOf(image, defaultRegistry);
   const found = secrets.flatMap((data) => {
     return entriesOf(data)
-      .map(([address, entry]) => ({ place: placeOf(address, defaultRegistry), entry }))
-      .filter(({ place }) => isAbout(place, repository))
-      .sort((a, b) => b.place.length - a.place.length)
+      .map(([address, entry]) => ({ scope: scopeOf(address, defaultRegistry), entry }))
+      .filter(({ scope }) => matchesRepository(scope, repository))
+      .sort((a, b) => b.scope.length - a.scope.length)
       .flatMap(({ entry }) => credentialsOf(entry, repository.split('/')[0] ?? ''));
   });
   return found.filter(({ username, password }, index) => {
@@ -70,15 +70,15 @@ function canonicalHost(host: string, defaultRegistry: string): string {
 }
 
 /** Normalizes an entry's address, which may be a URL with an API version, to `host[:port][/path]`. */
-function placeOf(address: string, defaultRegistry: string): string {
+function scopeOf(address: string, defaultRegistry: string): string {
   const [host = '', ...path] = address.replace(/^https?:\/\//, '').split('/');
   const names = path.filter((part, index) => part !== '' && !(index === 0 && /^v[12]$/.test(part)));
   return [canonicalHost(host, defaultRegistry), ...names].join('/');
 }
 
 /** `*` matches within one label of the host name. A path matches as a prefix. */
-function isAbout(place: string, repository: string): boolean {
-  const [host = '', ...path] = place.split('/');
+function matchesRepository(scope: string, repository: string): boolean {
+  const [host = '', ...path] = scope.split('/');
   const [wantedHost = '', ...wantedPath] = repository.split('/');
   const parts = wantedHost.split('.');
   const globs = host.split('.').map((part) => new RegExp(`^${part.split('*').map(RegExp.escape).join('.*')}$`));

@@ -1,9 +1,9 @@
 import type { EngineInfo } from '../engine/engine.ts';
-import type { GroupStats, InterfaceStats } from '../usage/group-stats.ts';
+import type { CgroupStats, InterfaceStats } from '../usage/cgroup-stats.ts';
 import { type ContainerStats, type NodeStats, type PodStats, podTotal } from '../usage/node-stats.ts';
 import { type Labels, MetricText } from './metric-text.ts';
 
-type Counter = readonly [field: Exclude<keyof GroupStats, 'devices'>, name: string, help: string, labels?: Labels];
+type Counter = readonly [field: Exclude<keyof CgroupStats, 'devices'>, name: string, help: string, labels?: Labels];
 
 const cpuUsage: Counter = ['cpuSeconds', 'container_cpu_usage_seconds_total', 'CPU time used.', { cpu: 'total' }];
 const memoryUse: readonly Counter[] = [

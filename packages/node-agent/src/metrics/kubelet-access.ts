@@ -4,8 +4,8 @@ import type { Clock } from '@berth/world';
 import { SharedSlots } from '../usage/shared-slots.ts';
 
 /** A revoked permission or credential keeps working for this long. */
-const allowedLifeMs = 30_000;
-const refusedLifeMs = 5_000;
+const allowedTtlMs = 30_000;
+const deniedTtlMs = 5_000;
 const reviewsKeptMax = 1_024;
 /** Limits on concurrent reviews, in total and per client address. Any client that reaches the port can trigger one. */
 const reviewSlots = { shared: 16, guaranteed: 4 };
@@ -44,7 +44,7 @@ export class KubeletAccess {
     this.#reviews.delete(key);
     this.#reviews.set(key, {
       review,
-      untilMs: this.#clock.monotonicMs() + (review.allowed ? allowedLifeMs : refusedLifeMs),
+      untilMs: this.#clock.monotonicMs() + (review.allowed ? allowedTtlMs : deniedTtlMs),
     });
     const [oldest = ''] = this.#reviews.keys();
     if (this.#reviews.size > reviewsKeptMax) this.#reviews.delete(oldest);

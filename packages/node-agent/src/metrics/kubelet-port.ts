@@ -12,7 +12,7 @@ import type { NodeIdentity } from '../identity/node-identity.ts';
 import type { Log } from '../logging/log.ts';
 import { SharedSlots } from '../usage/shared-slots.ts';
 import { type AskReview, KubeletAccess } from './kubelet-access.ts';
-import { answerText, type KubeletPages, pageOf, servePage } from './kubelet-pages.ts';
+import { endpointOf, type KubeletEndpoints, respondText, serveEndpoint } from './kubelet-endpoints.ts';
 
 const retryMsMin = 500;
 /** Also how often the certificate is checked. */
@@ -27,7 +27,7 @@ const idleMs = 90_000;
 export interface KubeletPortOptions {
   readonly host: string;
   readonly port: number;
-  readonly pages: KubeletPages;
+  readonly pages: KubeletEndpoints;
   readonly identity: () => Pick<NodeIdentity, 'caCertificate' | 'nodeName'>;
   /** Has a server sign a certificate request; both are PEM. */
   readonly askCertificate: (request: string) => Promise<string>;
@@ -49,7 +49,7 @@ export class KubeletPort implements AsyncDisposable {
   readonly #stop = new AbortController();
   readonly #running: Promise<void>;
   /** The key is kept in memory only. */
-  #certificate: { readonly authorities: string; readonly renewAtMs: number } | undefined;
+  #certificate: { readonly caBundle: string; readonly renewAtMs: number } | undefined;
 
   constructor(options: KubeletPortOptions) {
     this.#options = options;
@@ -113,40 +113,40 @@ export class KubeletPort implements AsyncDisposable {
 
   async #renewCertificate(): Promise<void> {
     const { askCertificate, host, identity, world } = this.#options;
-    const { caCertificate: authorities, nodeName } = identity();
-    if (this.#certificate?.authorities === authorities && world.clock.wallMs() < this.#certificate.renewAtMs) return;
+    const { caCertificate: caBundle, nodeName } = identity();
+    if (this.#certificate?.caBundle === caBundle && world.clock.wallMs() < this.#certificate.renewAtMs) return;
     const key = newPrivateKey();
     const cert = await askCertificate(certificateRequest(key, nodeName));
-    this.#server.setSecureContext({ key, cert, ca: authorities, ciphers: aeadCipherSuites, minVersion: 'TLSv1.2' });
+    this.#server.setSecureContext({ key, cert, ca: caBundle, ciphers: aeadCipherSuites, minVersion: 'TLSv1.2' });
     const issued = new X509Certificate(cert);
     const halfLifeMs = (issued.validToDate.getTime() - issued.validFromDate.getTime()) / 2;
     const renewAtMs = world.clock.wallMs() + (issued.checkIP(host) === undefined ? unnamedRenewalMs : halfLifeMs);
-    this.#certificate = { authorities, renewAtMs };
+    this.#certificate = { caBundle, renewAtMs };
   }
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const socket = request.socket as TLSSocket;
-    const page = pageOf(this.#options.pages, request);
+    const page = endpointOf(this.#options.pages, request);
     const subresources = [...(page?.subresources ?? ['proxy'])];
     // A resumed session counts as authorized even when the client has no certificate.
     const certificate = (socket.authorized ? socket.getPeerX509Certificate()?.raw : undefined) ?? Buffer.alloc(0);
     try {
       const asked = { authorization: request.headers.authorization ?? '', certificate, subresources };
       const review = await this.#access.review(asked, socket.remoteAddress ?? '');
-      if (review === undefined) answerText(response.setHeader('retry-after', 1), 429, 'Too many requests');
-      else if (review.user === '') answerText(response, 401, 'Unauthorized');
+      if (review === undefined) respondText(response.setHeader('retry-after', 1), 429, 'Too many requests');
+      else if (review.user === '') respondText(response, 401, 'Unauthorized');
       else if (!review.allowed)
-        answerText(
+        respondText(
           response,
           403,
           `Forbidden (user=${review.user}, verb=get, resource=nodes, subresource=${subresources[0]})`,
         );
       else if (page === undefined)
-        answerText(response, 404, `this port serves ${[...this.#options.pages.keys()].join(', ')}`);
-      else await servePage(page, request, response);
+        respondText(response, 404, `this port serves ${[...this.#options.pages.keys()].join(', ')}`);
+      else await serveEndpoint(page, request, response);
     } catch (error) {
       this.#options.log.debug({ error: messageOf(error) }, 'cannot authorize a request to the kubelet port');
-      answerText(response, 503, 'the request cannot be authorized, because no server is reachable');
+      respondText(response, 503, 'the request cannot be authorized, because no server is reachable');
     }
   }
 }

@@ -1,54 +1,54 @@
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Registry } from 'prom-client';
-import { type ImagePagesOptions, serveImages } from '../image/image-pages.ts';
-import { type KubeletPages, pageOf, servePage } from './kubelet-pages.ts';
+import { type ImageEndpointsOptions, serveImages } from '../image/image-endpoints.ts';
+import { endpointOf, type KubeletEndpoints, serveEndpoint } from './kubelet-endpoints.ts';
 
-export interface AgentPagesOptions {
+export interface AgentEndpointsOptions {
   readonly registry: Registry;
   /** The reasons why the agent is not ready. Empty if it is ready. */
   readonly notReady: () => readonly string[];
   /** Absent on listeners that clients outside the cluster can reach. */
-  readonly images?: ImagePagesOptions;
+  readonly images?: ImageEndpointsOptions;
   /** Also absent on those listeners, because these endpoints describe the node's pods. */
-  readonly kubelet?: KubeletPages;
+  readonly kubelet?: KubeletEndpoints;
 }
 
-export interface MetricsServerOptions extends AgentPagesOptions {
+export interface MetricsServerOptions extends AgentEndpointsOptions {
   /** `host:port` on a loopback address. */
   readonly listen: string;
 }
 
 /** Creates the HTTP server for the agent's own endpoints. It is not listening yet. */
-export function agentPages({ images, kubelet, notReady, registry }: AgentPagesOptions): Server {
+export function agentEndpoints({ images, kubelet, notReady, registry }: AgentEndpointsOptions): Server {
   return createServer((request, response) => {
     if (images !== undefined && /^\/images(?:[/?]|$)/.test(request.url ?? '')) {
       void serveImages(images, request, response);
       return;
     }
-    const page = kubelet && pageOf(kubelet, request);
-    if (page !== undefined) return void servePage(page, request, response);
-    const answer = (code: number, body: string, type = 'text/plain; charset=utf-8') => {
+    const page = kubelet && endpointOf(kubelet, request);
+    if (page !== undefined) return void serveEndpoint(page, request, response);
+    const respond = (code: number, body: string, type = 'text/plain; charset=utf-8') => {
       response.writeHead(code, { 'content-type': type }).end(body);
     };
     switch (request.url) {
       case '/metrics':
         registry.metrics().then(
-          (text) => answer(200, text, registry.contentType),
-          () => answer(500, 'metrics could not be collected\n'),
+          (text) => respond(200, text, registry.contentType),
+          () => respond(500, 'metrics could not be collected\n'),
         );
         return;
       case '/healthz':
       case '/livez':
-        answer(200, 'ok\n');
+        respond(200, 'ok\n');
         return;
       case '/readyz': {
         const reasons = notReady();
-        answer(reasons.length === 0 ? 200 : 503, reasons.length === 0 ? 'ok\n' : `${reasons.join('\n')}\n`);
+        respond(reasons.length === 0 ? 200 : 503, reasons.length === 0 ? 'ok\n' : `${reasons.join('\n')}\n`);
         return;
       }
       default:
-        answer(404, 'not found; the endpoints are /metrics, /livez and /readyz\n');
+        respond(404, 'not found; the endpoints are /metrics, /livez and /readyz\n');
     }
   });
 }
@@ -62,7 +62,7 @@ export class MetricsServer implements AsyncDisposable {
   }
 
   static async open({ listen, ...pages }: MetricsServerOptions): Promise<MetricsServer> {
-    const server = agentPages(pages);
+    const server = agentEndpoints(pages);
     const at = listen.lastIndexOf(':');
     const host = listen.slice(0, at).replace(/^\[|\]$/g, '');
     await new Promise<void>((resolve, reject) => {

@@ -1,6 +1,6 @@
 import { formatTime, type Pod } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
-import type { GroupStats, InterfaceStats } from '../usage/group-stats.ts';
+import type { CgroupStats, InterfaceStats } from '../usage/cgroup-stats.ts';
 import { type ContainerStats, type NodeStats, type PodStats, podTotal } from '../usage/node-stats.ts';
 import type { FileSystemStats, StorageStats } from '../usage/storage-stats.ts';
 
@@ -18,10 +18,10 @@ export interface SummarySources {
 interface SummaryStorage {
   readonly stats: Pick<StorageStats, 'container' | 'fileSystem' | 'volumes'>;
   readonly dataDir: string;
-  readonly engineFolder: string;
+  readonly engineDirectory: string;
 }
 
-interface Scene extends SummarySources {
+interface SummaryContext extends SummarySources {
   readonly time: string;
   readonly nodeFs: FileSystemStats | undefined;
   readonly imageFs: FileSystemStats | undefined;
@@ -33,9 +33,9 @@ export async function statsSummary(sources: SummarySources): Promise<string> {
   const time = formatTime(stats.atMs);
   const [nodeFs, imageFs] = await Promise.all([
     storage?.stats.fileSystem(storage.dataDir),
-    storage?.stats.fileSystem(storage.engineFolder),
+    storage?.stats.fileSystem(storage.engineDirectory),
   ]);
-  const scene = { ...sources, time, nodeFs, imageFs };
+  const context = { ...sources, time, nodeFs, imageFs };
   const node = {
     nodeName,
     startTime: formatTime(stats.bootedAtMs),
@@ -45,17 +45,17 @@ export async function statsSummary(sources: SummarySources): Promise<string> {
     fs: nodeFs && { time, ...nodeFs },
     runtime: imageFs && { imageFs: { time, ...imageFs }, containerFs: { time, ...imageFs } },
   };
-  const pods = await Promise.all(stats.pods.map((pod) => podSummary(scene, pod)));
+  const pods = await Promise.all(stats.pods.map((pod) => podSummary(context, pod)));
   return JSON.stringify({ node, pods }, (_key, value: unknown) => (Number.isNaN(value) ? undefined : value));
 }
 
-async function podSummary(scene: Scene, pod: PodStats): Promise<object> {
-  const { nodeFs, podOf, storage, time, usage } = scene;
+async function podSummary(context: SummaryContext, pod: PodStats): Promise<object> {
+  const { nodeFs, podOf, storage, time, usage } = context;
   const { name, namespace, uid } = pod;
   const object = podOf(uid);
   const averages = usage?.pods.find((each) => each.uid === uid)?.containers ?? [];
   const [containers, volumes = []] = await Promise.all([
-    Promise.all(pod.containers.map((container) => containerSummary(scene, container, averages))),
+    Promise.all(pod.containers.map((container) => containerSummary(context, container, averages))),
     object && storage?.stats.volumes(object, { emptyDirs: true }),
   ]);
   const sum = (values: readonly (number | undefined)[]): number =>
@@ -85,7 +85,7 @@ async function podSummary(scene: Scene, pod: PodStats): Promise<object> {
 }
 
 async function containerSummary(
-  { imageFs, storage, time }: Scene,
+  { imageFs, storage, time }: SummaryContext,
   { container, stats }: ContainerStats,
   averages: readonly agentV1.ContainerUsage[],
 ) {
@@ -108,7 +108,7 @@ function cpuOf(time: string, seconds: number, usageNanoCores: number | undefined
 /** `limitBytes`: 0 for none. */
 function memoryOf(
   time: string,
-  read: (field: Exclude<keyof GroupStats, 'devices'>) => number,
+  read: (field: Exclude<keyof CgroupStats, 'devices'>) => number,
   limitBytes: number,
 ): object {
   const workingSetBytes = read('workingSetBytes');

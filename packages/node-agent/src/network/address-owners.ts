@@ -3,7 +3,7 @@ import { contains, parseCidr, parseIpv4 } from './ipv4.ts';
 import type { LocalNode, Protocol, ServiceTarget } from './service-targets.ts';
 
 /** A predicate on a local address and port. `0.0.0.0` means all addresses. */
-export type PlaceTest = (protocol: Protocol, ip: string, port: number) => boolean;
+export type PortPredicate = (protocol: Protocol, ip: string, port: number) => boolean;
 
 export interface OwnersInput {
   readonly services: readonly agentV1.ServiceEntry[];
@@ -18,7 +18,7 @@ export interface OwnersInput {
   /** Addresses of the cluster's nodes and servers. Those of other machines are never translated here. */
   readonly machineAddresses?: readonly string[];
   /** True where a program of the machine listens, or a port is reserved for a server or the agent. */
-  readonly isTaken: PlaceTest;
+  readonly isTaken: PortPredicate;
 }
 
 /** Where this machine sends traffic to one port of a Service, besides its cluster IP. */
@@ -71,7 +71,7 @@ export function addressOwners(targets: readonly ServiceTarget[], input: OwnersIn
 class OwnerTable {
   readonly own: ReadonlySet<string>;
   readonly conflicts: string[] = [];
-  readonly #isTaken: PlaceTest;
+  readonly #isTaken: PortPredicate;
   readonly #isInternal: (ip: string) => boolean;
   /** Services by `protocol ip port`; node ports are listed at `0.0.0.0`. */
   readonly #owners = new Map<string, string>();
@@ -94,7 +94,7 @@ class OwnerTable {
     const isTakenAt = (ip: string): boolean => nodePort !== 0 && this.#isTaken(protocol, ip, nodePort);
     const isLost = isTakenAt(everywhere);
     const exceptions = isLost ? [] : [...this.own].filter(isTakenAt);
-    for (const ip of isLost ? [everywhere] : exceptions) this.#refuse(target, ip, nodePort, aProgram);
+    for (const ip of isLost ? [everywhere] : exceptions) this.#reject(target, ip, nodePort, hostProcess);
     const addresses = { externalIps: [], localExternalIps: [], balancerIps: [] };
     return { target, ...addresses, nodePort: isLost ? 0 : nodePort, nodePortExceptions: exceptions };
   }
@@ -104,23 +104,23 @@ class OwnerTable {
     const { name, port, protocol } = target;
     const owner = this.#otherOwner(target, ip);
     if (owner === undefined) this.#owners.set(`${protocol} ${ip} ${port}`, name);
-    else this.#refuse(target, ip, port, owner);
+    else this.#reject(target, ip, port, owner);
     return owner === undefined;
   }
 
   #otherOwner({ balancerIps, name, port, protocol }: ServiceTarget, ip: string): string | undefined {
     if (!balancerIps.includes(ip) && this.#isInternal(ip)) return 'the service or pod range';
     const isOwn = this.own.has(ip);
-    if (isOwn && this.#isTaken(protocol, ip, port)) return aProgram;
+    if (isOwn && this.#isTaken(protocol, ip, port)) return hostProcess;
     const holder = (isOwn ? [everywhere, ip] : [ip])
       .map((address) => this.#owners.get(`${protocol} ${address} ${port}`))
       .find((other) => other !== undefined && other !== name);
     return holder === undefined ? undefined : `service ${holder}`;
   }
 
-  #refuse({ name, protocol }: ServiceTarget, ip: string, port: number, owner: string): void {
+  #reject({ name, protocol }: ServiceTarget, ip: string, port: number, owner: string): void {
     this.conflicts.push(`service ${name} cannot use ${ip}:${port}/${protocol}: it belongs to ${owner}`);
   }
 }
 
-const aProgram = 'a process on this host';
+const hostProcess = 'a process on this host';

@@ -3,13 +3,12 @@ import type { World } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { Log } from '../logging/log.ts';
 import type { NodeScope } from '../pod/container-identity.ts';
-import type { PlaceTest } from './address-owners.ts';
+import type { PortPredicate } from './address-owners.ts';
 import { dropFlows, staleFlows } from './connection-tracking.ts';
 import { serviceTableName } from './interface-names.ts';
 import { type Cidr, formatCidr } from './ipv4.ts';
 import { listeningPorts } from './listening-ports.ts';
 import { type MachineAddresses, machineAddresses } from './machine-addresses.ts';
-import { dropMissedFlows, servedUdpPlaces, type UdpPlace } from './missed-flows.ts';
 import { NetworkOwnership } from './network-ownership.ts';
 import { checkedNetworkTable } from './network-table-check.ts';
 import type { KernelTables, NftTool } from './nft-tool.ts';
@@ -17,12 +16,13 @@ import { applyRoutes, areRoutesMissing, neededRoutes, openLoopback, type Route }
 import { type Ruleset, rulesetChange, rulesetReplacement } from './ruleset.ts';
 import { dropInvalidChain, serviceRuleset } from './service-ruleset.ts';
 import { type Protocol, serviceTargets } from './service-targets.ts';
-import { SharedFolder } from './shared-folder.ts';
+import { SharedDirectory } from './shared-directory.ts';
+import { dropUntranslatedFlows, servedUdpPorts, type UdpPort } from './untranslated-flows.ts';
 
 const retryMs = 1000;
 /** A follower waits this long for the owner to receive a table itself before it forwards its own copy. */
 const handOverMs = 1500;
-const faultsShownMax = 10;
+const loggedErrorsMax = 10;
 
 export interface ClusterNetworkOptions {
   readonly commands: HostCommands;
@@ -41,7 +41,7 @@ export interface ClusterNetworkOptions {
   readonly onSharing: () => void;
 }
 
-interface CheckedPlace {
+interface CheckedPort {
   readonly protocol: Protocol;
   readonly ip: string;
   readonly port: number;
@@ -50,7 +50,7 @@ interface CheckedPlace {
 
 interface AppliedNetwork {
   readonly ruleset: Ruleset;
-  readonly udpPlaces: readonly UdpPlace[];
+  readonly udpPorts: readonly UdpPort[];
   readonly routes: readonly Route[];
 }
 
@@ -69,13 +69,13 @@ export class ClusterNetwork implements Disposable {
   /**
    * The services at the last conntrack cleanup. Kept apart from `#applied`, because flows survive a table replacement.
    */
-  #flowsFollow: readonly agentV1.ServiceEntry[] = [];
+  #conntrackServices: readonly agentV1.ServiceEntry[] = [];
   /** Endpoint addresses that receive new connections, regardless of which agent applied the table. */
   #served: ReadonlySet<string> = new Set();
   #faults: ReadonlySet<string> = new Set();
   #conflicts: ReadonlySet<string> = new Set();
   /** The ports of this machine that the current rules depend on. */
-  #checkedPlaces: CheckedPlace[] = [];
+  #checkedPorts: CheckedPort[] = [];
   #dirty = false;
   #working: Promise<void> | undefined;
   #handOver: Disposable | undefined;
@@ -86,13 +86,13 @@ export class ClusterNetwork implements Disposable {
     const { scope, world, log } = options;
     this.#table = serviceTableName(scope.clusterId);
     this.#ownership = new NetworkOwnership({
-      folder: SharedFolder.of(scope.clusterId, options.commands.filePrefix),
+      directory: SharedDirectory.of(scope.clusterId, options.commands.filePrefix),
       nodeName: scope.nodeName,
       world,
       log,
       onOwner: () => this.#becomeOwner(),
       onNodes: (nodes) => this.#shareWith(nodes),
-      onApplied: (version) => this.#heardApplied(version),
+      onApplied: (version) => this.#onOwnerApplied(version),
       onTable: (encoded) => this.#take(agentV1.NetworkTable.decode(Buffer.from(encoded, 'base64'))),
     });
   }
@@ -141,12 +141,12 @@ export class ClusterNetwork implements Disposable {
     const applied = this.#applied;
     if (!this.#ownership.isOwner || applied === undefined) return;
     if (!tables.has(this.#table)) return this.#renew();
-    if ((await areRoutesMissing(this.#options.commands, applied.routes)) || (await this.#haveProgramsChanged()))
+    if ((await areRoutesMissing(this.#options.commands, applied.routes)) || (await this.#haveListenersChanged()))
       this.#apply();
   }
 
   /** Like `verify`, but also picks up changes of the host's and the servers' addresses. */
-  async verifyWhole(): Promise<void> {
+  async verifyAll(): Promise<void> {
     if (!this.#ownership.isOwner || this.#applied === undefined) return;
     const isOurs = await this.#options.nft.hasChain(this.#table, dropInvalidChain);
     if (isOurs) this.#apply();
@@ -158,21 +158,21 @@ export class ClusterNetwork implements Disposable {
     this.#apply();
   }
 
-  #take(told: agentV1.NetworkTable): void {
-    if (this.#wanted !== undefined && told.version < this.#wanted.version) return;
-    const { table, faults } = checkedNetworkTable(told, this.#options.podCidr);
-    this.#tellFaults(faults);
+  #take(received: agentV1.NetworkTable): void {
+    if (this.#wanted !== undefined && received.version < this.#wanted.version) return;
+    const { table, faults } = checkedNetworkTable(received, this.#options.podCidr);
+    this.#logInvalidEntries(faults);
     this.#wanted = table;
     this.#apply();
   }
 
   /** Logs each error once, for as long as it lasts. */
-  #tellFaults(faults: readonly string[]): void {
-    const news = faults.filter((fault) => !this.#faults.has(fault));
+  #logInvalidEntries(faults: readonly string[]): void {
+    const added = faults.filter((fault) => !this.#faults.has(fault));
     this.#faults = new Set(faults);
-    if (news.length === 0) return;
-    const shown = news.slice(0, faultsShownMax);
-    this.#options.log.warn({ count: news.length, faults: shown }, 'ignored invalid entries of the network table');
+    if (added.length === 0) return;
+    const logged = added.slice(0, loggedErrorsMax);
+    this.#options.log.warn({ count: added.length, faults: logged }, 'ignored invalid entries of the network table');
   }
 
   #becomeOwner(): void {
@@ -186,7 +186,7 @@ export class ClusterNetwork implements Disposable {
     this.#apply();
   }
 
-  #heardApplied(version: number): void {
+  #onOwnerApplied(version: number): void {
     if (this.#wanted === undefined || version < this.#wanted.version) return;
     this.#handOver?.[Symbol.dispose]();
     this.#confirm(this.#wanted);
@@ -211,7 +211,7 @@ export class ClusterNetwork implements Disposable {
     while (this.#dirty && this.#wanted !== undefined && this.#ownership?.isOwner && !this.#closed) {
       this.#dirty = false;
       try {
-        await this.#bring(this.#wanted);
+        await this.#sync(this.#wanted);
       } catch (error) {
         this.#options.log.error({ error }, 'cannot apply the service table; retrying with a full replacement');
         this.#applied = undefined;
@@ -221,20 +221,20 @@ export class ClusterNetwork implements Disposable {
     }
   }
 
-  async #bring(table: agentV1.NetworkTable): Promise<void> {
+  async #sync(table: agentV1.NetworkTable): Promise<void> {
     const { commands, nft, podCidr, serviceCidr } = this.#options;
     const addresses = await machineAddresses(commands);
     const localNodes = table.routes.filter(
       ({ nodeName, nodeIp }) => addresses.isOwn(nodeIp) || this.#nodes.includes(nodeName),
     );
-    const isTaken = await this.#takenPlaces(table, addresses);
-    this.#checkedPlaces = [];
+    const isTaken = await this.#takenPorts(table, addresses);
+    this.#checkedPorts = [];
     const servers = this.#options.reservedAddresses?.() ?? [];
     const ruleset = serviceRuleset({
       services: table.services,
       podCidrs: [formatCidr(podCidr)],
       localNodes,
-      madeAddresses: localNodes.map(({ nodeIp }) => nodeIp).filter(addresses.isMade),
+      createdAddresses: localNodes.map(({ nodeIp }) => nodeIp).filter(addresses.isCreatedByBerth),
       serviceCidr: serviceCidr === undefined ? undefined : formatCidr(serviceCidr),
       ownAddresses: addresses.own,
       machineAddresses: [...table.routes.map(({ nodeIp }) => nodeIp), ...servers.map(({ ip }) => ip)],
@@ -251,17 +251,17 @@ export class ClusterNetwork implements Disposable {
     const routes = neededRoutes(remote, addresses);
     await applyRoutes(commands, podCidr, routes);
     await openLoopback(routes.map(({ nodeIp }) => addresses.interfaceOf(nodeIp)));
-    const udpPlaces = servedUdpPlaces(table.services, localNodes);
-    this.#applied = { ruleset, udpPlaces, routes };
-    this.#ownership.tellApplied(table.version);
+    const udpPorts = servedUdpPorts(table.services, localNodes);
+    this.#applied = { ruleset, udpPorts, routes };
+    this.#ownership.notifyApplied(table.version);
     this.#confirm(table);
-    await dropFlows(commands, staleFlows(this.#flowsFollow, table.services));
-    this.#flowsFollow = table.services;
-    await dropMissedFlows(commands, before?.udpPlaces ?? [], udpPlaces);
+    await dropFlows(commands, staleFlows(this.#conntrackServices, table.services));
+    this.#conntrackServices = table.services;
+    await dropUntranslatedFlows(commands, before?.udpPorts ?? [], udpPorts);
   }
 
   /** Protects the ports of host processes, and those of servers and agents even while they are not listening. */
-  async #takenPlaces({ services }: agentV1.NetworkTable, own: MachineAddresses): Promise<PlaceTest> {
+  async #takenPorts({ services }: agentV1.NetworkTable, own: MachineAddresses): Promise<PortPredicate> {
     const usesMachine = ({ externalIps, ports }: agentV1.ServiceEntry): boolean =>
       externalIps.length > 0 || ports.some(({ balancerIps, nodePort }) => nodePort !== 0 || balancerIps.length > 0);
     if (!services.some(usesMachine)) return () => false;
@@ -269,7 +269,7 @@ export class ClusterNetwork implements Disposable {
     const reserved = (this.#options.reservedAddresses?.() ?? []).filter(({ ip }) => own.isOwn(ip));
     return (protocol, ip, port) => {
       const listens = isListening(protocol, ip, port);
-      this.#checkedPlaces.push({ protocol, ip, port, listens });
+      this.#checkedPorts.push({ protocol, ip, port, listens });
       return (
         listens ||
         (protocol === 'tcp' && reserved.some((at) => at.port === port && (at.ip === ip || ip === '127.0.0.1')))
@@ -278,10 +278,10 @@ export class ClusterNetwork implements Disposable {
   }
 
   /** Whether a host process has started or stopped listening on a port that a Service requests. */
-  async #haveProgramsChanged(): Promise<boolean> {
-    if (this.#checkedPlaces.length === 0) return false;
+  async #haveListenersChanged(): Promise<boolean> {
+    if (this.#checkedPorts.length === 0) return false;
     const isListening = await listeningPorts();
-    return this.#checkedPlaces.some(({ protocol, ip, port, listens }) => isListening(protocol, ip, port) !== listens);
+    return this.#checkedPorts.some(({ protocol, ip, port, listens }) => isListening(protocol, ip, port) !== listens);
   }
 
   /** Logs each conflict once, for as long as it lasts. */
@@ -289,9 +289,9 @@ export class ClusterNetwork implements Disposable {
     const added = conflicts.filter((conflict) => !this.#conflicts.has(conflict));
     this.#conflicts = new Set(conflicts);
     if (added.length === 0) return;
-    const shown = added.slice(0, faultsShownMax);
+    const logged = added.slice(0, loggedErrorsMax);
     this.#options.log.warn(
-      { count: added.length, conflicts: shown },
+      { count: added.length, conflicts: logged },
       'Services request addresses that are already in use',
     );
   }

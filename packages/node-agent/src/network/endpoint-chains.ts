@@ -44,11 +44,11 @@ export function addTargetChains(parts: RulesetParts, target: ServiceTarget): Tar
 /** Applies topology hints. If they differ between the nodes on this host, host processes use all endpoints. */
 function nearRules(parts: RulesetParts, target: ServiceTarget): readonly string[] {
   const { endpoints, localNodes } = target;
-  const places = localNodes.map((node) => ({ node, near: nearEndpoints(endpoints, node) }));
-  const choices = new Set(places.map(({ near }) => near.map(({ ip, port }) => `${ip}:${port}`).join(' ')));
-  if (choices.size <= 1) return balancingRules(parts, target, places[0]?.near ?? endpoints);
+  const perNode = localNodes.map((node) => ({ node, near: nearEndpoints(endpoints, node) }));
+  const choices = new Set(perNode.map(({ near }) => near.map(({ ip, port }) => `${ip}:${port}`).join(' ')));
+  if (choices.size <= 1) return balancingRules(parts, target, perNode[0]?.near ?? endpoints);
   return [
-    ...places.flatMap(({ near, node }) => fromPodsOf(node, balancingRules(parts, target, near))),
+    ...perNode.flatMap(({ near, node }) => fromPodsOf(node, balancingRules(parts, target, near))),
     ...balancingRules(parts, target, endpoints),
   ];
 }
@@ -86,8 +86,8 @@ function balancingRules(
 }
 
 /** nft requires the protocol match in the same rule as the port translation. */
-function translation({ protocol }: ServiceTarget, place: string): string {
-  return `meta l4proto ${protocol} dnat ip to ${place}`;
+function translation({ protocol }: ServiceTarget, destination: string): string {
+  return `meta l4proto ${protocol} dnat ip to ${destination}`;
 }
 
 /**

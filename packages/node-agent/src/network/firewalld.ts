@@ -72,25 +72,25 @@ async function makeZone(commands: HostCommands): Promise<void> {
 async function callUnless(
   { unless }: { readonly unless: readonly number[] },
   commands: HostCommands,
-  ...words: readonly string[]
+  ...options: readonly string[]
 ): Promise<string> {
   try {
-    return await call(commands, ...words);
+    return await call(commands, ...options);
   } catch (error) {
     if (error instanceof CommandError && unless.includes(error.exitCode ?? 0)) return '';
     throw error;
   }
 }
 
-async function names(commands: HostCommands, ...question: readonly string[]): Promise<ReadonlySet<string>> {
-  return new Set((await call(commands, ...question)).split(/\s+/).filter((name) => name !== ''));
+async function names(commands: HostCommands, ...options: readonly string[]): Promise<ReadonlySet<string>> {
+  return new Set((await call(commands, ...options)).split(/\s+/).filter((name) => name !== ''));
 }
 
 /** Joins each option with its value: `--zone=berth`. */
-async function call(commands: HostCommands, ...words: readonly string[]): Promise<string> {
-  const args = words
+async function call(commands: HostCommands, ...options: readonly string[]): Promise<string> {
+  const args = options
     .join('\0')
     .replaceAll(/\0(?!--)/g, '=')
     .split('\0');
-  return (await commands.runOnMachine('firewall-cmd', args)).trim();
+  return (await commands.runOnHost('firewall-cmd', args)).trim();
 }

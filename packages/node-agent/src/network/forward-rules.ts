@@ -44,23 +44,23 @@ export async function withdrawForwarding(commands: HostCommands, bridge: string)
 
 type Rules = readonly (readonly string[])[];
 
-function remark(text: string): readonly string[] {
+function acceptWithComment(text: string): readonly string[] {
   return ['-m', 'comment', '--comment', text, '-j', 'ACCEPT'];
 }
 
 function inputRules(bridge: string): Rules {
   return [
-    ...['udp', 'tcp'].map((protocol) => ['-i', bridge, '-p', protocol, '--dport', '53', ...remark('berth')]),
-    ['-i', bridge, '-m', 'conntrack', '--ctstate', 'DNAT', ...remark('berth')],
+    ...['udp', 'tcp'].map((protocol) => ['-i', bridge, '-p', protocol, '--dport', '53', ...acceptWithComment('berth')]),
+    ['-i', bridge, '-m', 'conntrack', '--ctstate', 'DNAT', ...acceptWithComment('berth')],
   ];
 }
 
 function forwardingRules(bridge: string): Rules {
   return [
-    ['-i', bridge, ...remark('berth')],
-    ['-o', bridge, ...remark('berth')],
+    ['-i', bridge, ...acceptWithComment('berth')],
+    ['-o', bridge, ...acceptWithComment('berth')],
     // External traffic to a node port may go to a pod on another node, and then never crosses the bridge.
-    ['-m', 'conntrack', '--ctstate', 'DNAT', ...remark(`berth ${bridge}`)],
+    ['-m', 'conntrack', '--ctstate', 'DNAT', ...acceptWithComment(`berth ${bridge}`)],
   ];
 }
 

@@ -27,12 +27,12 @@ export function isBerthBridge(name: string): boolean {
 }
 
 /** The host end of a sandbox's veth pair. */
-export function wireName(sandboxId: string): string {
+export function vethName(sandboxId: string): string {
   return `bv${short('wire', sandboxId)}`;
 }
 
 /** A glob pattern that matches all veth names. */
-export const wirePattern = 'bv????????';
+export const vethPattern = 'bv????????';
 
 /** nftables table with the services of a cluster; one in each network namespace. */
 export function serviceTableName(clusterId: string): string {

@@ -1,15 +1,15 @@
 import { readFile } from 'node:fs/promises';
-import type { PlaceTest } from './address-owners.ts';
+import type { PortPredicate } from './address-owners.ts';
 
 const tables = [
-  { file: 'tcp', protocol: 'tcp', waiting: '0A' },
-  { file: 'tcp6', protocol: 'tcp', waiting: '0A' },
-  { file: 'udp', protocol: 'udp', waiting: '07' },
-  { file: 'udp6', protocol: 'udp', waiting: '07' },
+  { file: 'tcp', protocol: 'tcp', listenState: '0A' },
+  { file: 'tcp6', protocol: 'tcp', listenState: '0A' },
+  { file: 'udp', protocol: 'udp', listenState: '07' },
+  { file: 'udp6', protocol: 'udp', listenState: '07' },
 ] as const;
 
 /** The listening sockets of this network namespace, from `/proc/net/tcp` and related files (proc(5)). */
-export async function listeningPorts(): Promise<PlaceTest> {
+export async function listeningPorts(): Promise<PortPredicate> {
   const texts = await Promise.all(
     // A kernel without IPv6 has two of them only.
     tables.map(async (table) => ({
@@ -17,31 +17,31 @@ export async function listeningPorts(): Promise<PlaceTest> {
       text: await readFile(`/proc/self/net/${table.file}`, 'utf8').catch(() => ''),
     })),
   );
-  return placesOf(texts, await readFile('/proc/self/net/sctp/eps', 'utf8').catch(() => ''));
+  return portPredicateOf(texts, await readFile('/proc/self/net/sctp/eps', 'utf8').catch(() => ''));
 }
 
 interface SocketTable {
   readonly protocol: 'tcp' | 'udp';
   /** The state code of a listening socket. */
-  readonly waiting: string;
+  readonly listenState: string;
   readonly text: string;
 }
 
-function placesOf(socketTables: readonly SocketTable[], sctpEndpoints: string): PlaceTest {
-  const places = new Set<string>();
+function portPredicateOf(socketTables: readonly SocketTable[], sctpEndpoints: string): PortPredicate {
+  const listening = new Set<string>();
   // Columns: ENDPT SOCK STY SST HBKT LPORT UID INODE LADDRS. The file exists only while the kernel module is loaded.
   for (const line of sctpEndpoints.split('\n').slice(1)) {
     const [, , , , , port, , , ...addresses] = line.trim().split(/\s+/);
-    for (const address of addresses) places.add(`sctp ${/^[0:]+$/.test(address) ? everywhere : address} ${port}`);
+    for (const address of addresses) listening.add(`sctp ${/^[0:]+$/.test(address) ? everywhere : address} ${port}`);
   }
-  for (const { protocol, waiting, text } of socketTables) {
+  for (const { protocol, listenState, text } of socketTables) {
     for (const [, address = '', port = '', state] of text.matchAll(
       /^\s*\d+: ([0-9A-F]+):([0-9A-F]{4}) \S+ ([0-9A-F]{2}) /gm,
     )) {
-      if (state === waiting) places.add(`${protocol} ${ipv4Of(address)} ${Number.parseInt(port, 16)}`);
+      if (state === listenState) listening.add(`${protocol} ${ipv4Of(address)} ${Number.parseInt(port, 16)}`);
     }
   }
-  return (protocol, ip, port) => [ip, everywhere].some((at) => places.has(`${protocol} ${at} ${port}`));
+  return (protocol, ip, port) => [ip, everywhere].some((at) => listening.has(`${protocol} ${at} ${port}`));
 }
 
 const everywhere = '0.0.0.0';

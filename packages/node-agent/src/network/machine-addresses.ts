@@ -7,7 +7,7 @@ export interface MachineAddresses {
   readonly own: readonly string[];
   isOwn(address: string): boolean;
   /** Whether Berth created the address for a node that shares the host. */
-  isMade(address: string): boolean;
+  isCreatedByBerth(address: string): boolean;
   isOnLink(address: string): boolean;
   /** The interface by which an address on a link is reached. */
   interfaceOf(address: string): string | undefined;
@@ -32,7 +32,7 @@ export async function machineAddresses(commands: HostCommands): Promise<MachineA
   return {
     own: [...own],
     isOwn: (address) => own.has(address),
-    isMade: (address) => found.some(({ ifname, local }) => local === address && isBerthBridge(ifname)),
+    isCreatedByBerth: (address) => found.some(({ ifname, local }) => local === address && isBerthBridge(ifname)),
     isOnLink: (address) => interfaceOf(address) !== undefined,
     interfaceOf,
   };

@@ -7,19 +7,19 @@ import type { NodeScope } from '../pod/container-identity.ts';
 import type { ObservedContainer } from '../pod/observed-container.ts';
 import { type AddressReservation, type EventSink, type PodNetwork, PodStepError } from '../pod/pod-ports.ts';
 import { AddressPool, gatewayOf } from './address-pool.ts';
-import { returnWires, wiresInPlace } from './bridge-wires.ts';
-import { closedTables } from './closed-tables.ts';
+import { attachedVeths, reattachVeths } from './bridge-veths.ts';
+import { dropPolicyChains } from './drop-policy-chains.ts';
 import { joinFirewalld } from './firewalld.ts';
 import { allowForwarding, isForwardingLost } from './forward-rules.ts';
 import { hostPortsOf, parseHostPorts, takenHostPort } from './host-ports.ts';
-import { bridgeName, wireName } from './interface-names.ts';
+import { bridgeName, vethName } from './interface-names.ts';
 import { type Cidr, formatCidr } from './ipv4.ts';
 import { machineMtu } from './machine-mtu.ts';
-import { keepFromNetworkd } from './networkd.ts';
+import { markUnmanagedInNetworkd } from './networkd.ts';
 import type { KernelTables, NftTool } from './nft-tool.ts';
 import { ensureBridge } from './node-bridge.ts';
 import { NodeTable } from './node-table.ts';
-import { wirePod } from './pod-wiring.ts';
+import { createPodInterface } from './pod-interface.ts';
 
 /** How long a pod waits for the node to get its pod CIDR. */
 const rangeLimitMs = 10_000;
@@ -48,7 +48,7 @@ export class MachinePodNetwork implements PodNetwork {
   #mtu = 1500;
   #joining: Promise<void> | undefined;
   /** The names of the attached veths. Read from the kernel once, then tracked in memory. */
-  #wired = new Set<string>();
+  #attached = new Set<string>();
 
   constructor(options: MachinePodNetworkOptions) {
     this.#options = options;
@@ -65,13 +65,13 @@ export class MachinePodNetwork implements PodNetwork {
   /** Sets up the network for the node's pod CIDR, which never changes. If it rejects, call it again. */
   async open(range: Cidr): Promise<void> {
     const { commands, containers } = this.#options;
-    await this.#tellNetworkd();
+    await this.#configureNetworkd();
     await ensureBridge(commands, this.#bridge, range);
     await this.#openFirewalls();
-    await this.#tellClosedTables();
+    await this.#warnOfDropPolicies();
     await this.#nodeTable.renew();
     this.#mtu = await machineMtu();
-    this.#wired = await wiresInPlace(commands, this.#bridge);
+    this.#attached = await attachedVeths(commands, this.#bridge);
     this.#range = range;
     this.#pool = new AddressPool(range, () =>
       containers().flatMap(({ identity }) => (identity.role === 'sandbox' ? [identity.podIp] : [])),
@@ -97,19 +97,19 @@ export class MachinePodNetwork implements PodNetwork {
   ): Promise<void> {
     await this.#ready.promise;
     const { commands, world } = this.#options;
-    const name = wireName(sandbox.id);
-    if (this.#wired.has(name)) return;
+    const name = vethName(sandbox.id);
+    if (this.#attached.has(name)) return;
     if (this.#nodeTable.isStale) await this.#nodeTable.apply();
-    this.#tellTakenPort(pod, sandbox.podIp);
+    this.#reportPortConflict(pod, sandbox.podIp);
     const { gateway } = this;
     const { id: sandboxId, pid, podIp } = sandbox;
-    const wire = { sandboxId, pid, podIp, gateway, bridge: this.#bridge, mtu: this.#mtu, sysctls: networkSysctls(pod) };
-    await wirePod(commands, world, wire);
-    this.#wired.add(name);
+    const veth = { sandboxId, pid, podIp, gateway, bridge: this.#bridge, mtu: this.#mtu, sysctls: networkSysctls(pod) };
+    await createPodInterface(commands, world, veth);
+    this.#attached.add(name);
   }
 
   /** The scheduler prevents host port conflicts, but a pod that sets `nodeName` bypasses it. */
-  #tellTakenPort(pod: Pod, podIp: string): void {
+  #reportPortConflict(pod: Pod, podIp: string): void {
     const held = this.#options.containers().flatMap(({ identity, state }) => {
       const isOther = identity.role === 'sandbox' && state.kind === 'running' && identity.podIp !== podIp;
       return isOther ? parseHostPorts(identity.hostPorts) : [];
@@ -117,7 +117,7 @@ export class MachinePodNetwork implements PodNetwork {
     const taken = takenHostPort(hostPortsOf(pod), held);
     if (taken === undefined) return;
     const message = `host port ${taken.hostPort}/${taken.protocol} of this node is already in use by another pod`;
-    this.#options.events.tell(pod, {
+    this.#options.events.emit(pod, {
       type: 'Warning',
       container: '',
       role: 'container',
@@ -129,17 +129,15 @@ export class MachinePodNetwork implements PodNetwork {
   async #opened(): Promise<void> {
     const late = Promise.withResolvers<never>();
     using _limit = this.#options.world.timers.after(rangeLimitMs, () => {
-      late.reject(
-        new PodStepError('FailedCreatePodSandBox', 'the node has no pod CIDR (spec.podCIDR) yet'),
-      );
+      late.reject(new PodStepError('FailedCreatePodSandBox', 'the node has no pod CIDR (spec.podCIDR) yet'));
     });
     await Promise.race([this.#ready.promise, late.promise]);
   }
 
   /** Forgets the veths of removed sandboxes and closes their host ports. */
   containersChanged(): void {
-    const alive = new Set(this.#options.containers().map(({ id }) => wireName(id)));
-    for (const name of this.#wired) if (!alive.has(name)) this.#wired.delete(name);
+    const alive = new Set(this.#options.containers().map(({ id }) => vethName(id)));
+    for (const name of this.#attached) if (!alive.has(name)) this.#attached.delete(name);
     if (this.#nodeTable.isStale) this.applyHostPorts();
   }
 
@@ -159,20 +157,20 @@ export class MachinePodNetwork implements PodNetwork {
   }
 
   /** Like `verify`, but for the bridge, its veths and the firewall exceptions. */
-  async verifyWhole(): Promise<void> {
+  async verifyAll(): Promise<void> {
     if (this.#range === undefined) return;
     const { commands, log } = this.#options;
-    await this.#tellNetworkd();
+    await this.#configureNetworkd();
     await ensureBridge(commands, this.#bridge, this.#range);
-    const lost = this.#wired.size === 0 ? [] : await returnWires(commands, this.#bridge, this.#wired);
+    const lost = this.#attached.size === 0 ? [] : await reattachVeths(commands, this.#bridge, this.#attached);
     if (lost.length > 0)
       log.warn({ wires: lost }, 'reattached pod veths that another program had removed from the bridge');
     await this.#openFirewalls();
   }
 
-  async #tellNetworkd(): Promise<void> {
+  async #configureNetworkd(): Promise<void> {
     const { commands, log } = this.#options;
-    await keepFromNetworkd(commands, this.#bridge).catch((error: unknown) => {
+    await markUnmanagedInNetworkd(commands, this.#bridge).catch((error: unknown) => {
       const message = `cannot mark ${this.#bridge} and its veths as unmanaged in systemd-networkd`;
       log.warn({ error: messageOf(error) }, message);
     });
@@ -194,9 +192,9 @@ export class MachinePodNetwork implements PodNetwork {
       });
   }
 
-  async #tellClosedTables(): Promise<void> {
+  async #warnOfDropPolicies(): Promise<void> {
     const { commands, log } = this.#options;
-    const chains = await closedTables(commands);
+    const chains = await dropPolicyChains(commands);
     if (chains.length === 0) return;
     const message = `a firewall on this host may block pod traffic: accept traffic from and to ${this.#bridge} in these chains`;
     log.warn({ chains }, message);

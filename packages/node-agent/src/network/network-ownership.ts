@@ -4,16 +4,16 @@ import type { World } from '@berth/world';
 import { jsonLines } from '../engine/json-lines.ts';
 import { lockFile } from '../host/file-lock.ts';
 import type { Log } from '../logging/log.ts';
-import type { SharedFolder } from './shared-folder.ts';
+import type { SharedDirectory } from './shared-directory.ts';
 
 const retryMs = 20;
 /** The retry delay when the shared directory cannot be used. */
-const troubleMs = 1000;
+const errorRetryMs = 1000;
 /** A line is one network table at most. */
 const pendingBytesMax = 64 * 2 ** 20;
 
 export interface OwnershipOptions {
-  readonly folder: SharedFolder;
+  readonly directory: SharedDirectory;
   readonly nodeName: string;
   readonly world: World;
   readonly log: Log;
@@ -50,7 +50,7 @@ export class NetworkOwnership implements Disposable {
 
   constructor(options: OwnershipOptions) {
     this.#options = options;
-    this.#bid();
+    this.#tryAcquire();
   }
 
   [Symbol.dispose](): void {
@@ -69,7 +69,7 @@ export class NetworkOwnership implements Disposable {
   }
 
   /** Notifies the followers of the version that the owner has applied. */
-  tellApplied(version: number): void {
+  notifyApplied(version: number): void {
     this.#applied = version;
     for (const follower of this.#followers.keys()) send(follower, { applied: version });
   }
@@ -79,21 +79,21 @@ export class NetworkOwnership implements Disposable {
     if (this.#owner !== undefined) send(this.#owner, { table: encoded });
   }
 
-  #bid(): void {
-    this.#settle().catch((error: unknown) => {
+  #tryAcquire(): void {
+    this.#elect().catch((error: unknown) => {
       this.#options.log.error({ error }, "cannot elect the agent that manages this host's service table; retrying");
-      this.#bidAfter(troubleMs);
+      this.#tryAcquireAfter(errorRetryMs);
     });
   }
 
-  #bidAfter(delayMs: number): void {
-    if (!this.#closed) this.#retry = this.#options.world.timers.after(delayMs, () => this.#bid());
+  #tryAcquireAfter(delayMs: number): void {
+    if (!this.#closed) this.#retry = this.#options.world.timers.after(delayMs, () => this.#tryAcquire());
   }
 
-  async #settle(): Promise<void> {
-    const { folder } = this.#options;
-    await folder.open();
-    const lock = await lockFile(folder.lock);
+  async #elect(): Promise<void> {
+    const { directory } = this.#options;
+    await directory.open();
+    const lock = await lockFile(directory.lock);
     if (lock === undefined) return this.#follow();
     if (this.#closed) return lock[Symbol.dispose]();
     try {
@@ -105,14 +105,14 @@ export class NetworkOwnership implements Disposable {
     }
     if (this.#closed) return this[Symbol.dispose]();
     this.#options.onOwner();
-    this.#tellNodes();
+    this.#notifyNodes();
   }
 
   async #lead(): Promise<void> {
-    const { socket } = this.#options.folder;
+    const { socket } = this.#options.directory;
     // Left by an owner that was killed.
     await rm(socket, { force: true });
-    const server = createServer((follower) => this.#welcome(follower));
+    const server = createServer((follower) => this.#acceptFollower(follower));
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject);
       server.listen(socket, resolve);
@@ -122,7 +122,7 @@ export class NetworkOwnership implements Disposable {
 
   #follow(): void {
     if (this.#closed) return;
-    const socket = connect(this.#options.folder.socket);
+    const socket = connect(this.#options.directory.socket);
     socket.once('connect', () => {
       this.#owner = socket;
       send(socket, { node: this.#options.nodeName });
@@ -130,31 +130,31 @@ export class NetworkOwnership implements Disposable {
     socket.on('error', () => undefined);
     socket.once('close', () => {
       this.#owner = undefined;
-      this.#bidAfter(retryMs);
+      this.#tryAcquireAfter(retryMs);
     });
     this.#read(socket, ({ applied }) => {
       if (typeof applied === 'number') this.#options.onApplied(applied);
     });
   }
 
-  #welcome(socket: Socket): void {
+  #acceptFollower(socket: Socket): void {
     this.#followers.set(socket, '');
     send(socket, { applied: this.#applied });
     socket.on('error', () => undefined);
     socket.once('close', () => {
       this.#followers.delete(socket);
-      this.#tellNodes();
+      this.#notifyNodes();
     });
     this.#read(socket, ({ node, table }) => {
       if (typeof node === 'string') {
         this.#followers.set(socket, node);
-        this.#tellNodes();
+        this.#notifyNodes();
       }
       if (typeof table === 'string') this.#options.onTable(table);
     });
   }
 
-  #tellNodes(): void {
+  #notifyNodes(): void {
     if (!this.#closed)
       this.#options.onNodes([this.#options.nodeName, ...this.#followers.values()].filter((name) => name !== ''));
   }
@@ -171,9 +171,9 @@ export class NetworkOwnership implements Disposable {
 }
 
 /** Whether an agent currently owns the tables of this directory. */
-export function isNetworkKept(folder: SharedFolder): Promise<boolean> {
+export function hasNetworkOwner(directory: SharedDirectory): Promise<boolean> {
   return new Promise((resolve) => {
-    const socket = connect(folder.socket);
+    const socket = connect(directory.socket);
     socket.once('connect', () => {
       resolve(true);
       socket.destroy();

@@ -11,16 +11,16 @@ export interface CheckedTable {
 const affinitySecondsMax = 86_400;
 const loopback = parseCidr('127.0.0.0/8');
 /** Multicast, reserved addresses and broadcast. */
-const beyondHosts = parseCidr('224.0.0.0/3');
+const nonUnicast = parseCidr('224.0.0.0/3');
 const thisNetwork = parseCidr('0.0.0.0/8');
 /** A range that matches no packet. */
-const nobody = '0.0.0.0/32';
+const noClients = '0.0.0.0/32';
 
 /**
  * Validates a network table by parsing every address and port before it reaches the kernel or DNS clients, so that no
  * text can inject a command. Invalid entries are dropped individually, and the rest of the table is kept.
  */
-export function checkedNetworkTable(told: agentV1.NetworkTable, podCidr: Cidr): CheckedTable {
+export function checkedNetworkTable(received: agentV1.NetworkTable, podCidr: Cidr): CheckedTable {
   const faults: string[] = [];
   const kept = <T, R>(entries: readonly T[], name: (entry: T) => string, read: (entry: T) => R): R[] =>
     entries.flatMap((entry) => {
@@ -31,7 +31,7 @@ export function checkedNetworkTable(told: agentV1.NetworkTable, podCidr: Cidr): 
         return [];
       }
     });
-  const services = kept(told.services, serviceName, (service) => ({
+  const services = kept(received.services, serviceName, (service) => ({
     ...service,
     clusterIp: service.clusterIp === '' ? '' : hostAddress(service.clusterIp),
     ...(service.healthCheckNodePort === undefined
@@ -61,7 +61,7 @@ export function checkedNetworkTable(told: agentV1.NetworkTable, podCidr: Cidr): 
   }));
   const blocks: Cidr[] = [];
   const routes = kept(
-    told.routes,
+    received.routes,
     ({ nodeName }) => `node ${nodeName}`,
     (route) => {
       const block = parseCidr(route.podCidr);
@@ -75,7 +75,7 @@ export function checkedNetworkTable(told: agentV1.NetworkTable, podCidr: Cidr): 
       return { ...route, nodeIp, podCidr: formatCidr(block) };
     },
   );
-  return { table: { ...told, services, routes }, faults };
+  return { table: { ...received, services, routes }, faults };
 }
 
 function serviceName({ namespace, name }: agentV1.ServiceEntry): string {
@@ -85,7 +85,7 @@ function serviceName({ namespace, name }: agentV1.ServiceEntry): string {
 /** Accepts only unicast addresses. The host's loopback must not be reachable through a service. */
 function hostAddress(text: string): string {
   const address = parseIpv4(text);
-  if ([loopback, beyondHosts, thisNetwork].some((block) => contains(block, address))) {
+  if ([loopback, nonUnicast, thisNetwork].some((block) => contains(block, address))) {
     throw new RangeError(`${text} is not a valid host address`);
   }
   return formatIpv4(address);
@@ -99,8 +99,8 @@ function sourceRange(text: string): string {
 }
 
 /** An empty list allows all clients, so a list with only invalid ranges must be turned into one that allows none. */
-function closedRanges(told: readonly string[], read: string[]): string[] {
-  return told.length > 0 && read.length === 0 ? [nobody] : read;
+function closedRanges(received: readonly string[], read: string[]): string[] {
+  return received.length > 0 && read.length === 0 ? [noClients] : read;
 }
 
 function portNumber(value: number): number {

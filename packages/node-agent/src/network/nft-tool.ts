@@ -8,20 +8,20 @@ export type KernelTables = ReadonlySet<string>;
 /** Applies nftables commands. They go through a file: nft cannot open the kind of pipe that Node gives its children. */
 export class NftTool {
   readonly #commands: HostCommands;
-  readonly #folder: string;
+  readonly #directory: string;
   #written = 0;
 
-  constructor(commands: HostCommands, folder: string) {
+  constructor(commands: HostCommands, directory: string) {
     this.#commands = commands;
-    this.#folder = folder;
+    this.#directory = directory;
   }
 
   /** Applies the commands atomically, as one transaction. */
   async apply(commands: readonly string[]): Promise<void> {
     if (commands.length === 0) return;
     this.#written += 1;
-    const file = join(this.#folder, `rules-${process.pid}-${this.#written}.nft`);
-    await mkdir(this.#folder, { recursive: true });
+    const file = join(this.#directory, `rules-${process.pid}-${this.#written}.nft`);
+    await mkdir(this.#directory, { recursive: true });
     await writeFile(file, `${commands.join('\n')}\n`, { mode: 0o600 });
     try {
       await this.#commands.run('nft', ['-f', file]);

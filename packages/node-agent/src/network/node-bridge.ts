@@ -14,7 +14,7 @@ export async function ensureBridge(commands: HostCommands, bridge: string, range
   );
   if (!exists) await commands.run('ip', ['link', 'add', bridge, 'type', 'bridge']);
   const address = gatewayOf(range);
-  await setSwitches(bridge);
+  await setSysctls(bridge);
   await commands.run(
     'ip',
     ['-batch', '-'],
@@ -44,7 +44,7 @@ function bridgeMac(gateway: string): string {
   return `02:be:${bytes.join(':')}`;
 }
 
-async function setSwitches(bridge: string): Promise<void> {
+async function setSysctls(bridge: string): Promise<void> {
   const settings = {
     'net/ipv4/ip_forward': '1',
     // Clients on this machine reach node ports at 127.0.0.1; packets from pods to that address are dropped, see node-table.ts.

@@ -4,10 +4,10 @@ import type { ObservedContainer } from '../pod/observed-container.ts';
 import { dropFlows } from './connection-tracking.ts';
 import { parseHostPorts } from './host-ports.ts';
 import { bridgeName, nodeTableName } from './interface-names.ts';
-import { dropMissedFlows, type UdpPlace } from './missed-flows.ts';
 import type { KernelTables, NftTool } from './nft-tool.ts';
 import { nodeRuleset, type OpenedPort } from './node-ruleset.ts';
 import { type Ruleset, rulesetChange, rulesetReplacement } from './ruleset.ts';
+import { dropUntranslatedFlows, type UdpPort } from './untranslated-flows.ts';
 
 export interface NodeTableOptions {
   readonly commands: HostCommands;
@@ -34,7 +34,7 @@ export class NodeTable {
 
   /** Resolves when the table matches the current sandboxes. Rejects if nft fails. */
   apply(): Promise<void> {
-    const next = this.#working.catch(() => undefined).then(() => this.#bring());
+    const next = this.#working.catch(() => undefined).then(() => this.#sync());
     this.#working = next;
     return next;
   }
@@ -58,7 +58,7 @@ export class NodeTable {
     return this.#isInDoubt || JSON.stringify(this.#applied?.ports ?? []) !== JSON.stringify(this.#ports());
   }
 
-  async #bring(): Promise<void> {
+  async #sync(): Promise<void> {
     const { commands, nft, nodeIps, scope } = this.#options;
     const ports = this.#ports();
     const ruleset = nodeRuleset({ bridge: bridgeName(scope), openedPorts: ports, nodeIps: nodeIps() });
@@ -73,7 +73,7 @@ export class NodeTable {
     });
     this.#isInDoubt = false;
     this.#applied = { ruleset, ports };
-    await dropMissedFlows(commands, udpPlaces(before?.ports ?? []), udpPlaces(ports));
+    await dropUntranslatedFlows(commands, udpPorts(before?.ports ?? []), udpPorts(ports));
     const open = new Set(ports.map((port) => JSON.stringify(port)));
     const closed = (before?.ports ?? []).filter((port) => port.protocol === 'udp' && !open.has(JSON.stringify(port)));
     await dropFlows(
@@ -91,7 +91,7 @@ export class NodeTable {
   }
 }
 
-function udpPlaces(ports: readonly OpenedPort[]): readonly UdpPlace[] {
+function udpPorts(ports: readonly OpenedPort[]): readonly UdpPort[] {
   return ports
     .filter(({ protocol }) => protocol === 'udp')
     .map(({ hostIp, hostPort }) => ({ ip: hostIp, port: hostPort }));

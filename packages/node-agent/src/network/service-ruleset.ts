@@ -4,11 +4,11 @@ import { contains, parseCidr, parseIpv4 } from './ipv4.ts';
 import type { Chain, NamedSet, Ruleset } from './ruleset.ts';
 import { kernelProtocols, serviceTargets } from './service-targets.ts';
 
-export type { PlaceTest } from './address-owners.ts';
+export type { PortPredicate } from './address-owners.ts';
 
 export interface ServiceRulesetInput extends OwnersInput {
   /** Addresses that Berth created for local nodes. No other cluster on this host may serve them. */
-  readonly madeAddresses: readonly string[];
+  readonly createdAddresses: readonly string[];
 }
 
 export interface ServiceRuleset extends Ruleset {
@@ -25,8 +25,8 @@ const nodePortRange = '30000-32767';
  * The nftables table of services. A map lookup by address, protocol and port jumps to one chain per service port,
  * whose rule picks a random endpoint. So the cost of a connection does not depend on the number of services, and
  * changing a service touches one chain.
-  *
-  * Source addresses are preserved whenever the reply returns through this host. Other traffic is masqueraded.
+ *
+ * Source addresses are preserved whenever the reply returns through this host. Other traffic is masqueraded.
  */
 export function serviceRuleset(input: ServiceRulesetInput): ServiceRuleset {
   const sets = new Map<string, NamedSet>();
@@ -84,7 +84,7 @@ export function serviceRuleset(input: ServiceRulesetInput): ServiceRuleset {
     declaration: 'type ipv4_addr;',
     elements: new Map([...new Set(input.localNodes.map(({ nodeIp }) => nodeIp))].sort().map((ip) => [ip, ''])),
   });
-  sets.set('made-addresses', { kind: 'set', declaration: 'type ipv4_addr;', elements: cidrs(input.madeAddresses) });
+  sets.set('made-addresses', { kind: 'set', declaration: 'type ipv4_addr;', elements: cidrs(input.createdAddresses) });
   return { sets, chains: new Map([...chains, ...fixedChains(input.serviceCidr)]), conflicts };
 }
 
@@ -101,7 +101,7 @@ function fixedChains(serviceCidr: string | undefined): readonly [string, Chain][
   );
   const lookUpElsewhere = [leaveToProgram, 'fib daddr type local meta l4proto . th dport vmap @node-ports'];
   const balance = ['ip daddr . meta l4proto . th dport vmap @balancers'];
-  const refusals = [
+  const rejectRules = [
     'ip daddr . meta l4proto . th dport @refused goto refuse',
     ...(serviceCidr === undefined ? [] : [`ip daddr ${serviceCidr} goto refuse`]),
   ];
@@ -132,8 +132,8 @@ function fixedChains(serviceCidr: string | undefined): readonly [string, Chain][
     ],
     ['refuse', { rules: ['meta l4proto tcp reject with tcp reset', 'reject'] }],
     // Runs before Docker's rules, which drop silently.
-    ['refuse-forwarded', { hook: 'type filter hook forward priority -10;', rules: refusals }],
-    ['refuse-local', { hook: 'type filter hook output priority -10;', rules: refusals }],
+    ['refuse-forwarded', { hook: 'type filter hook forward priority -10;', rules: rejectRules }],
+    ['refuse-local', { hook: 'type filter hook output priority -10;', rules: rejectRules }],
     [
       'leave',
       {

@@ -104,12 +104,12 @@ export function nearEndpoints(
   { nodeName, zone }: LocalNode,
 ): readonly TargetEndpoint[] {
   const placed = [
-    { place: nodeName, placesOf: ({ forNodes }: TargetEndpoint) => forNodes },
-    { place: zone, placesOf: ({ forZones }: TargetEndpoint) => forZones },
+    { location: nodeName, hintsOf: ({ forNodes }: TargetEndpoint) => forNodes },
+    { location: zone, hintsOf: ({ forZones }: TargetEndpoint) => forZones },
   ];
-  for (const { place, placesOf } of placed) {
-    const near = endpoints.filter((endpoint) => placesOf(endpoint).includes(place));
-    if (near.length > 0 && endpoints.every((endpoint) => placesOf(endpoint).length > 0)) return near;
+  for (const { location, hintsOf } of placed) {
+    const near = endpoints.filter((endpoint) => hintsOf(endpoint).includes(location));
+    if (near.length > 0 && endpoints.every((endpoint) => hintsOf(endpoint).length > 0)) return near;
   }
   return endpoints;
 }

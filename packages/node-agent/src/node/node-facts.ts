@@ -8,9 +8,9 @@ import type { NodeFacts } from './node-status.ts';
 
 /** Collects the static properties of the Node. */
 export async function describeNode(options: AgentOptions, machine: Machine, nodeIp: string): Promise<NodeFacts> {
-  const { engineInfo, commands, folders } = machine;
+  const { engineInfo, commands, directories } = machine;
   const { cpus, memoryBytes, architecture } = engineInfo;
-  const { totalBytes: diskBytes } = await diskSpace(folders.own(options.dataDir));
+  const { totalBytes: diskBytes } = await diskSpace(directories.own(options.dataDir));
   const capacity = {
     ...nodeCapacity({ cpus, memoryBytes, diskBytes }, options.podsMax),
     ...deviceCapacity(machine.devices),

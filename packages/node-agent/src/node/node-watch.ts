@@ -56,14 +56,14 @@ export class NodeWatch implements Disposable {
 
   engineAnswers(engineAnswers: boolean): void {
     this.#change({ engineAnswers });
-    if (engineAnswers) void this.look();
+    if (engineAnswers) void this.refresh();
   }
 
   listensAt(kubeletPort: number): void {
     this.#change({ kubeletPort });
   }
 
-  async look(): Promise<void> {
+  async refresh(): Promise<void> {
     await Promise.all([this.#check(), this.#listImages()]);
   }
 

@@ -6,8 +6,8 @@ import {
   type ObservedMember,
   type RunningMember,
 } from './observed-container.ts';
-import { freshRun, type RunMemory } from './pod-memory.ts';
 import { currentMember, type PodSituation, type SpecifiedContainer } from './pod-situation.ts';
+import { freshRun, type RunState } from './pod-worker-state-view.ts';
 import { afterCrash, afterLostSandbox } from './restart-delay.ts';
 
 /** After an external stop, wait this long, because `docker restart` is about to start the container itself. */
@@ -17,7 +17,7 @@ const startedAgainWithinMs = 1000;
 export type ContainerProgress =
   | { readonly kind: 'absent' }
   | { readonly kind: 'created'; readonly member: ObservedMember }
-  | { readonly kind: 'running'; readonly member: RunningMember; readonly run: RunMemory; readonly started: boolean }
+  | { readonly kind: 'running'; readonly member: RunningMember; readonly run: RunState; readonly started: boolean }
   /** It exited and will be restarted at `dueMs` (monotonic). */
   | {
       readonly kind: 'waiting';
@@ -34,7 +34,7 @@ export function containerProgress(situation: PodSituation, pod: Pod, container: 
   const member = currentMember(situation, container.spec.name);
   if (container.role === 'init' && isOfFormerSandbox(situation, member)) return { kind: 'absent' };
   if (isRunningMember(member)) {
-    const run = situation.memory.runs.get(member.id) ?? freshRun;
+    const run = situation.workerState.runs.get(member.id) ?? freshRun;
     return { kind: 'running', member, run, started: hasStarted(container, run) };
   }
   if (isExitedMember(member)) return endedProgress(situation, pod, container, member);
@@ -60,7 +60,7 @@ function endedProgress(
   const isDone = succeeded && !member.isStopped && !hasLostSandbox;
   if (!runsAgain(pod, container, { isDone, succeeded })) return { kind: 'finished', member, succeeded };
   const { backoffSeconds } = member.identity;
-  const endedAtMs = situation.memory.runs.get(member.id)?.endedAtMs ?? situation.nowMs;
+  const endedAtMs = situation.workerState.runs.get(member.id)?.endedAtMs ?? situation.nowMs;
   // An external removal is not a crash, so the backoff does not grow.
   if (member.removed) return { kind: 'waiting', member, delaySeconds: 0, backoffSeconds, dueMs: endedAtMs };
   const delay = (hasLostSandbox ? afterLostSandbox : afterCrash)({ ...member.state, backoffSeconds });
@@ -79,12 +79,12 @@ function runsAgain(
 ): boolean {
   if (sidecar) return true;
   if (role === 'debug') return false;
-  if (isEndless(pod) && role === 'container') return !(isDone && isDoneOnSuccess(pod, spec.name));
+  if (alwaysRestarts(pod) && role === 'container') return !(isDone && isDoneOnSuccess(pod, spec.name));
   return pod.spec.restartPolicy !== 'Never' && !succeeded;
 }
 
 /** True once the postStart hook has finished and the startup probe, if any, has succeeded. */
-function hasStarted({ spec }: SpecifiedContainer, run: RunMemory): boolean {
+function hasStarted({ spec }: SpecifiedContainer, run: RunState): boolean {
   const hookEnded = spec.lifecycle?.postStart === undefined || run.postStart === 'done';
   return hookEnded && (spec.startupProbe === undefined || run.startup === true);
 }
@@ -93,12 +93,12 @@ function hasStarted({ spec }: SpecifiedContainer, run: RunMemory): boolean {
  * True if the container has started and passes its readiness probe, if any, or is done on success and has succeeded.
  */
 export function isReady(pod: Pod, container: SpecifiedContainer, progress: ContainerProgress): boolean {
-  if (progress.kind === 'finished' && isEndless(pod)) return container.role === 'container' && progress.succeeded;
+  if (progress.kind === 'finished' && alwaysRestarts(pod)) return container.role === 'container' && progress.succeeded;
   if (progress.kind !== 'running' || !progress.started) return false;
   return container.spec.readinessProbe === undefined || progress.run.readiness === true;
 }
 
 /** With `restartPolicy: Always`, the pod keeps running even when its containers are done. */
-export function isEndless({ spec }: Pod): boolean {
+export function alwaysRestarts({ spec }: Pod): boolean {
   return (spec.restartPolicy ?? 'Always') === 'Always';
 }

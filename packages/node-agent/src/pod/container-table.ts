@@ -35,10 +35,10 @@ export class ContainerTable implements AsyncDisposable {
   readonly #byId = new Map<string, ObservedContainer>();
   readonly #byUid = new Map<string, Set<string>>();
   /** The sequence number of the newest query per container. Responses to older queries are dropped. */
-  readonly #askedAt = new Map<string, number>();
+  readonly #lastQueries = new Map<string, number>();
   /** Exit codes from events that no inspect has confirmed yet. The container may be removed before that happens. */
   readonly #exitCodes = new Map<string, number>();
-  #questions = 0;
+  #queryCount = 0;
   readonly #stop = new AbortController();
   readonly #listed = Promise.withResolvers<void>();
   #healthy: boolean | undefined;
@@ -82,10 +82,10 @@ export class ContainerTable implements AsyncDisposable {
 
   /** Inspects one container after the agent changed it. Rejects if the engine does not respond. */
   async refresh(containerId: string): Promise<void> {
-    const question = ++this.#questions;
+    const query = ++this.#queryCount;
     try {
       const observed = observe(await this.#options.engine.inspect(containerId));
-      if (observed !== undefined) this.#put(observed, question);
+      if (observed !== undefined) this.#put(observed, query);
     } catch (error) {
       if (!isNotFound(error)) throw error;
       this.#vanish(containerId);
@@ -95,27 +95,27 @@ export class ContainerTable implements AsyncDisposable {
   /** Lists all containers, since no event reports a creation. Rejects if the engine does not respond. */
   async relist(): Promise<void> {
     const { engine, scope } = this.#options;
-    const question = ++this.#questions;
+    const query = ++this.#queryCount;
     // Also those that were removed since the last listing.
-    const missing = new Set([...this.#byId.keys(), ...this.#askedAt.keys()]);
+    const missing = new Set([...this.#byId.keys(), ...this.#lastQueries.keys()]);
     const records = await engine.list(scopeLabels(scope)).catch((error: unknown) => {
       // The engine can hang on requests while its event stream stays open.
-      if (isUnreachable(error)) this.#answers(false);
+      if (isUnreachable(error)) this.#setHealthy(false);
       throw error;
     });
     // A starting agent must assume that the engine has restarted too.
     const wasAway = this.#healthy !== true;
-    this.#answers(true);
+    this.#setHealthy(true);
     for (const record of records) {
       const observed = observe(record);
-      if (observed !== undefined) this.#put(observed, question);
+      if (observed !== undefined) this.#put(observed, query);
       missing.delete(record.id);
     }
     const ended = records.flatMap(({ id, state }) => (state.kind === 'exited' ? [id] : []));
     if (wasAway && missing.size + ended.length > 0) this.#options.onLost?.([...missing, ...ended]);
     for (const id of missing) if (this.#byId.has(id)) this.#vanish(id);
-    for (const [id, askedAt] of this.#askedAt) {
-      if (askedAt < question && !this.#byId.has(id)) this.#askedAt.delete(id);
+    for (const [id, lastQueries] of this.#lastQueries) {
+      if (lastQueries < query && !this.#byId.has(id)) this.#lastQueries.delete(id);
     }
     this.#listed.resolve();
   }
@@ -123,7 +123,7 @@ export class ContainerTable implements AsyncDisposable {
   /** Drops a container that the agent removed itself. */
   forget(containerId: string): void {
     const known = this.#byId.get(containerId);
-    this.#askedAt.set(containerId, ++this.#questions);
+    this.#lastQueries.set(containerId, ++this.#queryCount);
     if (known === undefined) return;
     this.#noteUnstarted(known, undefined);
     this.#byId.delete(containerId);
@@ -133,9 +133,9 @@ export class ContainerTable implements AsyncDisposable {
     this.#options.onChange(known.identity.uid);
   }
 
-  #put(container: ObservedContainer, question: number): void {
-    if (question < (this.#askedAt.get(container.id) ?? 0)) return;
-    this.#askedAt.set(container.id, question);
+  #put(container: ObservedContainer, query: number): void {
+    if (query < (this.#lastQueries.get(container.id) ?? 0)) return;
+    this.#lastQueries.set(container.id, query);
     const { uid } = container.identity;
     const known = this.#byId.get(container.id);
     if (known !== undefined) this.#noteUnstarted(known, container.state);
@@ -168,7 +168,7 @@ export class ContainerTable implements AsyncDisposable {
     const known = this.#byId.get(containerId);
     if (known?.removed === true) return;
     // Responses that are still in flight must not bring it back.
-    this.#askedAt.set(containerId, ++this.#questions);
+    this.#lastQueries.set(containerId, ++this.#queryCount);
     if (known === undefined) return;
     this.#noteUnstarted(known, undefined);
     const exitCode = this.#exitCodes.get(containerId);
@@ -193,16 +193,17 @@ export class ContainerTable implements AsyncDisposable {
         using _relist = world.timers.every(relistMs, () => this.#follow(this.relist()));
         await watching;
       } catch (error) {
-        if (pauseMs === reconnectMsMin) log.warn({ error: messageOf(error) }, 'lost the connection to the container engine');
+        if (pauseMs === reconnectMsMin)
+          log.warn({ error: messageOf(error) }, 'lost the connection to the container engine');
       }
       if (signal.aborted) return;
-      this.#answers(false);
+      this.#setHealthy(false);
       await world.timers.sleep(pauseMs, signal).catch(() => undefined);
       pauseMs = Math.min(pauseMs * 2, reconnectMsMax);
     }
   }
 
-  #answers(healthy: boolean): void {
+  #setHealthy(healthy: boolean): void {
     if (healthy === this.#healthy) return;
     this.#healthy = healthy;
     this.#options.onHealth(healthy);
@@ -229,8 +230,8 @@ export class ContainerTable implements AsyncDisposable {
   }
 
   /** A failed query is covered by the next relist. */
-  #follow(look: Promise<void>): void {
-    look.catch((error: unknown) => {
+  #follow(query: Promise<void>): void {
+    query.catch((error: unknown) => {
       if (!this.#stop.signal.aborted) this.#options.log.debug({ error }, 'a query to the container engine failed');
     });
   }

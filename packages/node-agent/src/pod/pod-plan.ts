@@ -11,12 +11,12 @@ import { planTeardown } from './teardown-plan.ts';
  */
 export function planPod(situation: PodSituation): PodPlan {
   const draft = new PlanDraft();
-  planLastWords(draft, situation);
+  planTerminationMessages(draft, situation);
   const { goal } = situation;
   if (goal.kind === 'gone' || isBeingDeleted(goal.pod)) {
     // A container that is removed before its exit is reported would look as if it had never run.
-    planTeardown(draft, situation, { pod: goal.pod, erase: unreadLastWords(situation).length === 0 });
-    return draft.finish(situation.memory.busy);
+    planTeardown(draft, situation, { pod: goal.pod, erase: unreadTerminationMessages(situation).length === 0 });
+    return draft.finish(situation.workerState.busy);
   }
   const progress = podProgress(situation, goal.pod);
   if (progress.outcome.kind === 'open') {
@@ -26,34 +26,34 @@ export function planPod(situation: PodSituation): PodPlan {
   } else {
     planTeardown(draft, situation, { pod: goal.pod, erase: false });
   }
-  return draft.finish(situation.memory.busy);
+  return draft.finish(situation.workerState.busy);
 }
 
 /** Whether the pod will start no more containers. */
-export function isEnding(situation: PodSituation): boolean {
+export function isTerminating(situation: PodSituation): boolean {
   const { goal } = situation;
   return goal.kind === 'gone' || isBeingDeleted(goal.pod) || podProgress(situation, goal.pod).outcome.kind !== 'open';
 }
 
 /** Reads the termination messages of exited containers before they are overwritten or removed. */
-function planLastWords(draft: PlanDraft, situation: PodSituation): void {
-  for (const { container, ended } of unreadLastWords(situation)) {
+function planTerminationMessages(draft: PlanDraft, situation: PodSituation): void {
+  for (const { container, ended } of unreadTerminationMessages(situation)) {
     const { attempt } = ended.identity;
     draft.add({ kind: 'collect-termination', containerId: ended.id, container, attempt });
   }
 }
 
 /** The exited runs whose termination message has not been read yet. */
-export function unreadLastWords(situation: PodSituation): readonly UnreadLastWords[] {
+export function unreadTerminationMessages(situation: PodSituation): readonly UnreadTerminationMessage[] {
   if (situation.goal.pod === undefined) return [];
   return specifiedContainers(situation.goal.pod).flatMap((container) => {
     const ended = situation.members.get(container.spec.name)?.find(isExitedMember);
-    const isRead = ended === undefined || situation.memory.runs.get(ended.id)?.terminationMessage !== undefined;
+    const isRead = ended === undefined || situation.workerState.runs.get(ended.id)?.terminationMessage !== undefined;
     return isRead ? [] : [{ container, ended }];
   });
 }
 
-interface UnreadLastWords {
+interface UnreadTerminationMessage {
   readonly container: SpecifiedContainer;
   readonly ended: ExitedMember;
 }

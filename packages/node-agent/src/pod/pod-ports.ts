@@ -18,7 +18,7 @@ export interface PodPorts {
   readonly files: PodFiles;
   readonly network: PodNetwork;
   readonly processes: ProcessView;
-  readonly groups: PodGroups;
+  readonly groups: PodCgroups;
   readonly devices: PodDevices;
   readonly served: ServedAddresses;
   readonly images: ImageProvider;
@@ -77,7 +77,7 @@ export interface ProcessView {
   /** Whether both use the same network namespace; also true when one of them has ended. */
   shareNetwork(pid: number, otherPid: number): Promise<boolean>;
   /** Makes the OOM killer kill the whole container instead of a single process. */
-  endTogether(pid: number): Promise<void>;
+  enableOomGroupKill(pid: number): Promise<void>;
 }
 
 /** Allocates the node's devices to pods. */
@@ -92,7 +92,7 @@ export interface DeviceReservation extends Disposable {
 }
 
 /** Pod-level cgroup limits and usage. */
-export interface PodGroups {
+export interface PodCgroups {
   /**
    * Limits the pod of this process. Rejects if the kernel does not accept it or the memory limit is below current
    * usage.
@@ -123,17 +123,17 @@ export interface ImageProvider {
 
 export interface HookRunner {
   /** Rejects if the hook fails or times out. */
-  run(handler: LifecycleHandler, place: HookPlace, timeoutMs: number): Promise<void>;
+  run(handler: LifecycleHandler, placement: HookTarget, timeoutMs: number): Promise<void>;
 }
 
-export interface HookPlace {
+export interface HookTarget {
   readonly containerId: string;
   readonly pod: Pod;
   readonly container: string;
   readonly podIp: string;
 }
 
-export interface ContainerPlace {
+export interface ContainerPlacement {
   readonly attempt: number;
   readonly sandboxId: string;
   readonly podIp: string;
@@ -149,7 +149,7 @@ export interface ContainerComposer {
   /** Rejects with a `PodStepError` if the node cannot run the pod as specified. */
   sandbox(pod: Pod, attempt: number, given: Pick<SandboxIdentity, 'devices' | 'podIp'>): Promise<ContainerSpec>;
   /** Rejects with a `PodStepError` when something it refers to is missing. */
-  container(pod: Pod, container: SpecifiedContainer, place: ContainerPlace): Promise<ContainerSpec>;
+  container(pod: Pod, container: SpecifiedContainer, placement: ContainerPlacement): Promise<ContainerSpec>;
 }
 
 export interface PodEvent {
@@ -162,5 +162,5 @@ export interface PodEvent {
 }
 
 export interface EventSink {
-  tell(pod: Pod, event: PodEvent): void;
+  emit(pod: Pod, event: PodEvent): void;
 }

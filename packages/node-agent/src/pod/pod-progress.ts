@@ -1,6 +1,6 @@
 import type { Pod } from '@berth/api';
 import { parseTime } from '@berth/api';
-import { type ContainerProgress, containerProgress, isEndless } from './container-progress.ts';
+import { alwaysRestarts, type ContainerProgress, containerProgress } from './container-progress.ts';
 import { forbiddenSysctl } from './forbidden-sysctl.ts';
 import { currentMember, type PodSituation, type SpecifiedContainer, specifiedContainers } from './pod-situation.ts';
 
@@ -74,10 +74,10 @@ function outcomeOf(
   init: readonly TrackedContainer[],
   main: readonly TrackedContainer[],
 ): PodOutcome {
-  const told = pod.status;
-  if (told?.phase === 'Succeeded') return { kind: 'succeeded' };
-  if (told?.phase === 'Failed') {
-    const { reason, message } = told;
+  const reported = pod.status;
+  if (reported?.phase === 'Succeeded') return { kind: 'succeeded' };
+  if (reported?.phase === 'Failed') {
+    const { reason, message } = reported;
     return {
       kind: 'failed',
       ...(reason === undefined ? {} : { reason }),
@@ -97,7 +97,7 @@ function outcomeOf(
   }
   if (init.some(({ progress }) => progress.kind === 'finished' && !progress.succeeded)) return { kind: 'failed' };
   const ended = main.flatMap(({ progress }) => (progress.kind === 'finished' ? [progress] : []));
-  if (ended.length < main.length || isEndless(pod)) return { kind: 'open' };
+  if (ended.length < main.length || alwaysRestarts(pod)) return { kind: 'open' };
   return ended.every(({ succeeded }) => succeeded) ? { kind: 'succeeded' } : { kind: 'failed' };
 }
 

@@ -7,7 +7,7 @@ import {
   type ObservedMember,
   type ObservedSandbox,
 } from './observed-container.ts';
-import type { PodMemoryView } from './pod-memory.ts';
+import type { PodWorkerStateView } from './pod-worker-state-view.ts';
 
 /** All inputs to the decisions about one pod. */
 export interface PodSituation {
@@ -17,7 +17,7 @@ export interface PodSituation {
   readonly sandboxes: readonly ObservedSandbox[];
   /** By container name, newest attempt first. */
   readonly members: ReadonlyMap<string, readonly ObservedMember[]>;
-  readonly memory: PodMemoryView;
+  readonly workerState: PodWorkerStateView;
   /** Monotonic time, used for all delays, so that clock changes do not affect them. */
   readonly nowMs: number;
   /** Milliseconds since the Unix epoch, for displayed times and for deadlines that outlive this process. */
@@ -34,7 +34,7 @@ export function podSituation(
   uid: string,
   goal: PodGoal,
   containers: readonly ObservedContainer[],
-  memory: PodMemoryView,
+  workerState: PodWorkerStateView,
   time: { readonly nowMs: number; readonly wallMs: number },
 ): PodSituation {
   const sandboxes = containers.filter(isSandbox).sort(newestFirst);
@@ -44,7 +44,7 @@ export function podSituation(
     if (known === undefined) members.set(member.identity.container, [member]);
     else known.push(member);
   }
-  return { uid, goal, sandboxes, members, memory, ...time };
+  return { uid, goal, sandboxes, members, workerState, ...time };
 }
 
 function newestFirst(a: ObservedContainer, b: ObservedContainer): number {
@@ -96,10 +96,10 @@ export function abandonedMembers(situation: PodSituation): readonly ObservedMemb
  * The newest sandbox, if it is running. A restarted sandbox counts as gone, because its namespaces differ from those of
  * the pod's containers.
  */
-export function liveSandbox({ sandboxes, memory }: PodSituation): ObservedSandbox | undefined {
+export function liveSandbox({ sandboxes, workerState }: PodSituation): ObservedSandbox | undefined {
   const newest = sandboxes[0];
   if (newest?.state.kind !== 'running' || newest.removed) return undefined;
-  return memory.runs.get(newest.id)?.isRepeated === true ? undefined : newest;
+  return workerState.runs.get(newest.id)?.isRepeated === true ? undefined : newest;
 }
 
 export function isBeingDeleted(pod: Pod): boolean {

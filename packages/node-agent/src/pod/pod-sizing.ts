@@ -1,32 +1,32 @@
 import { type Pod, type PodSizes, podSizes, sameSizes, sizesInForce, withSizes } from '@berth/api';
-import type { ResizeRefusal } from './resize-room.ts';
+import type { ResizeRejection } from './resize-admission.ts';
 
 /** Checks whether a resize fits on the node. Returns undefined if it does. */
-export type AskRoom = (wanted: Pod, granted: PodSizes) => ResizeRefusal | undefined;
+export type AdmitResize = (wanted: Pod, granted: PodSizes) => ResizeRejection | undefined;
 
 /** The resources allocated to a pod. They change only when the node admits a resize. */
 export class PodSizing {
-  readonly #ask: AskRoom;
+  readonly #admit: AdmitResize;
   #granted: PodSizes | undefined;
-  #refusal: ResizeRefusal | undefined;
+  #rejection: ResizeRejection | undefined;
 
-  constructor(ask: AskRoom) {
-    this.#ask = ask;
+  constructor(admit: AdmitResize) {
+    this.#admit = admit;
   }
 
   /** Why the requested resize was not admitted. */
-  get refusal(): ResizeRefusal | undefined {
-    return this.#refusal;
+  get rejection(): ResizeRejection | undefined {
+    return this.#rejection;
   }
 
   /** Returns the pod with the resources that are allocated to it now. */
-  fit(asked: Pod): Pod {
-    const wanted = podSizes(asked.spec);
+  fit(requested: Pod): Pod {
+    const wanted = podSizes(requested.spec);
     // After an agent restart, the allocated resources come from the pod status.
-    this.#granted ??= sizesInForce(asked);
-    this.#refusal = sameSizes(wanted, this.#granted) ? undefined : this.#ask(asked, this.#granted);
-    if (this.#refusal !== undefined) return { ...asked, spec: withSizes(asked.spec, this.#granted) };
+    this.#granted ??= sizesInForce(requested);
+    this.#rejection = sameSizes(wanted, this.#granted) ? undefined : this.#admit(requested, this.#granted);
+    if (this.#rejection !== undefined) return { ...requested, spec: withSizes(requested.spec, this.#granted) };
     this.#granted = wanted;
-    return asked;
+    return requested;
   }
 }

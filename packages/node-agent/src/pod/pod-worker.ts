@@ -3,24 +3,24 @@ import { podStatus } from '../status/pod-status.ts';
 import { adoptPod } from './adoption.ts';
 import { isMember } from './observed-container.ts';
 import { actionKey, type PodAction } from './pod-action.ts';
-import { PodMemoryBook } from './pod-memory-book.ts';
-import { isEnding, planPod, unreadLastWords } from './pod-plan.ts';
+import { isTerminating, planPod, unreadTerminationMessages } from './pod-plan.ts';
 import type { PodPorts } from './pod-ports.ts';
 import { podProgress } from './pod-progress.ts';
 import { isBeingDeleted, liveSandbox, type PodGoal, type PodSituation, podSituation } from './pod-situation.ts';
-import { type AskRoom, PodSizing } from './pod-sizing.ts';
-import { noteRuns } from './run-notes.ts';
+import { type AdmitResize, PodSizing } from './pod-sizing.ts';
+import { PodWorkerState } from './pod-worker-state.ts';
+import { recordRuns } from './run-tracking.ts';
 import { runStep } from './steps/run-step.ts';
 import { evicted } from './teardown-plan.ts';
 
 /** The delay after a step failed with an unexpected error. */
-const stumbleMs = 1000;
+const errorRetryMs = 1000;
 
 export interface PodWorkerOptions {
   readonly uid: string;
   readonly ports: PodPorts;
   readonly hostIps: () => readonly string[];
-  readonly askRoom: AskRoom;
+  readonly admitResize: AdmitResize;
   /** Called on every change of the status, and only then. */
   readonly onStatus: (pod: Pod, status: PodStatus) => void;
   /** Called with the situation after each pass. Drives the probes. */
@@ -35,10 +35,10 @@ export interface PodWorkerOptions {
  */
 export class PodWorker implements Disposable {
   readonly #options: PodWorkerOptions;
-  readonly #memory = new PodMemoryBook();
+  readonly #workerState = new PodWorkerState();
   readonly #sizing: PodSizing;
   /** The pod as the server has it, with the requested rather than the allocated resources. */
-  #asked: Pod | undefined;
+  #requested: Pod | undefined;
   #goal: PodGoal = { kind: 'gone', pod: undefined };
   #status: PodStatus = {};
   #statusText = '';
@@ -47,11 +47,11 @@ export class PodWorker implements Disposable {
   #woken = false;
   #closed = false;
   #adopted = false;
-  readonly #toldBackoffs = new Set<string>();
+  readonly #reportedBackoffs = new Set<string>();
 
   constructor(options: PodWorkerOptions) {
     this.#options = options;
-    this.#sizing = new PodSizing(options.askRoom);
+    this.#sizing = new PodSizing(options.admitResize);
   }
 
   [Symbol.dispose](): void {
@@ -77,7 +77,7 @@ export class PodWorker implements Disposable {
   /** The pod as the server has it now. */
   assign(pod: Pod): void {
     const before = this.#goal.kind === 'assigned' ? this.#goal.pod : undefined;
-    this.#asked = pod;
+    this.#requested = pod;
     this.#fit(pod);
     // Labels and annotations may show up in files.
     if (before !== undefined && JSON.stringify(before.metadata) !== JSON.stringify(pod.metadata)) this.refreshFiles();
@@ -85,8 +85,8 @@ export class PodWorker implements Disposable {
   }
 
   /** Whether a resize is deferred until other pods free capacity. */
-  get waitsForRoom(): boolean {
-    return this.#memory.resizeRefusal?.reason === 'Deferred';
+  get hasDeferredResize(): boolean {
+    return this.#workerState.resizeRejection?.reason === 'Deferred';
   }
 
   /** Fails the pod immediately and permanently. */
@@ -94,7 +94,7 @@ export class PodWorker implements Disposable {
     if (this.#goal.kind === 'gone') return;
     const { pod } = this.#goal;
     const event = { type: 'Warning', container: '', role: 'container', reason: evicted, message } as const;
-    this.#options.ports.events.tell(pod, event);
+    this.#options.ports.events.emit(pod, event);
     const status = { ...pod.status, phase: 'Failed', reason: evicted, message };
     this.#goal = { kind: 'assigned', pod: { ...pod, status } };
     this.wake();
@@ -102,27 +102,27 @@ export class PodWorker implements Disposable {
 
   /** The pod object was deleted, so its containers are terminated. */
   unassign(): void {
-    this.#asked = undefined;
+    this.#requested = undefined;
     this.#goal = { kind: 'gone', pod: this.#goal.pod };
     this.wake();
   }
 
   /** A referenced object has changed. Refreshes the volumes and retries failed steps. */
   refreshFiles(): void {
-    this.#memory.files = { kind: 'pending' };
-    this.#memory.forgiveFailures();
+    this.#workerState.files = { kind: 'pending' };
+    this.#workerState.clearFailures();
     this.wake();
   }
 
   /** Retries failed steps at once. */
   retry(): void {
-    this.#memory.forgiveFailures();
+    this.#workerState.clearFailures();
     this.wake();
   }
 
   /** Records a probe result. `unhealthy` requests a restart. */
   probed(containerId: string, verdict: { startup?: boolean; readiness?: boolean; unhealthy?: string }): void {
-    this.#memory.changeRun(containerId, verdict);
+    this.#workerState.changeRun(containerId, verdict);
     this.wake();
   }
 
@@ -139,23 +139,23 @@ export class PodWorker implements Disposable {
   #pass(): void {
     const { uid, ports, onPass } = this.#options;
     const containers = ports.containers.ofPod(uid);
-    if (this.#asked !== undefined && this.waitsForRoom) this.#fit(this.#asked);
+    if (this.#requested !== undefined && this.hasDeferredResize) this.#fit(this.#requested);
     this.#adoptOnce();
     for (const container of containers.filter(isMember)) {
-      this.#memory.sawAttempt(container.identity.container, container.identity.attempt);
+      this.#workerState.sawAttempt(container.identity.container, container.identity.attempt);
     }
     for (const { identity } of containers) {
       if (identity.role === 'sandbox')
-        this.#memory.sandboxAttempt = Math.max(this.#memory.sandboxAttempt, identity.attempt);
+        this.#workerState.sandboxAttempt = Math.max(this.#workerState.sandboxAttempt, identity.attempt);
     }
     const { clock } = ports.world;
     const time = { nowMs: clock.monotonicMs(), wallMs: clock.wallMs() };
-    noteRuns(containers, this.#memory, time);
-    this.#lookAtServices();
-    this.#memory.prune((id) => ports.containers.get(id) !== undefined);
-    const situation = podSituation(uid, this.#goal, containers, this.#memory, time);
+    recordRuns(containers, this.#workerState, time);
+    this.#trackServiceTraffic();
+    this.#workerState.prune((id) => ports.containers.get(id) !== undefined);
+    const situation = podSituation(uid, this.#goal, containers, this.#workerState, time);
     const plan = planPod(situation);
-    if (isEnding(situation)) this.#ending.abort();
+    if (isTerminating(situation)) this.#ending.abort();
     // A pod that a server no longer listed can be assigned again.
     else if (this.#ending.signal.aborted) this.#ending = new AbortController();
     this.#report(situation);
@@ -165,32 +165,32 @@ export class PodWorker implements Disposable {
   }
 
   /** Sets the goal to the pod with its allocated resources, admitting a resize if it fits. */
-  #fit(asked: Pod): void {
-    const before = this.#memory.resizeRefusal;
-    const pod = this.#sizing.fit(asked);
-    const { refusal } = this.#sizing;
-    this.#memory.resizeRefusal = refusal;
+  #fit(requested: Pod): void {
+    const before = this.#workerState.resizeRejection;
+    const pod = this.#sizing.fit(requested);
+    const { rejection } = this.#sizing;
+    this.#workerState.resizeRejection = rejection;
     this.#goal = { kind: 'assigned', pod: this.#withOwnStatus(pod) };
-    if (refusal === undefined || before?.reason === refusal.reason) return;
-    const event = { type: 'Warning', container: '', role: 'container', reason: `Resize${refusal.reason}` } as const;
-    this.#options.ports.events.tell(pod, { ...event, message: refusal.message });
+    if (rejection === undefined || before?.reason === rejection.reason) return;
+    const event = { type: 'Warning', container: '', role: 'container', reason: `Resize${rejection.reason}` } as const;
+    this.#options.ports.events.emit(pod, { ...event, message: rejection.message });
   }
 
   #begin(action: PodAction): void {
     const { uid, ports, onReleased } = this.#options;
     const key = actionKey(action);
-    this.#memory.busy.add(key);
-    const context = { uid, pod: this.#goal.pod, memory: this.#memory, ports, ending: this.#ending.signal };
+    this.#workerState.busy.add(key);
+    const context = { uid, pod: this.#goal.pod, workerState: this.#workerState, ports, ending: this.#ending.signal };
     runStep(context, action)
       .then(() => {
         if (action.kind === 'release' && !this.#closed) onReleased(uid);
       })
       .catch((error: unknown) => {
         ports.log.warn({ error, uid, step: key }, 'a step failed; it will be planned again');
-        return ports.world.timers.sleep(stumbleMs);
+        return ports.world.timers.sleep(errorRetryMs);
       })
       .finally(() => {
-        this.#memory.busy.delete(key);
+        this.#workerState.busy.delete(key);
         this.wake();
       });
   }
@@ -199,8 +199,8 @@ export class PodWorker implements Disposable {
   #report(situation: PodSituation): void {
     const { goal } = situation;
     if (goal.kind !== 'assigned') return;
-    this.#tellBackoffs(situation, goal.pod);
-    if (unreadLastWords(situation).length > 0) return;
+    this.#reportBackoffs(situation, goal.pod);
+    if (unreadTerminationMessages(situation).length > 0) return;
     const status = podStatus(situation, goal.pod, this.#status, this.#options.hostIps());
     const text = JSON.stringify(status);
     if (text === this.#statusText) return;
@@ -215,21 +215,21 @@ export class PodWorker implements Disposable {
     if (this.#statusText === '') return pod;
     const { phase, startTime, reason, message } = this.#status;
     const own = { phase, startTime, reason, message };
-    const told = Object.fromEntries(Object.entries(own).filter(([, value]) => value !== undefined));
-    return { ...pod, status: { ...pod.status, ...told } };
+    const reported = Object.fromEntries(Object.entries(own).filter(([, value]) => value !== undefined));
+    return { ...pod, status: { ...pod.status, ...reported } };
   }
 
   /** Tracks whether a terminating pod still receives new connections. */
-  #lookAtServices(): void {
+  #trackServiceTraffic(): void {
     const { uid, ports } = this.#options;
     if (this.#goal.kind === 'gone' || !isBeingDeleted(this.#goal.pod)) return;
     const nowMs = ports.world.clock.monotonicMs();
-    this.#memory.deletionSeenMs ??= nowMs;
+    this.#workerState.deletionSeenMs ??= nowMs;
     const addresses = ports.containers
       .ofPod(uid)
       .flatMap(({ identity }) => (identity.role === 'sandbox' ? [identity.podIp] : []));
     if (addresses.some((address) => address !== '' && ports.served.isServed(address)))
-      this.#memory.lastServedMs = nowMs;
+      this.#workerState.lastServedMs = nowMs;
   }
 
   #adoptOnce(): void {
@@ -237,18 +237,18 @@ export class PodWorker implements Disposable {
     this.#adopted = true;
     const { uid, ports } = this.#options;
     this.#status = this.#goal.pod.status ?? {};
-    adoptPod(this.#goal.pod, ports.containers.ofPod(uid), this.#memory);
+    adoptPod(this.#goal.pod, ports.containers.ofPod(uid), this.#workerState);
   }
 
-  #tellBackoffs(situation: PodSituation, pod: Pod): void {
+  #reportBackoffs(situation: PodSituation, pod: Pod): void {
     if (isBeingDeleted(pod) || liveSandbox(situation) === undefined) return;
     for (const { spec, role, progress } of podProgress(situation, pod).due) {
       if (progress.kind !== 'waiting' || progress.delaySeconds === 0 || situation.nowMs >= progress.dueMs) continue;
-      if (this.#toldBackoffs.has(progress.member.id)) continue;
-      this.#toldBackoffs.add(progress.member.id);
+      if (this.#reportedBackoffs.has(progress.member.id)) continue;
+      this.#reportedBackoffs.add(progress.member.id);
       const { name, namespace } = pod.metadata;
       const message = `Back-off restarting failed container ${spec.name} in pod ${name}_${namespace}(${situation.uid})`;
-      this.#options.ports.events.tell(pod, { type: 'Warning', container: spec.name, role, reason: 'BackOff', message });
+      this.#options.ports.events.emit(pod, { type: 'Warning', container: spec.name, role, reason: 'BackOff', message });
     }
   }
 

@@ -1,5 +1,5 @@
 import type { Container, Pod } from '@berth/api';
-import { containerLimits, groupLimits } from '../container/resource-settings.ts';
+import { containerLimits, podCgroupLimits } from '../container/resource-settings.ts';
 import type { ContainerLimits } from '../engine/container-spec.ts';
 import type { RunningMember } from './observed-container.ts';
 import type { PlanDraft } from './pod-action.ts';
@@ -28,8 +28,8 @@ export function restartsForSize(pod: Pod, spec: Container, { limits }: RunningMe
 
 /** Whether the running containers and the pod cgroup have their allocated resources. */
 export function isSized(situation: PodSituation, pod: Pod, { due }: PodProgress): boolean {
-  const wanted = groupLimits(pod);
-  const known = situation.memory.groupLimits?.limits;
+  const wanted = podCgroupLimits(pod);
+  const known = situation.workerState.podCgroupLimits?.limits;
   return unsized(pod, due).length === 0 && (wanted === undefined || known === undefined || sameLimits(known, wanted));
 }
 
@@ -38,16 +38,16 @@ export function isSized(situation: PodSituation, pod: Pod, { due }: PodProgress)
  * kernel does not let a child's limit exceed its parent's.
  */
 export function planResize(draft: PlanDraft, situation: PodSituation, pod: Pod, { due }: PodProgress): void {
-  const { memory, nowMs } = situation;
+  const { workerState, nowMs } = situation;
   const sandbox = liveSandbox(situation);
   if (sandbox === undefined) return;
   const waiting = unsized(pod, due);
-  const whole = groupLimits(pod);
-  const known = memory.groupLimits?.sandboxId === sandbox.id ? memory.groupLimits.limits : undefined;
+  const whole = podCgroupLimits(pod);
+  const known = workerState.podCgroupLimits?.sandboxId === sandbox.id ? workerState.podCgroupLimits.limits : undefined;
   const next = whole === undefined || waiting.length === 0 ? whole : widest(known, whole);
   const isWide = next === undefined || (known !== undefined && sameLimits(known, next));
   if (isWide && waiting.length === 0) return;
-  const retryAtMs = memory.resizeFailure === undefined ? nowMs : memory.resizeFailure.atMs + retryMs;
+  const retryAtMs = workerState.resizeFailure === undefined ? nowMs : workerState.resizeFailure.atMs + retryMs;
   if (nowMs < retryAtMs) draft.wakeAt(retryAtMs);
   else if (!isWide) draft.add({ kind: 'limit-pod', containerId: sandbox.id, limits: next });
   else

@@ -4,7 +4,7 @@
  */
 const firstSeconds = 10;
 const longestSeconds = 300;
-const forgivenAfterMs = 600_000;
+const resetAfterMs = 600_000;
 
 export interface EndedRun {
   /** Absent when the program never ran. */
@@ -23,7 +23,7 @@ export interface RestartDelay {
 
 function dueSecondsOf(run: EndedRun): number {
   const ranMs = run.finishedAtMs - (run.startedAtMs ?? run.finishedAtMs);
-  return ranMs >= forgivenAfterMs ? 0 : run.backoffSeconds;
+  return ranMs >= resetAfterMs ? 0 : run.backoffSeconds;
 }
 
 export function afterCrash(run: EndedRun): RestartDelay {

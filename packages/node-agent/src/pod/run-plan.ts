@@ -1,20 +1,20 @@
 import { type Pod, secondsToMs } from '@berth/api';
-import { groupLimits } from '../container/resource-settings.ts';
+import { podCgroupLimits } from '../container/resource-settings.ts';
 import { matchesSpec } from './config-hash.ts';
 import type { ObservedMember } from './observed-container.ts';
 import { isRunningMember, type ObservedSandbox } from './observed-container.ts';
 import type { PlanDraft } from './pod-action.ts';
-import { freshContainer } from './pod-memory.ts';
 import type { PodProgress, TrackedContainer } from './pod-progress.ts';
 import { abandonedMembers, liveSandbox, type PodSituation } from './pod-situation.ts';
+import { freshContainer } from './pod-worker-state-view.ts';
 import { planResize, restartsForSize } from './resize-plan.ts';
 import { retryDelayMs } from './restart-delay.ts';
 import { planStopOf, podGraceMs } from './teardown-plan.ts';
 
 /** How long a new failure is reported as `ErrImagePull` before it becomes `ImagePullBackOff`. */
 export const freshFailureMs = 2000;
-const retryMakingMs = 10_000;
-const hookRefusal = 'FailedPostStartHook';
+const createRetryMs = 10_000;
+const failedPostStartHook = 'FailedPostStartHook';
 
 /** Plans the steps that start a pod or keep it running. */
 export function planRun(draft: PlanDraft, situation: PodSituation, pod: Pod, progress: PodProgress): void {
@@ -24,11 +24,11 @@ export function planRun(draft: PlanDraft, situation: PodSituation, pod: Pod, pro
   for (const container of progress.due) {
     // Ephemeral containers do not wait for other containers.
     const mayStart = isFree || container.role === 'debug';
-    const place = sandbox === undefined ? undefined : { ...sandbox, isOpen: sandbox.isOpen && mayStart };
-    planContainer(draft, situation, pod, place, container);
+    const placement = sandbox === undefined ? undefined : { ...sandbox, isOpen: sandbox.isOpen && mayStart };
+    planContainer(draft, situation, pod, placement, container);
     isFree &&= !isAboutToStart(situation, container);
   }
-  if (sandbox !== undefined) planIntruders(draft, situation, pod, progress);
+  if (sandbox !== undefined) planUnexpectedRuns(draft, situation, pod, progress);
   planResize(draft, situation, pod, progress);
   planLeftovers(draft, situation);
 }
@@ -37,8 +37,8 @@ export function planRun(draft: PlanDraft, situation: PodSituation, pod: Pod, pro
  * Containers start in order, each after the previous one's postStart hook has finished. So a proxy that is listed first
  * can hold back the others until it is ready. A container that cannot start now blocks no others.
  */
-function isAboutToStart({ memory, nowMs }: PodSituation, { spec, progress }: TrackedContainer): boolean {
-  const { image, failure } = memory.containers.get(spec.name) ?? freshContainer;
+function isAboutToStart({ workerState, nowMs }: PodSituation, { spec, progress }: TrackedContainer): boolean {
+  const { image, failure } = workerState.containers.get(spec.name) ?? freshContainer;
   switch (progress.kind) {
     case 'absent':
       return image.kind !== 'failed' && failure === undefined;
@@ -54,7 +54,7 @@ function isAboutToStart({ memory, nowMs }: PodSituation, { spec, progress }: Tra
 }
 
 /** Stops containers that were started externally but should not run: older attempts and finished init containers. */
-function planIntruders(draft: PlanDraft, situation: PodSituation, pod: Pod, { due }: PodProgress): void {
+function planUnexpectedRuns(draft: PlanDraft, situation: PodSituation, pod: Pod, { due }: PodProgress): void {
   const wanted = new Set(due.flatMap(({ progress }) => (progress.kind === 'running' ? [progress.member.id] : [])));
   for (const member of [...situation.members.values()].flat().filter(isRunningMember)) {
     if (wanted.has(member.id)) continue;
@@ -63,10 +63,10 @@ function planIntruders(draft: PlanDraft, situation: PodSituation, pod: Pod, { du
   }
 }
 
-function planFiles(draft: PlanDraft, { memory, nowMs }: PodSituation): void {
-  if (memory.files.kind === 'pending') draft.add({ kind: 'prepare-files' });
-  if (!('failure' in memory.files)) return;
-  const dueMs = memory.files.failure.atMs + Math.min(2000 * 2 ** (memory.files.failure.count - 1), 120_000);
+function planFiles(draft: PlanDraft, { workerState, nowMs }: PodSituation): void {
+  if (workerState.files.kind === 'pending') draft.add({ kind: 'prepare-files' });
+  if (!('failure' in workerState.files)) return;
+  const dueMs = workerState.files.failure.atMs + Math.min(2000 * 2 ** (workerState.files.failure.count - 1), 120_000);
   if (nowMs >= dueMs) draft.add({ kind: 'prepare-files' });
   else draft.wakeAt(dueMs);
 }
@@ -79,13 +79,13 @@ interface UsableSandbox {
 }
 
 function planSandbox(draft: PlanDraft, situation: PodSituation, pod: Pod): UsableSandbox | undefined {
-  const { memory } = situation;
+  const { workerState } = situation;
   const live = liveSandbox(situation);
   if (live !== undefined) {
-    const isWired = pod.spec.hostNetwork === true || memory.wiredSandboxes.has(live.id);
-    if (!isWired) draft.add({ kind: 'attach-network', containerId: live.id });
-    const isLimited = groupLimits(pod) === undefined || memory.groupLimits?.sandboxId === live.id;
-    return { sandbox: live, isOpen: isWired && isLimited };
+    const isAttached = pod.spec.hostNetwork === true || workerState.attachedSandboxes.has(live.id);
+    if (!isAttached) draft.add({ kind: 'attach-network', containerId: live.id });
+    const isLimited = podCgroupLimits(pod) === undefined || workerState.podCgroupLimits?.sandboxId === live.id;
+    return { sandbox: live, isOpen: isAttached && isLimited };
   }
   const newest = situation.sandboxes[0];
   if (newest?.state.kind === 'created' && !newest.removed) {
@@ -98,7 +98,7 @@ function planSandbox(draft: PlanDraft, situation: PodSituation, pod: Pod): Usabl
 
 /** First stops everything that ran in the old sandbox. Init containers run again in the new one. */
 function planNewSandbox(draft: PlanDraft, situation: PodSituation, pod: Pod): void {
-  const { memory, nowMs } = situation;
+  const { workerState, nowMs } = situation;
   const running = [...situation.members.values()].flat().filter(isRunningMember);
   for (const member of running) {
     const reason = `Stopping container ${member.identity.container}: the pod's sandbox is gone`;
@@ -111,9 +111,9 @@ function planNewSandbox(draft: PlanDraft, situation: PodSituation, pod: Pod): vo
   ].filter(({ removed }) => !removed);
   for (const { id } of stale) draft.add({ kind: 'remove', containerId: id });
   if (stale.length > 0) return;
-  const failure = memory.sandboxFailure;
+  const failure = workerState.sandboxFailure;
   const dueMs = failure === undefined ? nowMs : failure.atMs + retryDelayMs(failure.count);
-  if (nowMs >= dueMs) draft.add({ kind: 'create-sandbox', attempt: memory.sandboxAttempt + 1 });
+  if (nowMs >= dueMs) draft.add({ kind: 'create-sandbox', attempt: workerState.sandboxAttempt + 1 });
   else draft.wakeAt(dueMs);
 }
 
@@ -127,32 +127,32 @@ function planContainer(
   const { progress } = container;
   switch (progress.kind) {
     case 'absent':
-      planMaking(draft, situation, usable, container, 0);
+      planCreate(draft, situation, usable, container, 0);
       return;
     case 'waiting':
       if (situation.nowMs < progress.dueMs) draft.wakeAt(progress.dueMs);
-      else planMaking(draft, situation, usable, container, progress.backoffSeconds);
+      else planCreate(draft, situation, usable, container, progress.backoffSeconds);
       return;
     case 'created':
       planStart(draft, usable, container, progress.member);
       return;
     case 'running':
-      planUpkeep(draft, situation, pod, usable, container);
+      planRunning(draft, situation, pod, usable, container);
       return;
     case 'finished':
   }
 }
 
 /** Image first (it needs no sandbox), then the container itself. */
-function planMaking(
+function planCreate(
   draft: PlanDraft,
   situation: PodSituation,
   usable: UsableSandbox | undefined,
   container: TrackedContainer,
   backoffSeconds: number,
 ): void {
-  const { memory, nowMs } = situation;
-  const known = memory.containers.get(container.spec.name) ?? freshContainer;
+  const { workerState, nowMs } = situation;
+  const known = workerState.containers.get(container.spec.name) ?? freshContainer;
   const attempt = known.attempt + 1;
   if (known.image.kind === 'failed') {
     const { atMs, count } = known.image.failure;
@@ -162,17 +162,17 @@ function planMaking(
     else draft.wakeAt(dueMs);
     return;
   }
-  const pullsAnew = container.spec.imagePullPolicy === 'Always';
-  if (known.image.kind === 'unknown' || (pullsAnew && known.image.attempt !== attempt)) {
+  const alwaysPulls = container.spec.imagePullPolicy === 'Always';
+  if (known.image.kind === 'unknown' || (alwaysPulls && known.image.attempt !== attempt)) {
     draft.add({ kind: 'ensure-image', container, attempt });
     return;
   }
-  const retryMs = known.failure === undefined ? nowMs : known.failure.atMs + retryMakingMs;
+  const retryMs = known.failure === undefined ? nowMs : known.failure.atMs + createRetryMs;
   if (nowMs < retryMs) {
     draft.wakeAt(retryMs);
     return;
   }
-  if (usable === undefined || (memory.files.kind !== 'ready' && memory.files.kind !== 'outdated')) return;
+  if (usable === undefined || (workerState.files.kind !== 'ready' && workerState.files.kind !== 'outdated')) return;
   draft.add({ kind: 'create-container', container, attempt, sandboxId: usable.sandbox.id, backoffSeconds });
 }
 
@@ -189,7 +189,7 @@ function planStart(
 }
 
 /** A running container stays unless it belongs to another sandbox, has been redefined, or is unhealthy. */
-function planUpkeep(
+function planRunning(
   draft: PlanDraft,
   situation: PodSituation,
   pod: Pod,
@@ -215,7 +215,7 @@ function planUpkeep(
     return;
   }
   if (run.unhealthy !== undefined) {
-    const own = run.unhealthy.startsWith(hookRefusal) ? undefined : probeGraceMs(spec, run.startup === true);
+    const own = run.unhealthy.startsWith(failedPostStartHook) ? undefined : probeGraceMs(spec, run.startup === true);
     planStopOf(draft, situation, pod, member, { graceMs: own ?? graceMs, reason: run.unhealthy });
     return;
   }

@@ -1,16 +1,16 @@
 import type { LifecycleHandler } from '@berth/api';
 import type { ObservedContainer } from './observed-container.ts';
 import type { PlanDraft } from './pod-action.ts';
-import type { PodMemoryView, StopProgress } from './pod-memory.ts';
+import type { PodWorkerStateView, StopProgress } from './pod-worker-state-view.ts';
 
 /**
  * As in Kubernetes, a container gets at least this long, even if a hook or other containers used up the grace period.
  */
-export const leastGraceMs = 2000;
+export const graceMsMin = 2000;
 /** SIGKILL is repeated, because an engine restart can lose a signal. */
 const repeatKillMs = 5000;
 
-export interface StopWish {
+export interface StopRequest {
   readonly name: string;
   /** The time from the start of the stop until SIGKILL. 0 kills at once, without the hook. */
   readonly graceMs: number;
@@ -22,20 +22,20 @@ export interface StopWish {
 /** Plans the next step of stopping a container: preStop hook, stop signal, then SIGKILL. */
 export function planStop(
   draft: PlanDraft,
-  memory: PodMemoryView,
+  workerState: PodWorkerStateView,
   nowMs: number,
   container: ObservedContainer,
-  wish: StopWish,
+  request: StopRequest,
 ): void {
   const containerId = container.id;
-  const stop = memory.stops.get(containerId);
+  const stop = workerState.stops.get(containerId);
   if (stop === undefined) {
-    const { name, graceMs, reason } = wish;
-    const preStop = graceMs === 0 ? undefined : wish.preStop;
+    const { name, graceMs, reason } = request;
+    const preStop = graceMs === 0 ? undefined : request.preStop;
     draft.add({ kind: 'begin-stop', containerId, name, graceMs, reason, preStop });
     return;
   }
-  const endMs = deadlineOf(stop, wish.graceMs);
+  const endMs = deadlineOf(stop, request.graceMs);
   if (nowMs >= endMs) {
     const killedAtMs = stop.killedAtMs ?? Number.NEGATIVE_INFINITY;
     if (nowMs >= killedAtMs + repeatKillMs) draft.add({ kind: 'signal', containerId, signal: 'SIGKILL', final: true });
@@ -44,7 +44,7 @@ export function planStop(
   }
   draft.wakeAt(endMs);
   if (stop.signalledAtMs === undefined && stop.hook.kind === 'ended') {
-    const signal = wish.stopSignal ?? container.stopSignal;
+    const signal = request.stopSignal ?? container.stopSignal;
     draft.add({ kind: 'signal', containerId, signal, final: false });
   }
 }
@@ -53,6 +53,6 @@ export function planStop(
 function deadlineOf(stop: StopProgress, graceMs: number): number {
   const endMs = stop.sinceMs + Math.min(stop.graceMs, graceMs);
   if (graceMs === 0) return endMs;
-  if (stop.hook.kind === 'running') return endMs + leastGraceMs;
-  return stop.hook.atMs > stop.sinceMs ? Math.max(endMs, stop.hook.atMs + leastGraceMs) : endMs;
+  if (stop.hook.kind === 'running') return endMs + graceMsMin;
+  return stop.hook.atMs > stop.sinceMs ? Math.max(endMs, stop.hook.atMs + graceMsMin) : endMs;
 }

@@ -9,7 +9,7 @@ import {
   type SpecifiedContainer,
   specifiedContainers,
 } from './pod-situation.ts';
-import { leastGraceMs, planStop } from './stop-plan.ts';
+import { graceMsMin, planStop } from './stop-plan.ts';
 
 /** The short grace period for containers whose pod object no longer exists. */
 const goneGraceMs = 1000;
@@ -39,7 +39,7 @@ export function planStopOf(
   const { container: name } = member.identity;
   const lifecycle =
     pod === undefined ? undefined : specifiedContainers(pod).find(({ spec }) => spec.name === name)?.spec.lifecycle;
-  planStop(draft, situation.memory, situation.nowMs, member, {
+  planStop(draft, situation.workerState, situation.nowMs, member, {
     name,
     graceMs,
     reason,
@@ -73,23 +73,23 @@ export function planTeardown(
   const leftovers = [...situation.sandboxes, ...members].filter(({ removed }) => !removed);
   for (const { id } of leftovers) draft.add({ kind: 'remove', containerId: id });
   // A step in progress may still create something.
-  const settled = leftovers.length === 0 && situation.memory.busy.size === 0;
+  const settled = leftovers.length === 0 && situation.workerState.busy.size === 0;
   if (!settled) return;
   if (erase) draft.add({ kind: 'release' });
-  else if (situation.memory.files.kind !== 'unmounted' && pod?.spec.volumes?.some(isMounted) === true)
+  else if (situation.workerState.files.kind !== 'unmounted' && pod?.spec.volumes?.some(isMounted) === true)
     draft.add({ kind: 'unmount' });
 }
 
 /** Sidecars stop last, and get what remains of the deletion's grace period. */
-function leftGraceMs({ goal, memory, nowMs }: PodSituation, { id }: ObservedMember, graceMs: number): number {
-  if (goal.kind === 'gone' || graceMs === 0 || memory.deletionSeenMs === undefined) return graceMs;
-  const beganMs = memory.stops.get(id)?.sinceMs ?? nowMs;
-  return Math.max(Math.min(leastGraceMs, graceMs), graceMs - (beganMs - memory.deletionSeenMs));
+function leftGraceMs({ goal, workerState, nowMs }: PodSituation, { id }: ObservedMember, graceMs: number): number {
+  if (goal.kind === 'gone' || graceMs === 0 || workerState.deletionSeenMs === undefined) return graceMs;
+  const beganMs = workerState.stops.get(id)?.sinceMs ?? nowMs;
+  return Math.max(Math.min(graceMsMin, graceMs), graceMs - (beganMs - workerState.deletionSeenMs));
 }
 
 /** To avoid dropped requests, the pod leaves its services before it gets the stop signal. */
-function isStillServed(draft: PlanDraft, { goal, memory, nowMs }: PodSituation): boolean {
-  const { deletionSeenMs, lastServedMs } = memory;
+function isStillServed(draft: PlanDraft, { goal, workerState, nowMs }: PodSituation): boolean {
+  const { deletionSeenMs, lastServedMs } = workerState;
   if (goal.kind === 'gone' || podGraceMs(goal.pod) === 0) return false;
   if (deletionSeenMs === undefined || lastServedMs === undefined) return false;
   const untilMs = Math.min(lastServedMs + settleMs, deletionSeenMs + unservedLimitMs);

@@ -1,5 +1,5 @@
 import type { World } from '@berth/world';
-import type { CheckTarget, HealthChecker, HealthVerdict } from './health-check.ts';
+import type { CheckTarget, HealthChecker, HealthResult } from './health-check.ts';
 import type { ProbeKind, ProbeSettings } from './probe-settings.ts';
 
 export interface ProbeReport {
@@ -26,13 +26,13 @@ export interface ContainerProberOptions {
 const firstPauseMs = 250;
 
 /** A probe that succeeded. */
-export interface ProbeAnswer {
+export interface ProbeSample {
   /** On the monotonic clock. */
-  readonly askedMs: number;
+  readonly startedMs: number;
   readonly tookMs: number;
 }
 
-const answersKept = 5;
+const timingsKept = 5;
 
 interface Streak {
   ok: boolean | undefined;
@@ -48,7 +48,7 @@ export class ContainerProber implements Disposable {
   readonly #timers = new Map<ProbeKind, Disposable>();
   readonly #streaks = new Map<ProbeKind, Streak>();
   readonly #timed: ProbeKind;
-  readonly #answers: ProbeAnswer[] = [];
+  readonly #timings: ProbeSample[] = [];
   /** The delay before the next readiness probe. Undefined once the container has been ready. */
   #eagerMs: number | undefined;
   #started: boolean;
@@ -71,8 +71,8 @@ export class ContainerProber implements Disposable {
   }
 
   /** The latest successful readiness probes, or liveness probes if it has no readiness probe. Oldest first. */
-  get answers(): readonly ProbeAnswer[] {
-    return this.#answers;
+  get timings(): readonly ProbeSample[] {
+    return this.#timings;
   }
 
   /** The pod is being deleted: it may lose its readiness, but is no longer restarted. */
@@ -91,11 +91,11 @@ export class ContainerProber implements Disposable {
     const { timers } = this.#options.world;
     this.#timers.set(
       probe.kind,
-      timers.after(delayMs, () => void this.#turn(probe)),
+      timers.after(delayMs, () => void this.#runProbe(probe)),
     );
   }
 
-  async #turn(probe: ProbeSettings): Promise<void> {
+  async #runProbe(probe: ProbeSettings): Promise<void> {
     const { clock } = this.#options.world;
     if (probe.kind !== 'readiness' && this.#terminating) return;
     const beganMs = clock.monotonicMs();
@@ -104,8 +104,8 @@ export class ContainerProber implements Disposable {
     if (this.#closed) return;
     this.#options.onOutcome(probe.kind, verdict.ok, (clock.monotonicMs() - beganMs) / 1000);
     if (verdict.ok && probe.kind === this.#timed) {
-      this.#answers.push({ askedMs: beganMs, tookMs: clock.monotonicMs() - beganMs });
-      if (this.#answers.length > answersKept) this.#answers.shift();
+      this.#timings.push({ startedMs: beganMs, tookMs: clock.monotonicMs() - beganMs });
+      if (this.#timings.length > timingsKept) this.#timings.shift();
     }
     if (!this.#take(probe, verdict)) return;
     const pauseMs = this.#pauseMs(probe, verdict);
@@ -116,7 +116,7 @@ export class ContainerProber implements Disposable {
    * Readiness is probed early, so that a pod does not wait a full period. Other probes keep theirs, since failures
    * count.
    */
-  #pauseMs({ kind, periodMs }: ProbeSettings, { ok }: HealthVerdict): number {
+  #pauseMs({ kind, periodMs }: ProbeSettings, { ok }: HealthResult): number {
     if (kind !== 'readiness' || this.#eagerMs === undefined) return periodMs;
     if (ok) {
       this.#eagerMs = undefined;
@@ -128,7 +128,7 @@ export class ContainerProber implements Disposable {
   }
 
   /** False when this probe has nothing left to do. */
-  #take(probe: ProbeSettings, verdict: HealthVerdict): boolean {
+  #take(probe: ProbeSettings, verdict: HealthResult): boolean {
     const { kind, successThreshold, failureThreshold } = probe;
     const streak = this.#streaks.get(kind) ?? { ok: undefined, count: 0 };
     const count = streak.ok === verdict.ok ? streak.count + 1 : 1;

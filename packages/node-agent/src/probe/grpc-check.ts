@@ -1,21 +1,21 @@
 import { channelOptions } from '@berth/wire';
 import { Client, credentials, status } from '@grpc/grpc-js';
-import type { HealthVerdict } from './health-check.ts';
+import type { HealthResult } from './health-check.ts';
 
 /** grpc.health.v1.Health/Check; its two messages have one field each, so they are written by hand. */
 const method = '/grpc.health.v1.Health/Check';
 const serving = 1;
 
-export function checkGrpc(host: string, port: number, service: string, timeoutMs: number): Promise<HealthVerdict> {
+export function checkGrpc(host: string, port: number, service: string, timeoutMs: number): Promise<HealthResult> {
   const channel = channelOptions({ 'grpc.use_local_subchannel_pool': 1 });
   const client = new Client(`${host}:${port}`, credentials.createInsecure(), channel);
-  return new Promise<HealthVerdict>((resolve) => {
+  return new Promise<HealthResult>((resolve) => {
     const options = { deadline: Date.now() + timeoutMs };
-    client.makeUnaryRequest(method, encodeService, decodeStatus, service, options, (error, answer) => {
+    client.makeUnaryRequest(method, encodeService, decodeStatus, service, options, (error, response) => {
       if (error !== null)
         resolve({ ok: false, message: `error: health rpc failed: ${status[error.code]}: ${error.details}` });
-      else if (answer === serving) resolve({ ok: true });
-      else resolve({ ok: false, message: `service unhealthy (responded with status ${answer})` });
+      else if (response === serving) resolve({ ok: true });
+      else resolve({ ok: false, message: `service unhealthy (responded with status ${response})` });
     });
   }).finally(() => client.close());
 }

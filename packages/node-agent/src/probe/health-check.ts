@@ -10,10 +10,10 @@ import { checkTcp } from './tcp-check.ts';
 /** Kubernetes' limit for the output of an exec probe. */
 const outputBytesMax = 10 * 1024;
 
-export type HealthVerdict =
+export type HealthResult =
   | { readonly ok: true }
   /** `responded` means that the request itself succeeded, but the response indicates failure. */
-  | { readonly ok: false; readonly message: string; readonly answered?: true };
+  | { readonly ok: false; readonly message: string; readonly responded?: true };
 
 /** The target of a probe or hook. */
 export interface CheckTarget {
@@ -26,7 +26,7 @@ export interface CheckTarget {
 
 /** Runs a probe or hook handler once. Never rejects: errors become a failed result. */
 export interface HealthChecker {
-  check(handler: ProbeHandler | LifecycleHandler, target: CheckTarget, timeoutMs: number): Promise<HealthVerdict>;
+  check(handler: ProbeHandler | LifecycleHandler, target: CheckTarget, timeoutMs: number): Promise<HealthResult>;
 }
 
 export class MachineHealthChecker implements HealthChecker {
@@ -38,11 +38,7 @@ export class MachineHealthChecker implements HealthChecker {
     this.#world = world;
   }
 
-  async check(
-    handler: ProbeHandler & LifecycleHandler,
-    target: CheckTarget,
-    timeoutMs: number,
-  ): Promise<HealthVerdict> {
+  async check(handler: ProbeHandler & LifecycleHandler, target: CheckTarget, timeoutMs: number): Promise<HealthResult> {
     try {
       return await this.#run(handler, target, timeoutMs);
     } catch (error) {
@@ -50,7 +46,7 @@ export class MachineHealthChecker implements HealthChecker {
     }
   }
 
-  #run(handler: ProbeHandler & LifecycleHandler, target: CheckTarget, timeoutMs: number): Promise<HealthVerdict> {
+  #run(handler: ProbeHandler & LifecycleHandler, target: CheckTarget, timeoutMs: number): Promise<HealthResult> {
     const { exec, httpGet, tcpSocket, grpc, sleep } = handler;
     const port = (wanted: number | string) => {
       const found = portNumber(target.pod, target.container, wanted);
@@ -67,7 +63,7 @@ export class MachineHealthChecker implements HealthChecker {
     return Promise.resolve({ ok: false, message: 'missing probe handler' });
   }
 
-  async #exec(command: readonly string[], { containerId }: CheckTarget, timeoutMs: number): Promise<HealthVerdict> {
+  async #exec(command: readonly string[], { containerId }: CheckTarget, timeoutMs: number): Promise<HealthResult> {
     const result = await this.#engine.exec(containerId, { command, timeoutMs, outputBytesMax });
     if (result.kind === 'timed-out') {
       return {

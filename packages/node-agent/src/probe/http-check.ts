@@ -2,7 +2,7 @@ import { request as httpRequest, type IncomingMessage, type OutgoingHttpHeaders 
 import { request as httpsRequest } from 'node:https';
 import type { HTTPGetAction } from '@berth/api';
 import { messageOf, timerMsMax } from '@berth/world';
-import type { HealthVerdict } from './health-check.ts';
+import type { HealthResult } from './health-check.ts';
 
 const redirectsMax = 10;
 
@@ -15,21 +15,21 @@ export interface HttpTarget extends Omit<HTTPGetAction, 'port' | 'host'> {
  * Sends one probe. Any status from 200 to 399 is a success. As in Kubernetes, redirects to the same host are followed,
  * and redirects to another host count as success.
  */
-export async function checkHttp(target: HttpTarget, timeoutMs: number): Promise<HealthVerdict> {
+export async function checkHttp(target: HttpTarget, timeoutMs: number): Promise<HealthResult> {
   let url = urlOf(target);
   const signal = AbortSignal.timeout(Math.min(timeoutMs, timerMsMax));
   const headers = headersOf(target);
   try {
     for (let step = 0; step <= redirectsMax; step += 1) {
-      const { statusCode = 0, headers: answered } = await fetchOnce(url, headers, signal);
+      const { statusCode = 0, headers: responded } = await fetchOnce(url, headers, signal);
       const next =
-        statusCode >= 300 && statusCode < 400 && answered.location !== undefined
-          ? new URL(answered.location, url)
+        statusCode >= 300 && statusCode < 400 && responded.location !== undefined
+          ? new URL(responded.location, url)
           : undefined;
       if (next === undefined) {
         return statusCode >= 200 && statusCode < 400
           ? { ok: true }
-          : { ok: false, answered: true, message: `HTTP probe failed with statuscode: ${statusCode}` };
+          : { ok: false, responded: true, message: `HTTP probe failed with statuscode: ${statusCode}` };
       }
       if (next.hostname !== url.hostname) return { ok: true };
       url = next;
@@ -71,11 +71,11 @@ function fetchOnce(url: URL, headers: OutgoingHttpHeaders, signal: AbortSignal):
     // Like Kubernetes, accept lines without CR, as scripts send them. Lenient parsing is safe on a single-use
     // connection.
     const options = { headers, signal, agent: false as const, rejectUnauthorized: false, insecureHTTPParser: true };
-    const call = (url.protocol === 'https:' ? httpsRequest : httpRequest)(url, options, (answer) => {
+    const call = (url.protocol === 'https:' ? httpsRequest : httpRequest)(url, options, (response) => {
       // The status is all that counts.
-      answer.on('error', () => undefined);
-      answer.destroy();
-      resolve(answer);
+      response.on('error', () => undefined);
+      response.destroy();
+      resolve(response);
     });
     call.on('error', reject);
     call.end();

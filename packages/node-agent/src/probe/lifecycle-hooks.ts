@@ -1,7 +1,7 @@
 import type { LifecycleHandler } from '@berth/api';
 import type { World } from '@berth/world';
-import type { HookPlace, HookRunner } from '../pod/pod-ports.ts';
-import type { CheckTarget, HealthChecker, HealthVerdict } from './health-check.ts';
+import type { HookRunner, HookTarget } from '../pod/pod-ports.ts';
+import type { CheckTarget, HealthChecker, HealthResult } from './health-check.ts';
 
 /** Node's TLS errors for a server that speaks plain HTTP. */
 const plainServer = /wrong version number|packet length too long|EPROTO/;
@@ -25,20 +25,20 @@ export class LifecycleHooks implements HookRunner {
     this.#hostIps = options.hostIps;
   }
 
-  async run(handler: LifecycleHandler, place: HookPlace, timeoutMs: number): Promise<void> {
-    const { pod, container, containerId, podIp } = place;
+  async run(handler: LifecycleHandler, hookTarget: HookTarget, timeoutMs: number): Promise<void> {
+    const { pod, container, containerId, podIp } = hookTarget;
     const address = pod.spec.hostNetwork === true ? (this.#hostIps()[0] ?? '127.0.0.1') : podIp;
-    const limit = Promise.withResolvers<HealthVerdict>();
+    const limit = Promise.withResolvers<HealthResult>();
     using _timer = this.#world.timers.after(timeoutMs, () => {
       limit.resolve({ ok: false, message: `did not finish within ${timeoutMs / 1000}s` });
     });
     const target = { pod, container, containerId, address };
     const verdict = await Promise.race([this.#ask(handler, target, timeoutMs), limit.promise]);
-    if (!verdict.ok && verdict.answered !== true) throw new Error(verdict.message);
+    if (!verdict.ok && verdict.responded !== true) throw new Error(verdict.message);
   }
 
   /** HTTPS against a plain server is tried again as HTTP, as in Kubernetes. */
-  async #ask(handler: LifecycleHandler, target: CheckTarget, timeoutMs: number): Promise<HealthVerdict> {
+  async #ask(handler: LifecycleHandler, target: CheckTarget, timeoutMs: number): Promise<HealthResult> {
     const verdict = await this.#checker.check(handler, target, timeoutMs);
     const { httpGet } = handler;
     if (verdict.ok || httpGet?.scheme !== 'HTTPS' || !plainServer.test(verdict.message)) return verdict;

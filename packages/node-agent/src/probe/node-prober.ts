@@ -9,7 +9,7 @@ import {
   type SpecifiedContainer,
   specifiedContainers,
 } from '../pod/pod-situation.ts';
-import { ContainerProber, type ProbeAnswer, type ProbeReport } from './container-prober.ts';
+import { ContainerProber, type ProbeReport, type ProbeSample } from './container-prober.ts';
 import type { HealthChecker } from './health-check.ts';
 import { probesOf } from './probe-settings.ts';
 
@@ -51,7 +51,7 @@ export class NodeProber implements Disposable {
       const member = probes.length === 0 ? undefined : currentMember(situation, spec.name);
       if (member?.state.kind !== 'running') continue;
       // As in Kubernetes, probes start after the postStart hook, which may outlast their failure threshold.
-      if (spec.lifecycle?.postStart !== undefined && situation.memory.runs.get(member.id)?.postStart !== 'done')
+      if (spec.lifecycle?.postStart !== undefined && situation.workerState.runs.get(member.id)?.postStart !== 'done')
         continue;
       const { startedAtMs } = member.state;
       const run = `${member.id} ${startedAtMs}`;
@@ -70,9 +70,9 @@ export class NodeProber implements Disposable {
     else this.#probers.delete(uid);
   }
 
-  answersOf(uid: string, containerId: string): readonly ProbeAnswer[] {
+  timingsOf(uid: string, containerId: string): readonly ProbeSample[] {
     for (const [run, prober] of this.#probers.get(uid) ?? [])
-      if (run.startsWith(`${containerId} `)) return prober.answers;
+      if (run.startsWith(`${containerId} `)) return prober.timings;
     return [];
   }
 
@@ -82,11 +82,11 @@ export class NodeProber implements Disposable {
 
   #open(situation: PodSituation, pod: Pod, container: ProbedContainer): ContainerProber {
     const { world, checker, events, hostIps, onReport, onOutcome } = this.#options;
-    const { uid, sandboxes, memory } = situation;
+    const { uid, sandboxes, workerState } = situation;
     const { name, role, id, startedAtMs, probes } = container;
     const podIp = sandboxes[0]?.identity.podIp ?? '';
     const address = pod.spec.hostNetwork === true ? (hostIps()[0] ?? '127.0.0.1') : podIp;
-    const run = memory.runs.get(id);
+    const run = workerState.runs.get(id);
     return new ContainerProber({
       target: { pod, container: name, containerId: id, address },
       probes,
@@ -96,8 +96,8 @@ export class NodeProber implements Disposable {
       checker,
       onReport: (report) => onReport(uid, id, report),
       onFailure: (kind, message) => {
-        const shown = `${kind[0]?.toUpperCase()}${kind.slice(1)} probe failed: ${message}`;
-        events.tell(pod, { type: 'Warning', container: name, role, reason: 'Unhealthy', message: shown });
+        const eventMessage = `${kind[0]?.toUpperCase()}${kind.slice(1)} probe failed: ${message}`;
+        events.emit(pod, { type: 'Warning', container: name, role, reason: 'Unhealthy', message: eventMessage });
       },
       onOutcome: (kind, ok, seconds) => onOutcome({ pod, container: name, kind, ok, seconds }),
     });

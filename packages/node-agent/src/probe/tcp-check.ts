@@ -1,11 +1,11 @@
 import { connect } from 'node:net';
-import type { HealthVerdict } from './health-check.ts';
+import type { HealthResult } from './health-check.ts';
 
 /** Succeeds as soon as the connection is established. */
-export function checkTcp(host: string, port: number, timeoutMs: number): Promise<HealthVerdict> {
+export function checkTcp(host: string, port: number, timeoutMs: number): Promise<HealthResult> {
   return new Promise((resolve) => {
     const socket = connect({ host, port });
-    const end = (verdict: HealthVerdict) => {
+    const end = (verdict: HealthResult) => {
       socket.destroy();
       resolve(verdict);
     };

@@ -1,6 +1,6 @@
 import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { unfinishedSuffix, writeWhole } from '../host/whole-file.ts';
+import { unfinishedSuffix, writeFileAtomically } from '../host/atomic-file.ts';
 
 export type CheckpointKind = 'pods' | 'config' | 'node' | 'network';
 
@@ -14,20 +14,20 @@ export interface CheckpointEntry {
  * because it contains Secrets, so a reboot clears it along with the containers that it describes.
  */
 export class Checkpoint {
-  readonly #folder: string;
+  readonly #directory: string;
   /** Serializes the writes of each entry. */
   readonly #writing = new Map<string, Promise<void>>();
 
   constructor(runtimeDir: string) {
-    this.#folder = join(runtimeDir, 'assigned');
+    this.#directory = join(runtimeDir, 'assigned');
   }
 
   /** Best effort. A failed write only affects an agent that starts offline. */
   put(kind: CheckpointKind, key: string, bytes: Uint8Array): void {
     const path = this.#path(kind, key);
     this.#enqueue(path, async () => {
-      await mkdir(join(this.#folder, kind), { recursive: true, mode: 0o700 });
-      await writeWhole(path, bytes);
+      await mkdir(join(this.#directory, kind), { recursive: true, mode: 0o700 });
+      await writeFileAtomically(path, bytes);
     });
   }
 
@@ -37,12 +37,12 @@ export class Checkpoint {
   }
 
   async load(kind: CheckpointKind): Promise<readonly CheckpointEntry[]> {
-    const folder = join(this.#folder, kind);
-    const names = await readdir(folder).catch(() => []);
+    const directory = join(this.#directory, kind);
+    const names = await readdir(directory).catch(() => []);
     const entries = names
       .filter((name) => !name.endsWith(unfinishedSuffix))
       .map(async (name): Promise<CheckpointEntry | undefined> => {
-        const bytes = await readFile(join(folder, name)).catch(() => undefined);
+        const bytes = await readFile(join(directory, name)).catch(() => undefined);
         return bytes === undefined ? undefined : { key: decodeURIComponent(name), bytes };
       });
     return (await Promise.all(entries)).filter((entry) => entry !== undefined);
@@ -50,9 +50,9 @@ export class Checkpoint {
 
   /** Removes all entries whose key is not in `keys`. */
   async retainOnly(kind: CheckpointKind, keys: ReadonlySet<string>): Promise<void> {
-    const names = await readdir(join(this.#folder, kind)).catch(() => []);
+    const names = await readdir(join(this.#directory, kind)).catch(() => []);
     for (const name of names.filter((each) => !keys.has(decodeURIComponent(each)))) {
-      const path = join(this.#folder, kind, name);
+      const path = join(this.#directory, kind, name);
       // A temporary file is a leftover only once the pending writes of its entry are done.
       const entry = path.endsWith(unfinishedSuffix) ? path.slice(0, -unfinishedSuffix.length) : path;
       this.#enqueue(entry, () => rm(path, { force: true }));
@@ -67,7 +67,7 @@ export class Checkpoint {
   #path(kind: CheckpointKind, key: string): string {
     const name = encodeURIComponent(key);
     // An entry's name must not look like the temporary file of another.
-    return join(this.#folder, kind, name.endsWith(unfinishedSuffix) ? name.replaceAll('.', '%2E') : name);
+    return join(this.#directory, kind, name.endsWith(unfinishedSuffix) ? name.replaceAll('.', '%2E') : name);
   }
 
   #enqueue(path: string, write: () => Promise<void>): void {

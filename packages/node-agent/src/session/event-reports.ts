@@ -12,7 +12,7 @@ export class EventReports implements EventSink {
     this.#reports = reports;
   }
 
-  tell(pod: Pod, { type, container, role, reason, message }: PodEvent): void {
+  emit(pod: Pod, { type, container, role, reason, message }: PodEvent): void {
     const { namespace = '', name = '', uid = '' } = pod.metadata;
     const list = lists[role];
     const fieldPath = container === '' ? '' : `spec.${list}{${container}}`;

@@ -3,13 +3,13 @@ import { agentV1 } from '@berth/wire';
 import { type ConfigObject, type ConfigStore, configKey, isConfigKind } from '../container/config-store.ts';
 import { messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';
-import type { PodKeeper } from '../pod/pod-keeper.ts';
-import { claimsBehind } from '../volume/claims-behind.ts';
+import type { PodManager } from '../pod/pod-manager.ts';
+import { affectedClaims } from '../volume/affected-claims.ts';
 import type { Checkpoint } from './checkpoint.ts';
-import type { ServerWord } from './server-session.ts';
+import type { ServerPayload } from './server-session.ts';
 
 export interface NodeAssignmentOptions {
-  readonly keeper: PodKeeper;
+  readonly podManager: PodManager;
   readonly config: ConfigStore;
   readonly checkpoint: Checkpoint;
   readonly log: Log;
@@ -31,7 +31,7 @@ export class NodeAssignment {
   #configs = new Set<string>();
   #wasSynced = false;
   /** The messages of a session until its server says `synced`: before that, the server may be behind. */
-  #held: ServerWord[] | undefined;
+  #held: ServerPayload[] | undefined;
 
   constructor(options: NodeAssignmentOptions) {
     this.#options = options;
@@ -65,16 +65,16 @@ export class NodeAssignment {
     if (hasStartedPods || (await this.#options.checkpoint.load('pods')).length > 0) this.end();
   }
 
-  take(word: ServerWord): void {
-    if (this.#held !== undefined && word.$case !== 'synced') {
-      this.#held.push(word);
+  take(payload: ServerPayload): void {
+    if (this.#held !== undefined && payload.$case !== 'synced') {
+      this.#held.push(payload);
       return;
     }
     try {
-      this.#take(word);
+      this.#take(payload);
     } catch (error) {
       this.#options.log.error(
-        { word: word.$case, error: messageOf(error) },
+        { word: payload.$case, error: messageOf(error) },
         'cannot process a message from the server',
       );
     }
@@ -98,45 +98,45 @@ export class NodeAssignment {
     for (const { bytes } of pods) this.#pod(bytes);
   }
 
-  #take(word: ServerWord): void {
-    const { checkpoint, keeper, config } = this.#options;
-    switch (word.$case) {
+  #take(payload: ServerPayload): void {
+    const { checkpoint, podManager, config } = this.#options;
+    switch (payload.$case) {
       case 'pod':
-        this.#pod(word.value.pod);
+        this.#pod(payload.value.pod);
         return;
       case 'podGone':
-        this.#pods.delete(word.value.uid);
-        checkpoint.delete('pods', word.value.uid);
-        keeper.unassign(word.value.uid);
+        this.#pods.delete(payload.value.uid);
+        checkpoint.delete('pods', payload.value.uid);
+        podManager.unassign(payload.value.uid);
         return;
       case 'config':
-        this.#config(word.value.kind, word.value.object);
+        this.#config(payload.value.kind, payload.value.object);
         return;
       case 'configGone': {
-        const { kind, namespace, name } = word.value;
+        const { kind, namespace, name } = payload.value;
         if (!isConfigKind(kind)) return;
         this.#configs.delete(configKey(kind, namespace, name));
         checkpoint.delete('config', configKey(kind, namespace, name));
         config.delete(kind, namespace, name);
-        keeper.configChanged(kind, namespace, name);
+        podManager.configChanged(kind, namespace, name);
         return;
       }
       case 'node':
-        this.#node(word.value.node);
+        this.#node(payload.value.node);
         return;
       case 'network':
-        checkpoint.put('network', 'table', agentV1.NetworkTable.encode(word.value).finish());
-        this.#options.onNetwork(word.value);
+        checkpoint.put('network', 'table', agentV1.NetworkTable.encode(payload.value).finish());
+        this.#options.onNetwork(payload.value);
         return;
       case 'synced':
         this.#takeHeld();
         this.#sync().catch((error: unknown) => this.#options.log.error({ error }, 'cannot scan for leftover pods'));
         return;
       case 'removeFolder':
-        this.#options.onRemoveFolder?.(word.value);
+        this.#options.onRemoveFolder?.(payload.value);
         return;
       case 'volumes':
-        this.#options.onVolumes?.(word.value);
+        this.#options.onVolumes?.(payload.value);
         return;
       case 'welcome':
       case 'servers':
@@ -159,7 +159,7 @@ export class NodeAssignment {
     // Entries that were restored from the checkpoint in the meantime did not come from this server.
     this.#pods.clear();
     this.#configs.clear();
-    for (const word of held) this.take(word);
+    for (const payload of held) this.take(payload);
   }
 
   #pod(bytes: Uint8Array): void {
@@ -167,7 +167,7 @@ export class NodeAssignment {
     const uid = pod.metadata.uid ?? '';
     this.#pods.add(uid);
     this.#options.checkpoint.put('pods', uid, bytes);
-    this.#options.keeper.assign(pod);
+    this.#options.podManager.assign(pod);
   }
 
   #config(kind: string, bytes: Uint8Array): void {
@@ -178,9 +178,9 @@ export class NodeAssignment {
     this.#configs.add(key);
     this.#options.checkpoint.put('config', key, bytes);
     this.#options.config.put(kind, object);
-    this.#options.keeper.configChanged(kind, namespace, name);
-    for (const claim of claimsBehind(kind, object, this.#options.config))
-      this.#options.keeper.configChanged('PersistentVolumeClaim', claim.namespace ?? '', claim.name ?? '');
+    this.#options.podManager.configChanged(kind, namespace, name);
+    for (const claim of affectedClaims(kind, object, this.#options.config))
+      this.#options.podManager.configChanged('PersistentVolumeClaim', claim.namespace ?? '', claim.name ?? '');
   }
 
   #node(bytes: Uint8Array): void {
@@ -190,7 +190,7 @@ export class NodeAssignment {
 
   /** After the full state has arrived, removes everything that it did not include. */
   async #sync(): Promise<void> {
-    const { keeper, config, checkpoint, leftovers } = this.#options;
+    const { podManager, config, checkpoint, leftovers } = this.#options;
     const pods = this.#pods;
     const configs = this.#configs;
     config.retainOnly(configs);
@@ -198,7 +198,7 @@ export class NodeAssignment {
     // Another session has begun in the meantime and will sync on its own.
     if (pods !== this.#pods) return;
     this.#options.onSynced(pods);
-    keeper.retainOnly(pods, onDisk);
+    podManager.retainOnly(pods, onDisk);
     await checkpoint.retainOnly('pods', pods);
     await checkpoint.retainOnly('config', configs);
   }

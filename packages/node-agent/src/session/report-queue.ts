@@ -19,9 +19,9 @@ export class ReportQueue {
   readonly #events: Message[] = [];
   #nodeStatus: Message | undefined;
   #network: Message | undefined;
-  #networkTold: Message | undefined;
+  #networkSent: Message | undefined;
   #drivers: Message | undefined;
-  #driversTold: Message | undefined;
+  #driversSent: Message | undefined;
   #usage: Message | undefined;
   #dropped = 0;
   readonly #wake: () => void;
@@ -110,8 +110,8 @@ export class ReportQueue {
   restart(): void {
     for (const uid of this.#pods.keys()) this.#waiting.add(uid);
     for (const uid of this.#volumes.keys()) this.#volumesWaiting.add(uid);
-    this.#networkTold = undefined;
-    this.#driversTold = undefined;
+    this.#networkSent = undefined;
+    this.#driversSent = undefined;
     this.#wake();
   }
 
@@ -132,12 +132,12 @@ export class ReportQueue {
       this.#nodeStatus = undefined;
       return status;
     }
-    if (this.#drivers !== this.#driversTold) {
-      this.#driversTold = this.#drivers;
+    if (this.#drivers !== this.#driversSent) {
+      this.#driversSent = this.#drivers;
       return this.#drivers;
     }
-    if (this.#network !== undefined && this.#network !== this.#networkTold) {
-      this.#networkTold = this.#network;
+    if (this.#network !== undefined && this.#network !== this.#networkSent) {
+      this.#networkSent = this.#network;
       return this.#network;
     }
     const event = this.#events.shift();

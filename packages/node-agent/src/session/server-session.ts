@@ -2,17 +2,17 @@ import { agentV1, channelOptions } from '@berth/wire';
 import type { World } from '@berth/world';
 import { type ClientDuplexStream, connectivityState, credentials, type ServiceError, status } from '@grpc/grpc-js';
 import type { NodeIdentity } from '../identity/node-identity.ts';
-import { serverFault } from '../identity/server-proof.ts';
+import { checkServerCertificate } from '../identity/server-certificate.ts';
 
 /** The size limit for messages in either direction. A network table of 10,000 services is well below it. */
 const messageBytesMax = 64 * 2 ** 20;
 /** The timeout from the connection to `welcome`. */
 const welcomeMs = 3000;
 /** The session is closed after this long without a message. The server acknowledges every heartbeat. */
-const silenceMs = 1200;
+const heartbeatTimeoutMs = 1200;
 
-export type ServerWord = NonNullable<agentV1.ServerMessage['message']>;
-export type AgentWord = NonNullable<agentV1.AgentMessage['message']>;
+export type ServerPayload = NonNullable<agentV1.ServerMessage['message']>;
+export type AgentPayload = NonNullable<agentV1.AgentMessage['message']>;
 export type SessionEnd =
   | { readonly kind: 'lost'; readonly reason: string }
   | { readonly kind: 'refused'; readonly reason: string }
@@ -32,7 +32,7 @@ export interface ServerSessionOptions {
   /** Called before any other message is delivered. */
   readonly onWelcome: (welcome: agentV1.Welcome, session: ServerSession) => void;
   /** Every message after `welcome`, in order. */
-  readonly onMessage: (word: ServerWord, session: ServerSession) => void;
+  readonly onMessage: (payload: ServerPayload, session: ServerSession) => void;
   /** Called when the connection is writable again. */
   readonly onDrain: () => void;
 }
@@ -48,7 +48,7 @@ export class ServerSession {
   #welcomed = false;
   #over = false;
   #full = false;
-  #heardMs: number;
+  #lastMessageMs: number;
   #sequence = 0;
   #timers: Disposable[] = [];
 
@@ -56,10 +56,10 @@ export class ServerSession {
     this.#options = options;
     this.address = options.address;
     const { world, identity } = options;
-    this.#heardMs = world.clock.monotonicMs();
+    this.#lastMessageMs = world.clock.monotonicMs();
     this.client = new agentV1.AgentGatewayClient(options.address, sessionCredentials(identity), sessionChannel);
     this.#call = this.client.session();
-    this.#call.on('data', (message: agentV1.ServerMessage) => this.#hear(message));
+    this.#call.on('data', (message: agentV1.ServerMessage) => this.#receive(message));
     this.#call.on('drain', () => {
       this.#full = false;
       options.onDrain();
@@ -86,7 +86,7 @@ export class ServerSession {
     return !this.#full;
   }
 
-  send(message: AgentWord): void {
+  send(message: AgentPayload): void {
     if (!this.#call.writable) return;
     this.#full = !this.#call.write({ message });
   }
@@ -111,8 +111,8 @@ export class ServerSession {
     this.#timers.push(this.#options.world.timers.after(welcomeMs, () => this.#giveUp('no welcome')));
   }
 
-  #hear({ message }: agentV1.ServerMessage): void {
-    this.#heardMs = this.#options.world.clock.monotonicMs();
+  #receive({ message }: agentV1.ServerMessage): void {
+    this.#lastMessageMs = this.#options.world.clock.monotonicMs();
     if (message === undefined) return;
     if (this.#welcomed) {
       if (message.$case !== 'heartbeatAck') this.#options.onMessage(message, this);
@@ -136,9 +136,9 @@ export class ServerSession {
       const nowMs = clock.monotonicMs();
       // A stall of this process does not count towards the timeout, because the server's messages are still unread.
       const lateMs = nowMs - lastMs - intervalMs;
-      if (lateMs > intervalMs) this.#heardMs = Math.min(nowMs, this.#heardMs + lateMs);
+      if (lateMs > intervalMs) this.#lastMessageMs = Math.min(nowMs, this.#lastMessageMs + lateMs);
       lastMs = nowMs;
-      if (nowMs - this.#heardMs > Math.max(silenceMs, 4 * intervalMs)) {
+      if (nowMs - this.#lastMessageMs > Math.max(heartbeatTimeoutMs, 4 * intervalMs)) {
         this.#giveUp('the server stopped responding to heartbeats');
         return;
       }
@@ -186,11 +186,11 @@ function sessionCredentials({
   certificate,
 }: NodeIdentity): ReturnType<typeof credentials.createSsl> {
   return credentials.createSsl(Buffer.from(caCertificate), Buffer.from(privateKey), Buffer.from(certificate), {
-    checkServerIdentity: (_host, peer) => serverFault(peer),
+    checkServerIdentity: (_host, peer) => checkServerCertificate(peer),
   });
 }
 
-const refusals: ReadonlySet<status> = new Set([
+const rejectionCodes: ReadonlySet<status> = new Set([
   status.PERMISSION_DENIED,
   status.FAILED_PRECONDITION,
   status.INVALID_ARGUMENT,
@@ -199,5 +199,5 @@ const refusals: ReadonlySet<status> = new Set([
 function endOf({ code, details }: ServiceError): SessionEnd {
   if (code === status.UNAUTHENTICATED) return { kind: 'removed', reason: details };
   if (code === status.ALREADY_EXISTS) return { kind: 'duplicate', reason: details };
-  return { kind: refusals.has(code) ? 'refused' : 'lost', reason: `${status[code]}: ${details}` };
+  return { kind: rejectionCodes.has(code) ? 'refused' : 'lost', reason: `${status[code]}: ${details}` };
 }

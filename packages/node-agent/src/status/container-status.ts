@@ -8,9 +8,9 @@ import {
 } from '@berth/api';
 import { isReady } from '../pod/container-progress.ts';
 import { type ExitedMember, isExitedMember, type ObservedMember } from '../pod/observed-container.ts';
-import { type ContainerMemory, type Failure, freshContainer, type RunMemory } from '../pod/pod-memory.ts';
 import type { TrackedContainer } from '../pod/pod-progress.ts';
 import { currentMember, isBeingDeleted, type PodSituation } from '../pod/pod-situation.ts';
+import { type ContainerSyncState, type Failure, freshContainer, type RunState } from '../pod/pod-worker-state-view.ts';
 import { hasSize } from '../pod/resize-plan.ts';
 import { freshFailureMs } from '../pod/run-plan.ts';
 
@@ -27,12 +27,12 @@ export function containerStatus(
   if (progress.kind === 'absent' && container.isPassed) return completedWithoutRecord(pod, container, previous);
   const isOver = isEnding(pod) || (container.role === 'init' && !container.sidecar);
   if (progress.kind === 'absent' && previous?.state?.terminated !== undefined && isOver) return previous;
-  const known = situation.memory.containers.get(spec.name) ?? freshContainer;
+  const known = situation.workerState.containers.get(spec.name) ?? freshContainer;
   const newest = currentMember(situation, spec.name);
   const state = currentState(situation, pod, container, known);
   const ended = lastEnded(situation, newest, state, previous);
   return {
-    ...sizeTold(pod, container, previous),
+    ...resourceStatus(pod, container, previous),
     name: spec.name,
     state,
     lastState: ended === undefined ? {} : { terminated: ended },
@@ -61,7 +61,7 @@ function completedWithoutRecord(
   const ends = [previous?.state?.terminated, previous?.lastState?.terminated];
   const failure = ends.find((ended) => ended !== undefined && ended.exitCode !== 0);
   return {
-    ...sizeTold(pod, container, previous),
+    ...resourceStatus(pod, container, previous),
     name,
     state: { terminated: ends.find((ended) => ended?.exitCode === 0) ?? { exitCode: 0, reason: 'Completed' } },
     lastState: failure === undefined ? {} : { terminated: failure },
@@ -75,7 +75,7 @@ function completedWithoutRecord(
 }
 
 /** The container's allocated resources, and those that the engine currently enforces. */
-function sizeTold(
+function resourceStatus(
   pod: Pod,
   { progress, role, spec }: TrackedContainer,
   previous: ContainerStatus | undefined,
@@ -110,18 +110,20 @@ function currentState(
   situation: PodSituation,
   pod: Pod,
   { spec, progress }: TrackedContainer,
-  known: ContainerMemory,
+  known: ContainerSyncState,
 ): ContainerState {
   if (progress.kind === 'running') {
     return { running: { startedAt: formatTime(progress.member.state.startedAtMs) } };
   }
-  if (progress.kind === 'finished') return { terminated: terminatedState(progress.member, situation.memory.runs) };
-  const trouble =
-    known.image.kind === 'failed' ? imageTrouble(known.image.failure, spec.image, situation.nowMs) : known.failure;
-  if (trouble !== undefined) return { waiting: { reason: trouble.reason, message: trouble.message } };
+  if (progress.kind === 'finished') return { terminated: terminatedState(progress.member, situation.workerState.runs) };
+  const problem =
+    known.image.kind === 'failed'
+      ? imageWaitingReason(known.image.failure, spec.image, situation.nowMs)
+      : known.failure;
+  if (problem !== undefined) return { waiting: { reason: problem.reason, message: problem.message } };
   if (progress.kind === 'waiting') {
     if (situation.nowMs >= progress.dueMs || progress.delaySeconds === 0)
-      return { terminated: terminatedState(progress.member, situation.memory.runs) };
+      return { terminated: terminatedState(progress.member, situation.workerState.runs) };
     const where = `${spec.name} pod=${pod.metadata.name}_${pod.metadata.namespace}(${situation.uid})`;
     const message = `back-off ${delayText(progress.delaySeconds)} restarting failed container=${where}`;
     return { waiting: { reason: 'CrashLoopBackOff', message } };
@@ -131,7 +133,11 @@ function currentState(
 }
 
 /** A recent pull failure is reported as is, and afterwards as a backoff until the next attempt. */
-function imageTrouble(failure: Failure, image: string | undefined, nowMs: number): Pick<Failure, 'reason' | 'message'> {
+function imageWaitingReason(
+  failure: Failure,
+  image: string | undefined,
+  nowMs: number,
+): Pick<Failure, 'reason' | 'message'> {
   if (failure.reason !== 'ErrImagePull' || nowMs < failure.atMs + freshFailureMs) return failure;
   return { reason: 'ImagePullBackOff', message: `Back-off pulling image "${image}": ErrImagePull: ${failure.message}` };
 }
@@ -141,7 +147,7 @@ function delayText(seconds: number): string {
   return seconds < 60 ? `${seconds}s` : `${Math.floor(seconds / 60)}m${seconds % 60}s`;
 }
 
-function terminatedState(member: ExitedMember, runs: ReadonlyMap<string, RunMemory>): ContainerStateTerminated {
+function terminatedState(member: ExitedMember, runs: ReadonlyMap<string, RunState>): ContainerStateTerminated {
   const { state } = member;
   const message = state.startError === '' ? runs.get(member.id)?.terminationMessage : state.startError;
   return {
@@ -169,14 +175,14 @@ function lastEnded(
   state: ContainerState,
   previous: ContainerStatus | undefined,
 ): ContainerStateTerminated | undefined {
-  const { runs } = situation.memory;
+  const { runs } = situation.workerState;
   if (isExitedMember(newest) && state.terminated === undefined) return terminatedState(newest, runs);
   const older = situation.members
     .get(newest?.identity.container ?? '')
     ?.slice(1)
     .find(isExitedMember);
   if (older !== undefined) return terminatedState(older, runs);
-  const shown = newest === undefined ? undefined : engineId(newest.id);
+  const currentId = newest === undefined ? undefined : engineId(newest.id);
   const reported = [previous?.state?.terminated, previous?.lastState?.terminated];
-  return reported.find((ended) => ended !== undefined && ended.containerID !== shown);
+  return reported.find((ended) => ended !== undefined && ended.containerID !== currentId);
 }

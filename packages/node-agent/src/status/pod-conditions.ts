@@ -6,8 +6,8 @@ import {
   type PodCondition,
   volumesUnmountedCondition,
 } from '@berth/api';
-import type { PodMemoryView } from '../pod/pod-memory.ts';
 import type { PodProgress } from '../pod/pod-progress.ts';
+import type { PodWorkerStateView } from '../pod/pod-worker-state-view.ts';
 import { evicted } from '../pod/teardown-plan.ts';
 import type { PodPhase } from './pod-phase.ts';
 
@@ -29,7 +29,7 @@ export interface ConditionFacts {
   readonly wallMs: number;
   /** Whether the pod and its containers have their allocated resources. */
   readonly isSized: boolean;
-  readonly memory: Pick<PodMemoryView, 'files' | 'resizeFailure' | 'resizeRefusal'>;
+  readonly workerState: Pick<PodWorkerStateView, 'files' | 'resizeFailure' | 'resizeRejection'>;
 }
 
 /**
@@ -57,12 +57,14 @@ export function podConditions(facts: ConditionFacts): readonly PodCondition[] {
 }
 
 /** Present only while a resize is pending or in progress. */
-function resizeVerdicts({ isSized, memory, phase }: ConditionFacts): readonly Verdict[] {
+function resizeVerdicts({ isSized, workerState, phase }: ConditionFacts): readonly Verdict[] {
   if (isFinalPhase(phase)) return [];
-  const { resizeFailure, resizeRefusal } = memory;
+  const { resizeFailure, resizeRejection } = workerState;
   const error = resizeFailure === undefined ? {} : { reason: 'Error', message: resizeFailure.message };
   return [
-    ...(resizeRefusal === undefined ? [] : [{ type: 'PodResizePending', status: 'True', ...resizeRefusal } as const]),
+    ...(resizeRejection === undefined
+      ? []
+      : [{ type: 'PodResizePending', status: 'True', ...resizeRejection } as const]),
     ...(isSized ? [] : [{ type: 'PodResizeInProgress', status: 'True', ...error } as const]),
   ];
 }
@@ -75,10 +77,10 @@ function evictionVerdicts({ pod: { status } }: ConditionFacts): readonly Verdict
 }
 
 /** Stays true once set, because a finished pod never mounts its volumes again. */
-function unmountVerdicts({ memory, previous }: ConditionFacts): readonly Verdict[] {
+function unmountVerdicts({ workerState, previous }: ConditionFacts): readonly Verdict[] {
   const type = volumesUnmountedCondition;
-  const isSo = memory.files.kind === 'unmounted' || previous.some((known) => known.type === type);
-  return isSo ? [{ type, status: 'True' }] : [];
+  const isUnmounted = workerState.files.kind === 'unmounted' || previous.some((known) => known.type === type);
+  return isUnmounted ? [{ type, status: 'True' }] : [];
 }
 
 function initializedVerdict({ progress, initStatuses, phase }: ConditionFacts): Verdict {

@@ -32,7 +32,7 @@ export function podStatus(situation: PodSituation, pod: Pod, previous: PodStatus
   const running = [...statuses.values()].some(({ state }) => state?.running !== undefined);
   const phase = podPhase(progress, mainStatuses, {
     ended: isBeingDeleted(pod) && !running,
-    idle: situation.memory.busy.size === 0,
+    idle: situation.workerState.busy.size === 0,
   });
   const sandboxReady = isSandboxReady(situation, pod, previous);
   const { outcome } = progress;
@@ -41,10 +41,10 @@ export function podStatus(situation: PodSituation, pod: Pod, previous: PodStatus
   return {
     ...(generation === undefined ? {} : { observedGeneration: generation }),
     phase,
-    ...wholeTold(pod, isInForce, previous),
+    ...podResourceStatus(pod, isInForce, previous),
     conditions: podConditions({
       isSized: isInForce,
-      memory: situation.memory,
+      workerState: situation.workerState,
       pod,
       progress,
       phase,
@@ -67,7 +67,7 @@ export function podStatus(situation: PodSituation, pod: Pod, previous: PodStatus
 }
 
 /** The status of pod-level resources. */
-function wholeTold(
+function podResourceStatus(
   { spec: { resources } }: Pod,
   isInForce: boolean,
   previous: PodStatus,
@@ -94,7 +94,7 @@ function statusesOf(
 function isSandboxReady(situation: PodSituation, pod: Pod, previous: PodStatus): boolean {
   const live = liveSandbox(situation);
   if (live === undefined) return false;
-  if (pod.spec.hostNetwork === true || situation.memory.wiredSandboxes.has(live.id)) return true;
+  if (pod.spec.hostNetwork === true || situation.workerState.attachedSandboxes.has(live.id)) return true;
   const reported = previous.conditions?.find(({ type }) => type === 'PodReadyToStartContainers');
   return reported?.status === 'True' && previous.podIP === live.identity.podIp;
 }

@@ -13,8 +13,8 @@ export async function serveConnection(client: ChannelSocket, target: Duplex): Pr
   const sending = feed(client, target).catch(() => target.destroy());
   try {
     for await (const bytes of target.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
-      const room = client.send(channel.output, bytes);
-      if (room !== undefined) await room;
+      const drain = client.send(channel.output, bytes);
+      if (drain !== undefined) await drain;
     }
     void client.send(channel.closed, Buffer.from([channel.output]));
     if (!target.writableFinished && !target.destroyed)

@@ -1,5 +1,5 @@
 import { connect, type Socket } from 'node:net';
-import type { DialAnswer, DialQuestion } from './network-dialer.ts';
+import type { DialRequest, DialResponse } from './network-dialer.ts';
 
 /**
  * A helper process, because only a whole process can enter a pod's network namespace. It connects to `localhost` there
@@ -7,29 +7,29 @@ import type { DialAnswer, DialQuestion } from './network-dialer.ts';
  */
 const addresses = ['127.0.0.1', '::1'] as const;
 
-process.on('message', ({ id, port }: DialQuestion) => {
+process.on('message', ({ id, port }: DialRequest) => {
   dial(port).then(
-    (socket) => answer({ id }, socket),
-    (error: Error) => answer({ id, fault: error.message }),
+    (socket) => respond({ id }, socket),
+    (error: Error) => respond({ id, fault: error.message }),
   );
 });
 process.on('disconnect', () => process.exit());
 
-function answer(word: DialAnswer, socket?: Socket): void {
-  process.send?.(word, socket, {}, () => undefined);
+function respond(payload: DialResponse, socket?: Socket): void {
+  process.send?.(payload, socket, {}, () => undefined);
 }
 
 /** If all addresses fail, the first one's error is reported. */
 async function dial(port: number): Promise<Socket> {
-  const faults: unknown[] = [];
+  const errors: unknown[] = [];
   for (const host of addresses) {
     try {
       return await dialAddress(host, port);
     } catch (error) {
-      faults.push(error);
+      errors.push(error);
     }
   }
-  throw faults[0];
+  throw errors[0];
 }
 
 function dialAddress(host: string, port: number): Promise<Socket> {

@@ -3,7 +3,7 @@ import { messageOf } from '@berth/world';
 import type { ObservedMember } from '../pod/observed-container.ts';
 import { specifiedContainers } from '../pod/pod-situation.ts';
 
-export interface LogWish {
+export interface LogSelector {
   readonly container: string;
   readonly previous: boolean;
 }
@@ -16,9 +16,9 @@ export function logSource(
   pod: Pod,
   status: PodStatus,
   members: readonly ObservedMember[],
-  wish: LogWish,
+  request: LogSelector,
 ): ObservedMember {
-  const { container, previous } = wish;
+  const { container, previous } = request;
   const { name } = pod.metadata;
   if (!specifiedContainers(pod).some(({ spec }) => spec.name === container)) {
     throw badRequest(`container ${container} is not valid for pod ${name}`);

@@ -49,16 +49,16 @@ export async function serveLogs(
 }
 
 /** Rejects a request with an error. Resolves when the response has been sent. */
-export async function refuseTunnel(
+export async function rejectTunnel(
   client: agentV1.AgentGatewayClient,
   tunnelId: string,
-  refusal: ApiError,
+  rejection: ApiError,
 ): Promise<void> {
   const call: Call = client.tunnel();
   const closed = new Promise<void>((resolve) => call.on('status', () => resolve()));
   call.on('error', () => undefined);
   call.resume();
-  end(call, statusBytes(refusal), tunnelId);
+  end(call, statusBytes(rejection), tunnelId);
   await closed;
 }
 

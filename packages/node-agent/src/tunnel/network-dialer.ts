@@ -6,12 +6,12 @@ import type { World } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
 import type { HostCommands } from '../host/host-commands.ts';
 
-export interface DialQuestion {
+export interface DialRequest {
   readonly id: number;
   readonly port: number;
 }
 
-export interface DialAnswer {
+export interface DialResponse {
   readonly id: number;
   readonly fault?: string;
 }
@@ -24,7 +24,7 @@ export interface PodNetwork {
 
 /** An idle dialer exits after this long, because each one is a separate process. */
 const idleMs = 30_000;
-const answerMs = 10_000;
+const requestTimeoutMs = 10_000;
 const program = fileURLToPath(new URL('./dialer-program.ts', import.meta.url));
 
 interface Dialer {
@@ -44,7 +44,7 @@ export interface NetworkDialerOptions {
 export class NetworkDialer implements Disposable {
   readonly #options: NetworkDialerOptions;
   readonly #dialers = new Map<string, Dialer>();
-  #questions = 0;
+  #requestCount = 0;
 
   constructor(options: NetworkDialerOptions) {
     this.#options = options;
@@ -55,17 +55,19 @@ export class NetworkDialer implements Disposable {
     const dialer = this.#dialers.get(network.containerId) ?? this.#open(network);
     dialer.idle?.[Symbol.dispose]();
     dialer.idle = undefined;
-    const answer = Promise.withResolvers<Socket>();
-    const id = ++this.#questions;
-    dialer.waiting.set(id, answer);
+    const response = Promise.withResolvers<Socket>();
+    const id = ++this.#requestCount;
+    dialer.waiting.set(id, response);
     const { timers } = this.#options.world;
-    using _limit = timers.after(answerMs, () => answer.reject(new Error(`no response within ${answerMs / 1000} s`)));
-    const question: DialQuestion = { id, port };
-    dialer.child.send(question, (error) => {
-      if (error !== null) answer.reject(error);
+    using _limit = timers.after(requestTimeoutMs, () =>
+      response.reject(new Error(`no response within ${requestTimeoutMs / 1000} s`)),
+    );
+    const request: DialRequest = { id, port };
+    dialer.child.send(request, (error) => {
+      if (error !== null) response.reject(error);
     });
     try {
-      return await answer.promise;
+      return await response.promise;
     } catch (error) {
       throw new ApiError('ServiceUnavailable', `cannot connect to port ${port} in the pod: ${messageOf(error)}`);
     } finally {
@@ -88,7 +90,7 @@ export class NetworkDialer implements Disposable {
     };
     child.once('error', ended);
     child.once('disconnect', ended);
-    child.on('message', ({ id, fault }: DialAnswer, socket?: Socket) => {
+    child.on('message', ({ id, fault }: DialResponse, socket?: Socket) => {
       const asked = dialer.waiting.get(id);
       if (asked !== undefined && socket !== undefined) asked.resolve(socket);
       else socket?.destroy();

@@ -23,8 +23,8 @@ export async function serveProcess(client: ChannelSocket, starting: Promise<Live
     const process = await starting;
     void client.send(channel.status, success);
     for await (const { stream, bytes } of process.output) {
-      const room = client.send(stream === 'stdout' ? channel.output : channel.errorOutput, bytes);
-      if (room !== undefined) await room;
+      const drain = client.send(stream === 'stdout' ? channel.output : channel.errorOutput, bytes);
+      if (drain !== undefined) await drain;
     }
     const code = await process.exitCode();
     isOver = true;
@@ -42,8 +42,8 @@ async function feed(client: ChannelSocket, starting: Promise<LiveProcess>): Prom
   for await (const { channel: number, bytes } of client.messages) {
     const process = await starting;
     if (number === channel.input) {
-      const room = process.write(bytes);
-      if (room !== undefined) await room;
+      const drain = process.write(bytes);
+      if (drain !== undefined) await drain;
     } else if (number === channel.closed && bytes[0] === channel.input) process.endInput();
     else if (number === channel.closed && bytes[0] === channel.output) isOrderly = true;
     else if (number === channel.size) {

@@ -2,7 +2,7 @@ import { request } from 'node:https';
 import type { Duplex } from 'node:stream';
 import { ChannelSocket } from '@berth/wire';
 import type { NodeIdentity } from '../identity/node-identity.ts';
-import { serverFault } from '../identity/server-proof.ts';
+import { checkServerCertificate } from '../identity/server-certificate.ts';
 import { StartLimiter } from '../pod/start-limiter.ts';
 
 const connectMs = 30_000;
@@ -11,13 +11,13 @@ export const connectingMax = 8;
 
 /** Opens stream connections to servers. Each server has its own queue, so an unresponsive one does not block others. */
 export class ServerStreams {
-  readonly #turns = new Map<string, StartLimiter>();
+  readonly #limiters = new Map<string, StartLimiter>();
 
   /** See `openServerStream`. */
   open(identity: () => NodeIdentity, serverAddress: string, tunnelId: string): Promise<ChannelSocket | undefined> {
-    const turns = this.#turns.get(serverAddress) ?? new StartLimiter(connectingMax);
-    this.#turns.set(serverAddress, turns);
-    return turns.run(() => openServerStream(identity(), serverAddress, tunnelId));
+    const limiters = this.#limiters.get(serverAddress) ?? new StartLimiter(connectingMax);
+    this.#limiters.set(serverAddress, limiters);
+    return limiters.run(() => openServerStream(identity(), serverAddress, tunnelId));
   }
 }
 
@@ -38,7 +38,7 @@ function openServerStream(
     ca: caCertificate,
     cert: certificate,
     key: privateKey,
-    checkServerIdentity: (_host, peer) => serverFault(peer),
+    checkServerIdentity: (_host, peer) => checkServerCertificate(peer),
   });
   call.once('upgrade', (_answer, socket, head) => {
     socket.setTimeout(0);
@@ -48,10 +48,10 @@ function openServerStream(
     if (head.length > 0) stream.unshift(head);
     resolve(new ChannelSocket(stream));
   });
-  call.once('response', (answer) => {
-    answer.resume();
-    if (answer.statusCode === 404) resolve(undefined);
-    else reject(new Error(`${serverAddress} responded with status ${answer.statusCode}`));
+  call.once('response', (response) => {
+    response.resume();
+    if (response.statusCode === 404) resolve(undefined);
+    else reject(new Error(`${serverAddress} responded with status ${response.statusCode}`));
   });
   call.once('timeout', () => call.destroy(new Error(`${serverAddress} did not respond within ${connectMs / 1000} s`)));
   call.on('error', reject);

@@ -15,7 +15,7 @@ import { serveProcess, success } from './process-stream.ts';
 import type { ServerStreams } from './server-stream.ts';
 
 /** The keepalive interval, so that a disconnected client is noticed on an idle stream. */
-const presenceMs = 5_000;
+const keepaliveMs = 5_000;
 /** The host's network namespace, reached through PID 1. */
 const machineNetwork: PodNetwork = { containerId: '', pid: 1 };
 
@@ -36,21 +36,24 @@ export async function serveStream(
   options: StreamRequestOptions,
   { tunnelId, serverAddress }: Pick<agentV1.OpenTunnel, 'tunnelId' | 'serverAddress'>,
   request: StreamRequest,
-  refusal?: ApiError,
+  rejection?: ApiError,
 ): Promise<void> {
   const { identity, log, servers, world } = options;
   let client: ChannelSocket | undefined;
   try {
     client = await servers.open(identity, serverAddress ?? '', tunnelId);
   } catch (error) {
-    log.warn({ error: messageOf(error), server: serverAddress }, 'cannot open a stream to the server where a client is waiting');
+    log.warn(
+      { error: messageOf(error), server: serverAddress },
+      'cannot open a stream to the server where a client is waiting',
+    );
     return;
   }
   if (client === undefined) return;
-  using _presence = world.timers.every(presenceMs, () => void client.send(channel.output, Buffer.alloc(0)));
+  using _keepalive = world.timers.every(keepaliveMs, () => void client.send(channel.output, Buffer.alloc(0)));
   try {
-    if (refusal !== undefined) throw refusal;
-    await answer(options, client, request);
+    if (rejection !== undefined) throw rejection;
+    await dispatch(options, client, request);
   } catch (error) {
     log.debug({ error: messageOf(error), request: request.$case }, 'a stream ended early');
     void client.send(channel.status, statusBytes(error));
@@ -58,7 +61,7 @@ export async function serveStream(
   }
 }
 
-async function answer(options: StreamRequestOptions, client: ChannelSocket, request: StreamRequest): Promise<void> {
+async function dispatch(options: StreamRequestOptions, client: ChannelSocket, request: StreamRequest): Promise<void> {
   const { dialer, engine } = options;
   switch (request.$case) {
     case 'exec':
@@ -85,8 +88,8 @@ async function serveLog(client: ChannelSocket, open: (signal: AbortSignal) => As
   const output = open(stop.signal);
   void client.send(channel.status, success);
   for await (const { stream, bytes } of output) {
-    const room = client.send(stream === 'stdout' ? channel.output : channel.errorOutput, bytes);
-    if (room !== undefined) await room;
+    const drain = client.send(stream === 'stdout' ? channel.output : channel.errorOutput, bytes);
+    if (drain !== undefined) await drain;
   }
   void client.send(channel.status, success);
   client.end();

@@ -5,7 +5,7 @@ import type { Log } from '../logging/log.ts';
 import { type DiskUse, diskExcess, hasContainerLimit, hasVolumeLimit } from './disk-limits.ts';
 
 /** As often as the kubelet. */
-const lookEveryMs = 10_000;
+const scanIntervalMs = 10_000;
 /** Measuring causes disk I/O, so it is limited to a tenth of the time. */
 const restPerWork = 9;
 
@@ -25,7 +25,7 @@ export class DiskGuard implements Disposable {
 
   constructor(options: DiskGuardOptions) {
     this.#options = options;
-    this.#lookAfter(lookEveryMs);
+    this.#scheduleScan(scanIntervalMs);
   }
 
   [Symbol.dispose](): void {
@@ -33,11 +33,11 @@ export class DiskGuard implements Disposable {
     this.#timer?.[Symbol.dispose]();
   }
 
-  #lookAfter(pauseMs: number): void {
-    this.#timer = this.#options.world.timers.after(pauseMs, () => void this.#look());
+  #scheduleScan(pauseMs: number): void {
+    this.#timer = this.#options.world.timers.after(pauseMs, () => void this.#scan());
   }
 
-  async #look(): Promise<void> {
+  async #scan(): Promise<void> {
     const { evict, log, measure, pods, world } = this.#options;
     const beganMs = world.clock.monotonicMs();
     for (const { pod, status } of pods()) {
@@ -47,12 +47,10 @@ export class DiskGuard implements Disposable {
         const excess = diskExcess(pod, await measure(pod));
         if (excess !== undefined) evict(pod, excess);
       } catch (error) {
-        log.warn(
-          { error: messageOf(error), pod: pod.metadata.name },
-          'cannot measure the disk usage of a pod',
-        );
+        log.warn({ error: messageOf(error), pod: pod.metadata.name }, 'cannot measure the disk usage of a pod');
       }
     }
-    if (!this.#isClosed) this.#lookAfter(Math.max(lookEveryMs, (world.clock.monotonicMs() - beganMs) * restPerWork));
+    if (!this.#isClosed)
+      this.#scheduleScan(Math.max(scanIntervalMs, (world.clock.monotonicMs() - beganMs) * restPerWork));
   }
 }

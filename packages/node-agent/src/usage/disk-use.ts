@@ -2,15 +2,15 @@ import type { Pod } from '@berth/api';
 import type { Engine } from '../engine/engine.ts';
 import type { HostCommands } from '../host/host-commands.ts';
 import { isMember, type ObservedContainer } from '../pod/observed-container.ts';
-import type { PodFolders } from '../volume/pod-folders.ts';
+import type { PodDirectories } from '../volume/pod-directories.ts';
 import { type DiskUse, diskVolumes, hasContainerLimit } from './disk-limits.ts';
 
 export interface DiskUseSource {
   readonly engine: Pick<Engine, 'writtenBytes'>;
   /** The engine's data root. */
-  readonly engineFolder: string;
-  readonly commands: Pick<HostCommands, 'runOnMachine'>;
-  readonly folders: Pick<PodFolders, 'volumeOnDisk'>;
+  readonly engineDirectory: string;
+  readonly commands: Pick<HostCommands, 'runOnHost'>;
+  readonly directories: Pick<PodDirectories, 'volumeOnDisk'>;
 }
 
 /** Ignores errors, because files can disappear while they are counted. */
@@ -18,18 +18,18 @@ const count = 'du -skx "$@" 2>/dev/null || true';
 
 /** Measures a pod's disk usage. Writable layers are slow to measure, so they are included only if a limit applies. */
 export async function diskUse(
-  { commands, engine, engineFolder, folders }: DiskUseSource,
+  { commands, engine, engineDirectory, directories }: DiskUseSource,
   pod: Pod,
   containers: readonly ObservedContainer[],
 ): Promise<DiskUse> {
   const { uid = '' } = pod.metadata;
   const members = hasContainerLimit(pod) ? containers.filter(isMember).filter(({ removed }) => !removed) : [];
-  const volumes = diskVolumes(pod).map((name) => ({ name, path: folders.volumeOnDisk(uid, name) }));
-  const outputs = members.map(({ id }) => `${engineFolder}/containers/${id}`);
+  const volumes = diskVolumes(pod).map((name) => ({ name, path: directories.volumeOnDisk(uid, name) }));
+  const outputs = members.map(({ id }) => `${engineDirectory}/containers/${id}`);
   const paths = [...volumes.map(({ path }) => path), ...outputs];
-  const told = paths.length === 0 ? '' : await commands.runOnMachine('sh', ['-c', count, 'sh', ...paths]);
+  const output = paths.length === 0 ? '' : await commands.runOnHost('sh', ['-c', count, 'sh', ...paths]);
   const sizes = new Map(
-    told.split('\n').map((line): [string, number] => {
+    output.split('\n').map((line): [string, number] => {
       const [kib = '', path = ''] = line.split('\t');
       return [path, Number(kib) * 1024];
     }),

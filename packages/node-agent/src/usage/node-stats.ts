@@ -8,14 +8,14 @@ import {
   type RunningMember,
 } from '../pod/observed-container.ts';
 import {
+  type CgroupStats,
   containerStats,
   deviceNamesOf,
-  type GroupStats,
   type InterfaceStats,
   interfaceStats,
   machineStats,
-} from './group-stats.ts';
-import type { GroupUsage } from './usage-source.ts';
+} from './cgroup-stats.ts';
+import type { CgroupUsage } from './usage-source.ts';
 
 /** Scrapes within this time share one reading, which bounds the work that clients can cause. */
 const reuseMs = 1_000;
@@ -24,7 +24,7 @@ export interface ContainerStats {
   readonly container: RunningMember;
   /** The path of its control group. */
   readonly groupId: string;
-  readonly stats: GroupStats;
+  readonly stats: CgroupStats;
 }
 
 export interface PodStats {
@@ -43,7 +43,7 @@ export interface PodStats {
 export interface NodeStats {
   readonly atMs: number;
   readonly bootedAtMs: number;
-  readonly machine: GroupStats;
+  readonly machine: CgroupStats;
   readonly interfaces: readonly InterfaceStats[];
   /** The pods with a running container. */
   readonly pods: readonly PodStats[];
@@ -51,7 +51,7 @@ export interface NodeStats {
 
 export interface NodeStatsOptions {
   readonly containers: () => readonly ObservedContainer[];
-  readonly groups: Pick<GroupUsage, 'groups'>;
+  readonly groups: Pick<CgroupUsage, 'groups'>;
   /** The prefix through which this process reaches host paths. */
   readonly filePrefix: string;
   readonly clock: Clock;
@@ -136,6 +136,6 @@ function readProc(path: string): Promise<string> {
 }
 
 /** Of all running containers of a pod. */
-export function podTotal({ containers }: PodStats, field: Exclude<keyof GroupStats, 'devices'>): number {
+export function podTotal({ containers }: PodStats, field: Exclude<keyof CgroupStats, 'devices'>): number {
   return containers.reduce((sum, { stats }) => sum + stats[field], 0);
 }

@@ -1,12 +1,12 @@
 import type { agentV1 } from '@berth/wire';
 import type { Clock } from '@berth/world';
 import type { ObservedContainer } from '../pod/observed-container.ts';
-import type { ProbeAnswer } from '../probe/container-prober.ts';
+import type { ProbeSample } from '../probe/container-prober.ts';
 
 export interface ProbeTimingOptions {
   /** Oldest first. */
-  readonly answersOf: (uid: string, containerId: string) => readonly ProbeAnswer[];
-  readonly processors: number;
+  readonly timingsOf: (uid: string, containerId: string) => readonly ProbeSample[];
+  readonly cpus: number;
   /** The one-minute load average. */
   readonly load: () => number;
   readonly clock: Clock;
@@ -25,15 +25,15 @@ export class ProbeTiming {
   }
 
   /** Records the host's usage since the last measurement. An unknown usage counts as busy. */
-  noteMachine(usage: agentV1.Usage | undefined): void {
-    const { clock, load, processors } = this.#options;
-    if (usage === undefined || Math.max(usage.cpuNanocores / 1e9, load()) >= processors * busyShare)
+  recordHostUsage(usage: agentV1.Usage | undefined): void {
+    const { clock, load, cpus } = this.#options;
+    if (usage === undefined || Math.max(usage.cpuNanocores / 1e9, load()) >= cpus * busyShare)
       this.#lastBusyMs = clock.monotonicMs();
   }
 
   /** Undefined before the first successful probe. */
   of({ id, identity }: ObservedContainer): agentV1.ProbeTimes | undefined {
-    const answers = this.#options.answersOf(identity.uid, id);
+    const answers = this.#options.timingsOf(identity.uid, id);
     const [first] = answers;
     if (first === undefined) return undefined;
     const times = answers.map(({ tookMs }) => Math.ceil(tookMs));
@@ -41,7 +41,7 @@ export class ProbeTiming {
       answers: answers.length,
       fastestMs: Math.min(...times),
       slowestMs: Math.max(...times),
-      nodeWasBusy: this.#lastBusyMs >= first.askedMs,
+      nodeWasBusy: this.#lastBusyMs >= first.startedMs,
     };
   }
 }

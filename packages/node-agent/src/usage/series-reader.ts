@@ -23,13 +23,13 @@ export interface SeriesReaderOptions {
 }
 
 /** Limits on the metrics that the pods of a node can report. The excess is dropped. */
-const answerBytesMax: number = 1024 * 1024;
-const answerTimeoutMs = 2_000;
+const responseBytesMax: number = 1024 * 1024;
+const scrapeTimeoutMs = 2_000;
 export const seriesPerPodMax = 200;
 export const seriesPerNodeMax = 2_000;
 const labelTextMax = 512;
 /** Concurrent scrapes per namespace. */
-const askedAtOnceMax = 8;
+const concurrentScrapesMax = 8;
 /** No further pod is read after this time, so that the slow pods of one namespace do not delay the values of the others. */
 const roundMsMax = 8_000;
 
@@ -48,13 +48,13 @@ interface Point {
 }
 
 /** The earlier values of each counter series, oldest first. */
-type Counted = ReadonlyMap<string, readonly Point[]>;
+type CounterHistory = ReadonlyMap<string, readonly Point[]>;
 
 /** Scrapes the metrics of pods that have the `prometheus.io/scrape` annotation. */
 export class SeriesReader {
   readonly #options: SeriesReaderOptions;
   /** By the uid of the pod. */
-  #counted = new Map<string, Counted>();
+  #counted = new Map<string, CounterHistory>();
 
   constructor(options: SeriesReaderOptions) {
     this.#options = options;
@@ -83,18 +83,18 @@ export class SeriesReader {
     const { clock } = this.#options;
     const untilMs = clock.monotonicMs() + roundMsMax;
     const read: agentV1.PodSeries[] = [];
-    const ask = async (): Promise<void> => {
+    const scrape = async (): Promise<void> => {
       for (let next = waiting.shift(); next !== undefined && clock.monotonicMs() < untilMs; next = waiting.shift()) {
-        const series = await this.#ask(next.uid, next.url).catch(() => []);
+        const series = await this.#scrape(next.uid, next.url).catch(() => []);
         if (series.length > 0) read.push({ uid: next.uid, series: [...series] });
       }
     };
-    await Promise.all(Array.from({ length: askedAtOnceMax }, ask));
+    await Promise.all(Array.from({ length: concurrentScrapesMax }, scrape));
     return read;
   }
 
-  async #ask(uid: string, url: string): Promise<readonly agentV1.Series[]> {
-    const text = await this.#options.fetchText(url, { timeoutMs: answerTimeoutMs, bytesMax: answerBytesMax });
+  async #scrape(uid: string, url: string): Promise<readonly agentV1.Series[]> {
+    const text = await this.#options.fetchText(url, { timeoutMs: scrapeTimeoutMs, bytesMax: responseBytesMax });
     const atMs = this.#options.clock.monotonicMs();
     const before = this.#counted.get(uid);
     const counted = new Map<string, readonly Point[]>();
@@ -182,20 +182,24 @@ function urlOf({ address, pod }: AddressedPod): string | undefined {
 export const fetchText: FetchText = (url, { bytesMax, timeoutMs }) => {
   const { promise, resolve, reject } = Promise.withResolvers<string>();
   const signal = AbortSignal.timeout(timeoutMs);
-  const request = getHttp(url, { signal, headers: { accept: 'text/plain;version=0.0.4' }, agent: false }, (answer) => {
-    const parts: Buffer[] = [];
-    let length = 0;
-    answer.on('error', reject);
-    answer.on('data', (part: Buffer) => {
-      length += part.length;
-      if (length > bytesMax) request.destroy(new Error(`${url} returned more than ${bytesMax} bytes`));
-      parts.push(part);
-    });
-    answer.on('end', () => {
-      if (answer.statusCode === 200) resolve(Buffer.concat(parts).toString());
-      else reject(new Error(`${url} responded with status ${answer.statusCode}`));
-    });
-  });
+  const request = getHttp(
+    url,
+    { signal, headers: { accept: 'text/plain;version=0.0.4' }, agent: false },
+    (response) => {
+      const parts: Buffer[] = [];
+      let length = 0;
+      response.on('error', reject);
+      response.on('data', (part: Buffer) => {
+        length += part.length;
+        if (length > bytesMax) request.destroy(new Error(`${url} returned more than ${bytesMax} bytes`));
+        parts.push(part);
+      });
+      response.on('end', () => {
+        if (response.statusCode === 200) resolve(Buffer.concat(parts).toString());
+        else reject(new Error(`${url} responded with status ${response.statusCode}`));
+      });
+    },
+  );
   request.on('error', reject);
   return promise;
 };

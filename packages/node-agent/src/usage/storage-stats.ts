@@ -4,8 +4,8 @@ import type { ConfigView } from '../container/config-store.ts';
 import type { Engine } from '../engine/engine.ts';
 import type { HostCommands } from '../host/host-commands.ts';
 import { StartLimiter } from '../pod/start-limiter.ts';
+import type { PodDirectories } from '../volume/pod-directories.ts';
 import { volumePath } from '../volume/pod-files.ts';
-import type { PodFolders } from '../volume/pod-folders.ts';
 
 /** A value is measured again when it is asked for after this time, as often as the kubelet does. */
 const freshMs = 60_000;
@@ -34,11 +34,11 @@ export interface VolumeStats extends FileSystemStats {
 }
 
 export interface StorageStatsOptions {
-  readonly commands: Pick<HostCommands, 'runOnMachine'>;
+  readonly commands: Pick<HostCommands, 'runOnHost'>;
   readonly engine: Pick<Engine, 'writtenBytes'>;
   /** The engine's data root. */
-  readonly engineFolder: string;
-  readonly folders: PodFolders;
+  readonly engineDirectory: string;
+  readonly directories: PodDirectories;
   readonly config: ConfigView;
   readonly world: World;
 }
@@ -47,7 +47,7 @@ interface Measurement {
   value: unknown;
   /** Infinite while it is being measured. */
   dueMs: number;
-  askedMs: number;
+  requestedMs: number;
   /** Resolves with the first result, or when it has been waited for long enough. */
   first: Promise<unknown>;
 }
@@ -78,7 +78,7 @@ export class StorageStats {
       const { emptyDir, name } = volume;
       const claim = claims.get(name);
       if (claim === undefined && (emptyDir === undefined || !emptyDirs)) return [];
-      const path = volumePath(this.#options.folders, pod, volume);
+      const path = volumePath(this.#options.directories, pod, volume);
       const isEphemeral = emptyDir !== undefined && emptyDir.medium !== 'Memory';
       const stats = await (claim !== undefined
         ? this.#claim(pod.metadata.namespace ?? '', claim, path)
@@ -92,10 +92,10 @@ export class StorageStats {
 
   /** The bytes of a container's writable layer and of its log in the engine. */
   container(id: string): Promise<{ readonly rootBytes: number; readonly logBytes: number } | undefined> {
-    const { engine, engineFolder } = this.#options;
+    const { engine, engineDirectory } = this.#options;
     return this.#cached(`container ${id}`, async () => ({
       rootBytes: await this.#counting.run(() => engine.writtenBytes(id)),
-      logBytes: await this.#countBytes(`${engineFolder}/containers/${id}`),
+      logBytes: await this.#countBytes(`${engineDirectory}/containers/${id}`),
     }));
   }
 
@@ -126,7 +126,7 @@ export class StorageStats {
   }
 
   async #statFileSystem(path: string): Promise<FileSystemStats> {
-    const output = await this.#options.commands.runOnMachine('stat', ['-f', '-c', '%S %b %f %a %c %d', path]);
+    const output = await this.#options.commands.runOnHost('stat', ['-f', '-c', '%S %b %f %a %c %d', path]);
     const [blockBytes = 0, blocks = 0, free = 0, available = 0, inodes = 0, inodesFree = 0] = output
       .split(' ')
       .map(Number);
@@ -141,7 +141,7 @@ export class StorageStats {
   /** `du` follows no links. It fails when a file vanishes while it counts, but still prints the sum. */
   async #countBytes(path: string): Promise<number> {
     const output = await this.#counting.run(() =>
-      this.#options.commands.runOnMachine('sh', ['-c', 'du -skx "$0" 2>/dev/null || true', path]),
+      this.#options.commands.runOnHost('sh', ['-c', 'du -skx "$0" 2>/dev/null || true', path]),
     );
     if (!/^\d/.test(output)) throw new Error(`cannot measure the size of ${path}`);
     return Number.parseInt(output, 10) * 1024;
@@ -152,9 +152,9 @@ export class StorageStats {
     const nowMs = clock.monotonicMs();
     this.#prune(nowMs);
     const known = this.#measurements.get(key);
-    const measurement = known ?? { value: undefined, dueMs: nowMs, askedMs: nowMs, first: Promise.resolve() };
+    const measurement = known ?? { value: undefined, dueMs: nowMs, requestedMs: nowMs, first: Promise.resolve() };
     this.#measurements.set(key, measurement);
-    measurement.askedMs = nowMs;
+    measurement.requestedMs = nowMs;
     if (nowMs >= measurement.dueMs) {
       measurement.dueMs = Number.POSITIVE_INFINITY;
       const measuring = measure()
@@ -166,8 +166,8 @@ export class StorageStats {
         });
       if (known === undefined) {
         const waited = new AbortController();
-        const patience = timers.sleep(firstValueWaitMs, waited.signal).catch(() => undefined);
-        measurement.first = Promise.race([measuring.then(() => waited.abort()), patience]);
+        const timeout = timers.sleep(firstValueWaitMs, waited.signal).catch(() => undefined);
+        measurement.first = Promise.race([measuring.then(() => waited.abort()), timeout]);
       }
     }
     await measurement.first;
@@ -177,6 +177,7 @@ export class StorageStats {
   #prune(nowMs: number): void {
     if (nowMs - this.#prunedMs < freshMs) return;
     this.#prunedMs = nowMs;
-    for (const [key, { askedMs }] of this.#measurements) if (nowMs - askedMs > forgetMs) this.#measurements.delete(key);
+    for (const [key, { requestedMs }] of this.#measurements)
+      if (nowMs - requestedMs > forgetMs) this.#measurements.delete(key);
   }
 }

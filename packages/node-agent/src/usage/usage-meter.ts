@@ -36,19 +36,19 @@ export class UsageMeter implements Disposable {
   readonly #options: UsageMeterOptions;
   readonly #timer: Disposable;
   #points = new Map<string, Point>();
-  #isLooking = false;
+  #isMeasuring = false;
   #isReading = false;
   #measured: Omit<agentV1.NodeUsage, 'series'> | undefined;
   #series: readonly agentV1.PodSeries[] = [];
 
   constructor(options: UsageMeterOptions) {
     this.#options = options;
-    const look = (): void => {
-      void this.look();
+    const scan = (): void => {
+      void this.scan();
       void this.#read();
     };
-    this.#timer = options.world.timers.every(usageEveryMs, look);
-    look();
+    this.#timer = options.world.timers.every(usageEveryMs, scan);
+    scan();
   }
 
   [Symbol.dispose](): void {
@@ -60,26 +60,26 @@ export class UsageMeter implements Disposable {
     return this.#measured;
   }
 
-  async look(): Promise<void> {
+  async scan(): Promise<void> {
     // Skip this round if the previous measurement is still running.
-    if (this.#isLooking) return;
-    this.#isLooking = true;
+    if (this.#isMeasuring) return;
+    this.#isMeasuring = true;
     try {
-      await this.#look();
+      await this.#scan();
     } catch (error) {
       this.#options.log.warn({ error }, "cannot measure the node's resource usage");
     } finally {
-      this.#isLooking = false;
+      this.#isMeasuring = false;
     }
   }
 
-  async #look(): Promise<void> {
+  async #scan(): Promise<void> {
     const { containers, probes, source, world } = this.#options;
     const running = containers().filter(isMember).filter(isRunningMember);
     source.retainOnly(new Set(running.map(({ id }) => id)));
     const points = new Map<string, Point>();
     const node = this.#usage(wholeMachine, await source.machine(), undefined, points);
-    probes?.noteMachine(node);
+    probes?.recordHostUsage(node);
     const measured = await Promise.all(
       running.map(async (container) => {
         const reading = await source.container(container.id, container.state.pid);
@@ -95,7 +95,7 @@ export class UsageMeter implements Disposable {
       return known.length < members.length ? [] : [{ uid, containers: known }];
     });
     this.#measured = { takenAtMs: Math.round(world.clock.wallMs()), node, pods };
-    this.#tell();
+    this.#emit();
   }
 
   /** Runs independently of the measurement, so that slow pods do not delay it. */
@@ -105,13 +105,13 @@ export class UsageMeter implements Disposable {
     try {
       const before = this.#series;
       this.#series = await this.#options.series();
-      if (before.length + this.#series.length > 0) this.#tell();
+      if (before.length + this.#series.length > 0) this.#emit();
     } finally {
       this.#isReading = false;
     }
   }
 
-  #tell(): void {
+  #emit(): void {
     if (this.#measured === undefined) return;
     const usage = { ...this.#measured, series: [...this.#series] };
     if (usage.node !== undefined || usage.pods.length + usage.series.length > 0) this.#options.onUsage(usage);

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { HostCommands } from '../host/host-commands.ts';
-import { type GroupFolder, type GroupMount, groupFolder, groupMounts } from './control-groups.ts';
+import { type CgroupDirectory, type CgroupMount, cgroupDirectory, cgroupMounts } from './cgroups.ts';
 
 /** Cumulative CPU time and current memory usage. */
 export interface UsageReading {
@@ -20,29 +20,29 @@ export interface UsageSource {
   retainOnly(containerIds: ReadonlySet<string>): void;
 }
 
-type GroupReader = Pick<HostCommands, 'filePrefix' | 'mountTable' | 'readGroups'>;
+type CgroupReader = Pick<HostCommands, 'filePrefix' | 'mountTable' | 'readCgroupFile'>;
 
 /** The cgroups of a container. With cgroup v2 they are all the same. */
-export interface ContainerGroups {
+export interface ContainerCgroups {
   /** The path of the group within its hierarchy. */
   readonly id: string;
-  readonly cpu: GroupFolder;
-  readonly memory: GroupFolder;
-  readonly throttling: GroupFolder | undefined;
-  readonly io: GroupFolder | undefined;
-  readonly pids: GroupFolder | undefined;
+  readonly cpu: CgroupDirectory;
+  readonly memory: CgroupDirectory;
+  readonly throttling: CgroupDirectory | undefined;
+  readonly io: CgroupDirectory | undefined;
+  readonly pids: CgroupDirectory | undefined;
 }
 
 /** The tick length of `/proc/stat` (USER_HZ), which is the same on all platforms that Node.js supports. */
 export const nanosPerTick = 10_000_000;
 
 /** Reads usage from the engine's cgroups (v1 or v2), as the kubelet does. */
-export class GroupUsage implements UsageSource {
-  readonly #commands: GroupReader;
-  readonly #folders = new Map<string, ContainerGroups>();
-  #mounts: Promise<readonly GroupMount[]> | undefined;
+export class CgroupUsage implements UsageSource {
+  readonly #commands: CgroupReader;
+  readonly #directories = new Map<string, ContainerCgroups>();
+  #mounts: Promise<readonly CgroupMount[]> | undefined;
 
-  constructor(commands: GroupReader) {
+  constructor(commands: CgroupReader) {
     this.#commands = commands;
   }
 
@@ -52,20 +52,20 @@ export class GroupUsage implements UsageSource {
       if (groups === undefined) return undefined;
       const [cpuNanos, memoryBytes] = await Promise.all([
         this.#cpuNanos(groups.cpu),
-        groupMemoryBytes(this.#commands.filePrefix, groups.memory),
+        cgroupMemoryBytes(this.#commands.filePrefix, groups.memory),
       ]);
       return Number.isNaN(cpuNanos + memoryBytes) ? undefined : { cpuNanos, memoryBytes };
     } catch {
       // The container has exited and its cgroups are gone. After a restart it may have different ones.
-      this.#folders.delete(containerId);
+      this.#directories.delete(containerId);
       return undefined;
     }
   }
 
   /** Rejects if the process has exited. */
-  async groups(containerId: string, pid: number): Promise<ContainerGroups | undefined> {
-    const groups = this.#folders.get(containerId) ?? (await this.#groupsOf(pid));
-    if (groups !== undefined) this.#folders.set(containerId, groups);
+  async groups(containerId: string, pid: number): Promise<ContainerCgroups | undefined> {
+    const groups = this.#directories.get(containerId) ?? (await this.#groupsOf(pid));
+    if (groups !== undefined) this.#directories.set(containerId, groups);
     return groups;
   }
 
@@ -79,36 +79,38 @@ export class GroupUsage implements UsageSource {
   }
 
   retainOnly(containerIds: ReadonlySet<string>): void {
-    for (const id of this.#folders.keys()) if (!containerIds.has(id)) this.#folders.delete(id);
+    for (const id of this.#directories.keys()) if (!containerIds.has(id)) this.#directories.delete(id);
   }
 
-  async #groupsOf(pid: number): Promise<ContainerGroups | undefined> {
-    this.#mounts ??= this.#commands.readGroups(this.#commands.mountTable).then(groupMounts);
+  async #groupsOf(pid: number): Promise<ContainerCgroups | undefined> {
+    this.#mounts ??= this.#commands.readCgroupFile(this.#commands.mountTable).then(cgroupMounts);
     const mounts = await this.#mounts.catch((error: unknown) => {
       this.#mounts = undefined;
       throw error;
     });
-    const groups = await this.#commands.readGroups(`/proc/${pid}/cgroup`);
-    const cpu = groupFolder(mounts, groups, 'cpuacct');
-    const memory = groupFolder(mounts, groups, 'memory');
+    const groups = await this.#commands.readCgroupFile(`/proc/${pid}/cgroup`);
+    const cpu = cgroupDirectory(mounts, groups, 'cpuacct');
+    const memory = cgroupDirectory(mounts, groups, 'memory');
     if (cpu === undefined || memory === undefined) return undefined;
-    const [throttling, io, pids] = (['cpu', 'blkio', 'pids'] as const).map((name) => groupFolder(mounts, groups, name));
+    const [throttling, io, pids] = (['cpu', 'blkio', 'pids'] as const).map((name) =>
+      cgroupDirectory(mounts, groups, name),
+    );
     const id = (memory.version === 1 ? /^\d+:(?:[^:\n]*,)?memory[^:\n]*:(.*)$/m : /^0::(.*)$/m).exec(groups)?.[1] ?? '';
     return { id, cpu, memory, throttling, io, pids };
   }
 
-  async #cpuNanos({ version, path }: GroupFolder): Promise<number> {
+  async #cpuNanos({ version, path }: CgroupDirectory): Promise<number> {
     if (version === 1) return Number(await this.#read(path, 'cpuacct.usage'));
     return lineValue(await this.#read(path, 'cpu.stat'), 'usage_usec') * 1_000;
   }
 
-  #read(folder: string, file: string): Promise<string> {
-    return readFile(join(this.#commands.filePrefix, folder, file), 'utf8');
+  #read(directory: string, file: string): Promise<string> {
+    return readFile(join(this.#commands.filePrefix, directory, file), 'utf8');
   }
 }
 
 /** The working set of a cgroup: its memory usage minus inactive file pages. */
-export async function groupMemoryBytes(filePrefix: string, { version, path }: GroupFolder): Promise<number> {
+export async function cgroupMemoryBytes(filePrefix: string, { version, path }: CgroupDirectory): Promise<number> {
   const [usage = '', stat = ''] = await Promise.all(
     [version === 1 ? 'memory.usage_in_bytes' : 'memory.current', 'memory.stat'].map((file) =>
       readFile(join(filePrefix, path, file), 'utf8'),

@@ -3,11 +3,11 @@ import { makeMountTarget } from './files/agent-files.ts';
 import type { SubPath } from './files/sub-path.ts';
 import type { VolumeAccess } from './files/volume-operations.ts';
 import type { MountTool } from './mount-tool.ts';
-import type { PodFolders } from './pod-folders.ts';
+import type { PodDirectories } from './pod-directories.ts';
 
 /** What the agent needs to work with the volumes of this machine. */
 export interface VolumeTools {
-  readonly folders: PodFolders;
+  readonly directories: PodDirectories;
   readonly mounts: MountTool;
   readonly access: VolumeAccess;
 }
@@ -17,13 +17,13 @@ export interface VolumeTools {
  * resolves a path that a pod can change.
  */
 export function bindMount(
-  { access, folders, mounts }: VolumeTools,
+  { access, directories, mounts }: VolumeTools,
   source: SubPath,
   target: string,
   propagation: BindMount['propagation'],
 ): Promise<void> {
-  return access.run('pin', folders.own(source.root), source, async (file) => {
-    await makeMountTarget(folders.own(target), file);
+  return access.run('pin', directories.own(source.root), source, async (file) => {
+    await makeMountTarget(directories.own(target), file);
     await mounts.mountOpen(file.path, target, propagation);
   });
 }

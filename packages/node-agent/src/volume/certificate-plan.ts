@@ -8,7 +8,7 @@ export interface IssuedCertificate {
 }
 
 /** A pending request to a signer. */
-export interface AskedCertificate {
+export interface PendingCertificate {
   readonly privateKey: string;
   /** The name of the PodCertificateRequest. */
   readonly request: string;
@@ -18,9 +18,9 @@ export interface AskedCertificate {
 /** The state of one certificate of a volume. */
 export type Credential =
   | { readonly kind: 'none' }
-  | { readonly kind: 'asked'; readonly asked: AskedCertificate }
+  | { readonly kind: 'asked'; readonly asked: PendingCertificate }
   | { readonly kind: 'issued'; readonly issued: IssuedCertificate }
-  | { readonly kind: 'renewing'; readonly issued: IssuedCertificate; readonly asked: AskedCertificate }
+  | { readonly kind: 'renewing'; readonly issued: IssuedCertificate; readonly asked: PendingCertificate }
   | { readonly kind: 'refused'; readonly why: string };
 
 /** A request that has not appeared after this long counts as deleted. */
@@ -30,7 +30,7 @@ export const lostMs = 60_000;
  * The next state, given the latest PodCertificateRequest (undefined while it has not arrived). As in Kubernetes, a
  * signer's decision is final: after a denied renewal, no other certificate is requested.
  */
-export function followed(
+export function nextCredential(
   credential: Credential,
   request: PodCertificateRequest | undefined,
   nowMs: number,
@@ -54,6 +54,6 @@ export function followed(
 }
 
 /** Whether a certificate must be requested now. */
-export function mustAsk(credential: Credential, nowMs: number): boolean {
+export function needsRequest(credential: Credential, nowMs: number): boolean {
   return credential.kind === 'none' || (credential.kind === 'issued' && nowMs >= credential.issued.renewAtMs);
 }

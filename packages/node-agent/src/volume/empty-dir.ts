@@ -3,10 +3,10 @@ import { makeDirectory } from './files/agent-files.ts';
 import { makeOpenDirectory, openToAll } from './files/open-directory.ts';
 import { OpenPath } from './files/open-path.ts';
 import type { MountTool } from './mount-tool.ts';
-import type { PodFolders } from './pod-folders.ts';
+import type { PodDirectories } from './pod-directories.ts';
 
-export interface EmptyDirPlace {
-  readonly folders: PodFolders;
+export interface EmptyDirTarget {
+  readonly directories: PodDirectories;
   readonly mounts: MountTool;
   /** The path on the host. */
   readonly path: string;
@@ -14,9 +14,9 @@ export interface EmptyDirPlace {
 }
 
 /** Creates the volume unless it exists. Its contents are kept. */
-export async function makeEmptyDir(place: EmptyDirPlace, source: EmptyDirVolumeSource): Promise<void> {
-  const { folders, mounts, path, group } = place;
-  const own = folders.own(path);
+export async function makeEmptyDir(place: EmptyDirTarget, source: EmptyDirVolumeSource): Promise<void> {
+  const { directories, mounts, path, group } = place;
+  const own = directories.own(path);
   if (source.medium === undefined) return await makeOpenDirectory(own, group);
   if (source.medium !== 'Memory')
     throw new Error(`unknown storage medium "${source.medium}": expected "Memory" or no value`);

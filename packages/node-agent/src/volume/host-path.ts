@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
 import type { HostPathVolumeSource } from '@berth/api';
 import type { FileKind, VolumeAccess } from './files/volume-operations.ts';
-import type { PodFolders } from './pod-folders.ts';
+import type { PodDirectories } from './pod-directories.ts';
 import { mountError } from './volume-payload.ts';
 
 const wantedKind: Readonly<Record<string, FileKind>> = {
@@ -18,12 +18,12 @@ const wantedKind: Readonly<Record<string, FileKind>> = {
  * Creates or checks a host path according to its type. Without a type, a missing directory is created, as Docker does.
  */
 export async function prepareHostPath(
-  { access, folders }: { readonly access: VolumeAccess; readonly folders: PodFolders },
+  { access, directories }: { readonly access: VolumeAccess; readonly directories: PodDirectories },
   volume: string,
   source: HostPathVolumeSource,
 ): Promise<void> {
   const { path, type = '' } = source;
-  const own = folders.own(path);
+  const own = directories.own(path);
   const kindOf = async (ownPath: string) => (await access.run('inspect', ownPath))?.kind;
   const found = await kindOf(own);
   if (found === undefined) {

@@ -2,22 +2,22 @@ import { createHash } from 'node:crypto';
 import type { BindMount } from '../engine/container-spec.ts';
 import type { Engine } from '../engine/engine.ts';
 import { messageOf } from '../engine/engine-error.ts';
-import { Turns } from '../host/turns.ts';
+import { KeyedMutex } from '../host/keyed-mutex.ts';
 import { PodStepError } from '../pod/pod-ports.ts';
 import type { VolumeAccess } from './files/volume-operations.ts';
-import type { PodFolders } from './pod-folders.ts';
+import type { PodDirectories } from './pod-directories.ts';
 
 export interface FillRequest {
   readonly engine: Pick<Engine, 'imageFiles'>;
   readonly access: VolumeAccess;
-  readonly folders: PodFolders;
+  readonly directories: PodDirectories;
   readonly image: string;
   /** Identify the node. They go on the container through which the files are read, which never runs. */
   readonly labels: Readonly<Record<string, string>>;
 }
 
 /** Containers of one node fill a volume one after the other, so the image is read only once. */
-const turns = new Turns();
+const mutex = new KeyedMutex();
 
 /**
  * Gives an empty volume the files that the image has at its mount path, with their owners and modes, as Docker does for
@@ -27,8 +27,8 @@ export async function fillFromImage(
   request: FillRequest,
   { source, target }: Pick<BindMount, 'source' | 'target'>,
 ): Promise<void> {
-  const { access, engine, folders, image, labels } = request;
-  const path = folders.own(source);
+  const { access, engine, directories, image, labels } = request;
+  const path = directories.own(source);
   const nodeKey = createHash('sha256').update(JSON.stringify(labels)).digest('hex').slice(0, 12);
   async function* archive(): AsyncGenerator<Uint8Array, undefined> {
     yield* (await engine.imageFiles(image, target, labels)) ?? [];
@@ -38,7 +38,7 @@ export async function fillFromImage(
     const found = await access.run('inspect', path);
     if (found?.kind !== 'directory') return;
     // By device and inode, because each pod has the volume at a path of its own.
-    await turns.run(`${nodeKey} ${found.id}`, () =>
+    await mutex.run(`${nodeKey} ${found.id}`, () =>
       access.run('fill', path, { nodeKey }, async () => (await chunks.next()).value),
     );
   } catch (error) {

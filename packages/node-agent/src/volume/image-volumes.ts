@@ -3,18 +3,18 @@ import type { Container, Pod } from '@berth/api';
 import type { Engine } from '../engine/engine.ts';
 import { EngineError, messageOf } from '../engine/engine-error.ts';
 import type { HostCommands } from '../host/host-commands.ts';
-import { Turns } from '../host/turns.ts';
+import { KeyedMutex } from '../host/keyed-mutex.ts';
 import { PodStepError } from '../pod/pod-ports.ts';
 import { listNames, makeDirectory } from './files/agent-files.ts';
 import { ignoring, OpenPath } from './files/open-path.ts';
 import { removeEntry } from './files/remove-tree.ts';
 import { unpackArchive } from './files/unpack-archive.ts';
-import type { PodFolders } from './pod-folders.ts';
+import type { PodDirectories } from './pod-directories.ts';
 
 export interface ImageVolumesOptions {
   readonly engine: Pick<Engine, 'imageFiles' | 'inspectImage'>;
-  readonly commands: Pick<HostCommands, 'runOnMachine'>;
-  readonly folders: PodFolders;
+  readonly commands: Pick<HostCommands, 'runOnHost'>;
+  readonly directories: PodDirectories;
   /** Identify the node, see `Engine.imageFiles`. */
   readonly labels: Readonly<Record<string, string>>;
 }
@@ -51,9 +51,9 @@ export function imageVolumesOf(
 export class ImageVolumes {
   readonly #options: ImageVolumesOptions;
   /** By directory: unpacking and removal do not overlap. */
-  readonly #turns = new Turns();
+  readonly #mutex = new KeyedMutex();
   /** By link: containers of one pod get the same files. */
-  readonly #links = new Turns();
+  readonly #links = new KeyedMutex();
   readonly #unpacking = new Set<string>();
 
   constructor(options: ImageVolumesOptions) {
@@ -62,15 +62,15 @@ export class ImageVolumes {
 
   /** The image has to be on the node. A pod keeps the files that it got first, even if the tag moves. */
   prepare(uid: string, volume: string, reference: string): Promise<void> {
-    const { engine, folders } = this.#options;
-    const link = folders.own(folders.volumeOnDisk(uid, volume));
+    const { engine, directories } = this.#options;
+    const link = directories.own(directories.volumeOnDisk(uid, volume));
     return this.#links.run(link, async () => {
       await using ready = await OpenPath.trusted(link).catch(ignoring('ENOENT'));
       if (ready !== undefined) return;
       const image = await engine.inspectImage(reference);
       if (image === undefined) throw new EngineError('not-found', `no such image: ${reference}`);
       const name = image.id.replace(':', '-');
-      await this.#turns.run(name, async () => {
+      await this.#mutex.run(name, async () => {
         await this.#unpack(image.id, name).catch((cause: unknown) => {
           const message = `image ${reference} of volume "${volume}" cannot be unpacked: ${messageOf(cause)}`;
           throw new PodStepError('CreateContainerError', message, { cause });
@@ -80,7 +80,7 @@ export class ImageVolumes {
         await volumes.unlink(volume);
         // An agent in a container sees these directories below a prefix, so there the link has to be relative.
         const target = join(this.#root, name);
-        await volumes.createSymbolicLink(volume, folders.root === '' ? target : relative(dirname(link), target));
+        await volumes.createSymbolicLink(volume, directories.root === '' ? target : relative(dirname(link), target));
       });
     });
   }
@@ -91,7 +91,7 @@ export class ImageVolumes {
       const name = entry.replace(partialSuffix, '');
       // Another pod is preparing it, which may take long.
       if (this.#unpacking.has(name)) continue;
-      await this.#turns.run(name, async () => {
+      await this.#mutex.run(name, async () => {
         await using root = await OpenPath.trusted(this.#root);
         await removeEntry(root, name + partialSuffix);
         if (await this.#isLinked(name)) return;
@@ -103,14 +103,14 @@ export class ImageVolumes {
   }
 
   get #root(): string {
-    const { folders } = this.#options;
-    return folders.own(folders.imageVolumes);
+    const { directories } = this.#options;
+    return directories.own(directories.imageVolumes);
   }
 
   async #isLinked(name: string): Promise<boolean> {
-    const { folders } = this.#options;
-    for (const uid of await listNames(folders.own(folders.onDisk))) {
-      const path = folders.own(folders.volumeOnDisk(uid, ''));
+    const { directories } = this.#options;
+    for (const uid of await listNames(directories.own(directories.onDisk))) {
+      const path = directories.own(directories.volumeOnDisk(uid, ''));
       await using volumes = await OpenPath.trusted(path).catch(ignoring('ENOENT', 'ENOTDIR'));
       for (const volume of (await volumes?.names()) ?? [])
         if (basename((await volumes?.linkTarget(volume)) ?? '') === name) return true;
@@ -119,7 +119,7 @@ export class ImageVolumes {
   }
 
   async #unpack(imageId: string, name: string): Promise<void> {
-    const { commands, engine, folders, labels } = this.#options;
+    const { commands, engine, directories, labels } = this.#options;
     await makeDirectory(this.#root, 0o700);
     await using root = await OpenPath.trusted(this.#root);
     await using existing = await root.entry(name);
@@ -137,7 +137,7 @@ export class ImageVolumes {
       for (const path of addedDirectories) await removeIfEmpty(target, path);
       await target.chmod(0o755);
       // After a power failure, a directory with its final name has to be complete. Not every machine has `sync -f`.
-      await commands.runOnMachine('sync', ['-f', folders.imageVolumes]).catch(() => undefined);
+      await commands.runOnHost('sync', ['-f', directories.imageVolumes]).catch(() => undefined);
       await root.move(partial, root, name);
     } finally {
       this.#unpacking.delete(name);

@@ -24,23 +24,23 @@ export class MountTool {
   /** `sizeBytes` undefined: the kernel's default, half of the machine's memory. */
   async mountMemory(path: string, sizeBytes: number | undefined): Promise<void> {
     const options = ['nosuid', 'nodev', ...(sizeBytes === undefined ? [] : [`size=${sizeBytes}`])].join(',');
-    await this.#commands.runOnMachine('mount', ['-n', '-t', 'tmpfs', '-o', options, 'tmpfs', path]);
+    await this.#commands.runOnHost('mount', ['-n', '-t', 'tmpfs', '-o', options, 'tmpfs', path]);
   }
 
   /** Mounts an open file or directory at `path`. `source` names its descriptor below `/proc`. */
   async mountOpen(source: string, path: string, propagation: BindMount['propagation']): Promise<void> {
     const options = ['-n', '--no-canonicalize', '--rbind', `--make-${propagation}`];
-    await this.#commands.runOnMachine('mount', [...options, source, path]);
+    await this.#commands.runOnHost('mount', [...options, source, path]);
   }
 
   /** Mounts an NFS export at `path`, which must exist. */
   async mountNfs(source: NFSVolumeSource, path: string, options: readonly string[]): Promise<void> {
-    const { path: folder, readOnly, server } = source;
+    const { path: directory, readOnly, server } = source;
     // Try only once: the pod's volumes are retried anyway, and the user should see the error.
     const all = ['retry=0', ...(readOnly === true ? ['ro'] : []), ...options].join(',');
-    const from = `${server.includes(':') ? `[${server}]` : server}:${folder}`;
+    const from = `${server.includes(':') ? `[${server}]` : server}:${directory}`;
     try {
-      await this.#commands.runOnMachine('mount', ['-n', '-t', 'nfs', '-o', all, '--', from, path]);
+      await this.#commands.runOnHost('mount', ['-n', '-t', 'nfs', '-o', all, '--', from, path]);
     } catch (error) {
       const text = messageOf(error);
       throw /helper program|unknown filesystem type|wrong fs type/.test(text)
@@ -59,9 +59,9 @@ export class MountTool {
     if (points.length === 0) return;
     // Otherwise the unmount of a submount would propagate back to the source of a shared mount.
     for (const point of points.filter((outer) => points.some((inner) => inner.startsWith(`${outer}/`))))
-      await this.#commands.runOnMachine('mount', ['-n', '--no-canonicalize', '--make-private', point]);
+      await this.#commands.runOnHost('mount', ['-n', '--no-canonicalize', '--make-private', point]);
     // With -c and -i, `umount` does not access the file system, whose server may be unreachable.
-    await this.#commands.runOnMachine('umount', ['-n', '-l', '-c', '-i', ...points]);
+    await this.#commands.runOnHost('umount', ['-n', '-l', '-c', '-i', ...points]);
     const [left] = await this.below(path);
     if (left !== undefined) throw new Error(`${left} is still mounted`);
   }

@@ -3,8 +3,7 @@ import type { DriverMounter } from '../csi/driver-mounter.ts';
 import { formatResolverSettings, podResolverSettings, type ResolverSettings } from '../dns/resolver-settings.ts';
 import { messageOf } from '../engine/engine-error.ts';
 import { type PodFiles, PodStepError } from '../pod/pod-ports.ts';
-import { hasFiles, writeAtomically } from './atomic-folder.ts';
-import type { CertificateBook } from './certificate-book.ts';
+import { hasFiles, writeAtomically } from './atomic-writer.ts';
 import { makeEmptyDir } from './empty-dir.ts';
 import { listNames, readStart, readText, writeInPlace } from './files/agent-files.ts';
 import { removeTree } from './files/remove-tree.ts';
@@ -13,9 +12,10 @@ import { prepareHostPath } from './host-path.ts';
 import { hostsFile, machineHostsFile, podHostname } from './identity-files.ts';
 import type { ImageVolumes } from './image-volumes.ts';
 import type { MountTool } from './mount-tool.ts';
-import type { PodFolders } from './pod-folders.ts';
+import type { PodCertificateManager } from './pod-certificate-manager.ts';
+import type { PodDirectories } from './pod-directories.ts';
 import { type PayloadSources, volumePayload } from './projected-payload.ts';
-import type { TokenBook } from './token-book.ts';
+import type { TokenManager } from './token-manager.ts';
 import { isMounted, type VolumeMounter } from './volume-mounter.ts';
 import { mountError } from './volume-payload.ts';
 
@@ -23,18 +23,18 @@ import { mountError } from './volume-payload.ts';
 const terminationBytesMax = 4096;
 
 export interface MachinePodFilesOptions {
-  readonly folders: PodFolders;
+  readonly directories: PodDirectories;
   readonly mounts: MountTool;
   readonly access: VolumeAccess;
   readonly sources: Omit<PayloadSources, 'certificates' | 'tokens'>;
-  readonly tokens: TokenBook;
-  readonly certificates: CertificateBook;
+  readonly tokens: TokenManager;
+  readonly certificates: PodCertificateManager;
   readonly mounter: Pick<VolumeMounter, 'mount'>;
   readonly imageVolumes: Pick<ImageVolumes, 'removeUnused'>;
   readonly drivers: Pick<DriverMounter, 'release'>;
   /** The node's DNS server as pods reach it, and the cluster's domain. */
   readonly cluster: () => { readonly address: string; readonly clusterDomain: string };
-  readonly machineResolver: () => Promise<ResolverSettings>;
+  readonly hostResolver: () => Promise<ResolverSettings>;
 }
 
 /** Files of pods on a real machine. */
@@ -50,26 +50,26 @@ export class MachinePodFiles implements PodFiles {
     let missing: PodStepError | undefined;
     let outdated: PodStepError | undefined;
     for (const volume of pod.spec.volumes ?? []) {
-      const trouble = await this.#prepareVolume(pod, volume);
-      if (trouble === undefined) continue;
-      if (await this.#isThere(pod, volume)) outdated ??= trouble;
-      else missing ??= trouble;
+      const problem = await this.#prepareVolume(pod, volume);
+      if (problem === undefined) continue;
+      if (await this.#isUsable(pod, volume)) outdated ??= problem;
+      else missing ??= problem;
     }
     if (missing !== undefined) throw missing;
     return outdated;
   }
 
   /** Whether an earlier version of the volume exists, which stays usable until it can be updated. */
-  async #isThere(pod: Pod, volume: Volume): Promise<boolean> {
-    const { folders, mounts } = this.#options;
-    if (isMounted(volume)) return await mounts.isMounted(volumePath(folders, pod, volume));
-    return isMadeFromObjects(volume) && (await hasFiles(folders.own(volumePath(folders, pod, volume))));
+  async #isUsable(pod: Pod, volume: Volume): Promise<boolean> {
+    const { directories, mounts } = this.#options;
+    if (isMounted(volume)) return await mounts.isMounted(volumePath(directories, pod, volume));
+    return isMadeFromObjects(volume) && (await hasFiles(directories.own(volumePath(directories, pod, volume))));
   }
 
   async #prepareVolume(pod: Pod, volume: Volume): Promise<PodStepError | undefined> {
     // It is pulled and unpacked with the first container that mounts it.
     if (volume.image !== undefined) return undefined;
-    const { certificates, folders, mounter, mounts, sources, tokens } = this.#options;
+    const { certificates, directories, mounter, mounts, sources, tokens } = this.#options;
     const group = pod.spec.securityContext?.fsGroup;
     try {
       const payload = volumePayload(pod, volume, {
@@ -77,14 +77,15 @@ export class MachinePodFiles implements PodFiles {
         tokens: await tokens.forVolume(pod, volume),
         certificates: await certificates.forVolume(pod, volume),
       });
-      if (payload !== undefined) await writeAtomically(folders.own(volumePath(folders, pod, volume)), payload, group);
+      if (payload !== undefined)
+        await writeAtomically(directories.own(volumePath(directories, pod, volume)), payload, group);
       else if (volume.emptyDir !== undefined) {
-        await makeEmptyDir({ folders, mounts, path: volumePath(folders, pod, volume), group }, volume.emptyDir);
+        await makeEmptyDir({ directories, mounts, path: volumePath(directories, pod, volume), group }, volume.emptyDir);
       } else if (isMounted(volume)) await mounter.mount(pod, volume);
       else if (volume.hostPath !== undefined)
         await prepareHostPath(this.#options, volume.name, {
           ...volume.hostPath,
-          path: volumePath(folders, pod, volume),
+          path: volumePath(directories, pod, volume),
         });
       else return mountError(volume.name, 'this volume type is not supported by this node');
       return undefined;
@@ -95,13 +96,13 @@ export class MachinePodFiles implements PodFiles {
   }
 
   async writeIdentity(pod: Pod, podIp: string): Promise<void> {
-    const { folders, cluster, machineResolver } = this.#options;
+    const { directories, cluster, hostResolver } = this.#options;
     const uid = pod.metadata.uid ?? '';
     const { clusterDomain } = cluster();
-    const resolver = podResolverSettings(pod, cluster(), await machineResolver());
+    const resolver = podResolverSettings(pod, cluster(), await hostResolver());
     const hosts =
       pod.spec.hostNetwork === true
-        ? machineHostsFile(pod, (await readText(folders.own('/etc/hosts')).catch(() => '')) ?? '')
+        ? machineHostsFile(pod, (await readText(directories.own('/etc/hosts')).catch(() => '')) ?? '')
         : hostsFile(pod, podIp, clusterDomain);
     const wanted = {
       hosts,
@@ -109,40 +110,41 @@ export class MachinePodFiles implements PodFiles {
       'resolv.conf': formatResolverSettings(resolver),
     } as const;
     for (const file of ['hosts', 'hostname', 'resolv.conf'] as const) {
-      await writeInPlace(folders.own(folders.identityFile(uid, file)), Buffer.from(wanted[file]), 0o644);
+      await writeInPlace(directories.own(directories.identityFile(uid, file)), Buffer.from(wanted[file]), 0o644);
     }
   }
 
   async readTermination(uid: string, container: string, attempt: number): Promise<string> {
-    const { folders } = this.#options;
-    const path = folders.own(folders.terminationFile(uid, container, attempt));
+    const { directories } = this.#options;
+    const path = directories.own(directories.terminationFile(uid, container, attempt));
     return (await readStart(path, terminationBytesMax))?.toString('utf8') ?? '';
   }
 
   async unmount(uid: string): Promise<void> {
-    const { certificates, drivers, folders, mounts, tokens } = this.#options;
+    const { certificates, drivers, directories, mounts, tokens } = this.#options;
     tokens.forget(uid);
     certificates.forget(uid);
-    await mounts.unmountBelow(folders.podInMemory(uid));
+    await mounts.unmountBelow(directories.podInMemory(uid));
     await drivers.release(uid);
   }
 
   async release(uid: string): Promise<void> {
-    const { folders, mounts } = this.#options;
+    const { directories, mounts } = this.#options;
     // Unmount first, because the CSI mount records are deleted with the pod's directory.
     await this.unmount(uid);
     // A container with bidirectional propagation can leave mounts in an emptyDir volume.
-    await mounts.unmountBelow(folders.podOnDisk(uid));
-    for (const path of [folders.podInMemory(uid), folders.podOnDisk(uid)]) await removeTree(folders.own(path));
+    await mounts.unmountBelow(directories.podOnDisk(uid));
+    for (const path of [directories.podInMemory(uid), directories.podOnDisk(uid)])
+      await removeTree(directories.own(path));
     // A failure must not block this pod's deletion. The release of the next pod tries again.
     await this.#options.imageVolumes.removeUnused().catch(() => undefined);
   }
 
   /** The UIDs of all pods that have files on this node. */
   async uids(): Promise<readonly string[]> {
-    const { folders } = this.#options;
+    const { directories } = this.#options;
     const found = await Promise.all(
-      [folders.onDisk, folders.inMemory].map((path) => listNames(folders.own(path)).catch(() => [])),
+      [directories.onDisk, directories.inMemory].map((path) => listNames(directories.own(path)).catch(() => [])),
     );
     return [...new Set(found.flat())];
   }
@@ -152,15 +154,15 @@ export class MachinePodFiles implements PodFiles {
  * The host path of a volume. Volumes that may contain Secrets never touch the disk. Volumes that outlive the pod are
  * mounted on tmpfs, so that a reboot leaves no mount points behind.
  */
-export function volumePath(folders: PodFolders, pod: Pod, volume: Volume): string {
+export function volumePath(directories: PodDirectories, pod: Pod, volume: Volume): string {
   const uid = pod.metadata.uid ?? '';
-  if (volume.hostPath !== undefined) return folders.hostPath(volume.hostPath.path);
+  if (volume.hostPath !== undefined) return directories.hostPath(volume.hostPath.path);
   const inMemory =
     volume.secret !== undefined ||
     volume.projected !== undefined ||
     volume.emptyDir?.medium === 'Memory' ||
     isMounted(volume);
-  return inMemory ? folders.volumeInMemory(uid, volume.name) : folders.volumeOnDisk(uid, volume.name);
+  return inMemory ? directories.volumeInMemory(uid, volume.name) : directories.volumeOnDisk(uid, volume.name);
 }
 
 /**

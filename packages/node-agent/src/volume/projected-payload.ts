@@ -11,15 +11,15 @@ import {
   type VolumeProjection,
 } from '@berth/api';
 import type { ConfigView } from '../container/config-store.ts';
-import { type DownwardFacts, fieldValue, resourceFieldValue } from '../container/downward-value.ts';
+import { type DownwardApiValues, fieldValue, resourceFieldValue } from '../container/downward-value.ts';
 import { namedContainer } from '../container/environment.ts';
-import type { VolumeCertificates } from './certificate-book.ts';
-import type { VolumeTokens } from './token-book.ts';
+import type { VolumeCertificates } from './pod-certificate-manager.ts';
+import type { VolumeTokens } from './token-manager.ts';
 import { keyedPayload, mountError, type Payload, type PayloadFile, safePath } from './volume-payload.ts';
 
 export interface PayloadSources {
   readonly config: ConfigView;
-  readonly facts: DownwardFacts;
+  readonly facts: DownwardApiValues;
   /** The service account tokens for this volume. */
   readonly tokens: VolumeTokens;
   readonly certificates: VolumeCertificates;
@@ -163,7 +163,7 @@ function downwardPayload(
   );
 }
 
-function downwardText(pod: Pod, volume: string, item: DownwardAPIVolumeFile, facts: DownwardFacts): string {
+function downwardText(pod: Pod, volume: string, item: DownwardAPIVolumeFile, facts: DownwardApiValues): string {
   if (item.fieldRef !== undefined) return fieldValue(pod, item.fieldRef.fieldPath, facts);
   const container = namedContainer(pod, item.resourceFieldRef?.containerName);
   if (item.resourceFieldRef === undefined || container === undefined) {

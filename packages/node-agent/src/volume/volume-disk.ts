@@ -7,7 +7,7 @@ import { boundedCall } from '../host/bounded-call.ts';
 import type { NodeProblem, NodeProblems } from '../node/node-status.ts';
 import { someOf } from '../node/node-watch.ts';
 import { ensureFile, listNames, readText, removeFile, writeInPlace } from './files/agent-files.ts';
-import type { PodFolders } from './pod-folders.ts';
+import type { PodDirectories } from './pod-directories.ts';
 
 /** In `volumes`. No volume has a name that begins with a dot. */
 const markerName = '.berth-volumes';
@@ -27,15 +27,15 @@ interface DiskState {
  * it records that the marker exists.
  */
 export class VolumeDisk {
-  readonly #folders: PodFolders;
+  readonly #directories: PodDirectories;
   readonly #state: () => Promise<DiskState | undefined>;
   /** The volumes of this node; undefined until a server has listed them, which earlier versions do not do. */
   #volumes: readonly agentV1.NodeVolume[] | undefined;
   /** What was written to the claim files, by directory. */
   readonly #claimTexts = new Map<string, string>();
 
-  constructor(folders: PodFolders, timers: Timers) {
-    this.#folders = folders;
+  constructor(directories: PodDirectories, timers: Timers) {
+    this.#directories = directories;
     this.#state = boundedCall(timers, () => this.#inspect());
   }
 
@@ -57,11 +57,11 @@ export class VolumeDisk {
   async mark(): Promise<void> {
     // In this order: the record without the marker would mean that the disk is missing.
     await ensureFile(this.#own(markerName), 0o600);
-    await ensureFile(this.#folders.own(this.#folders.volumesRecord), 0o600);
+    await ensureFile(this.#directories.own(this.#directories.volumesRecord), 0o600);
   }
 
   /** Writes the claim's namespace and name beside a directory, so that its data can be identified without the cluster. */
-  async noteClaim(directory: string, { claimName, claimNamespace }: Claim): Promise<void> {
+  async recordClaim(directory: string, { claimName, claimNamespace }: Claim): Promise<void> {
     const text = `${claimNamespace}/${claimName}\n`;
     if (claimName === '' || this.#claimTexts.get(directory) === text) return;
     await writeInPlace(this.#own(claimsName, directory), Buffer.from(text), 0o600);
@@ -80,7 +80,7 @@ export class VolumeDisk {
     const { directories, problem } = await this.#currentState();
     if (problem !== undefined || listed === undefined) return { VolumesUnavailable: problem };
     const present = listed.filter(({ folder, removing }) => !removing && directories.includes(folder));
-    for (const volume of present) await this.noteClaim(volume.folder, volume).catch(() => undefined);
+    for (const volume of present) await this.recordClaim(volume.folder, volume).catch(() => undefined);
     const known = new Set([...listed, ...(this.#volumes ?? [])].map(({ folder }) => folder));
     const missing = listed.filter(({ folder, made, removing }) => made && !removing && !directories.includes(folder));
     return {
@@ -91,7 +91,7 @@ export class VolumeDisk {
 
   async #currentState(): Promise<DiskState> {
     const unreadable = (why: string): DiskState => {
-      const message = `${this.#folders.persistent} cannot be used: ${why}. Check its disk`;
+      const message = `${this.#directories.persistent} cannot be used: ${why}. Check its disk`;
       return { problem: { reason: 'DiskError', message }, directories: [] };
     };
     const state = await this.#state().catch((error: unknown) => unreadable(messageOf(error)));
@@ -99,7 +99,7 @@ export class VolumeDisk {
   }
 
   async #inspect(): Promise<DiskState> {
-    const isRecorded = (await readText(this.#folders.own(this.#folders.volumesRecord))) !== undefined;
+    const isRecorded = (await readText(this.#directories.own(this.#directories.volumesRecord))) !== undefined;
     const names = await listNames(this.#own());
     const directories = names.filter((name) => checkDnsSubdomain(name) === undefined);
     // Without a marker, the directories that an earlier version has made show that this is the right disk.
@@ -109,7 +109,7 @@ export class VolumeDisk {
       return { directories };
     }
     if (!isRecorded && this.#volumes?.some(({ made }) => made) !== true) return { directories };
-    const marker = join(this.#folders.persistent, markerName);
+    const marker = join(this.#directories.persistent, markerName);
     const message = `${marker} is missing, so the disk of the volumes is probably not mounted. Mount it. If its data is permanently lost, create that file to continue with the present disk`;
     return { problem: { reason: 'DiskNotMounted', message }, directories };
   }
@@ -117,7 +117,7 @@ export class VolumeDisk {
   #missingProblem(missing: readonly agentV1.NodeVolume[]): NodeProblem | undefined {
     if (missing.length === 0) return undefined;
     const names = missing.map((each) => `${each.folder} (claim ${each.claimNamespace}/${each.claimName})`);
-    const message = `${this.#folders.persistent} lacks the directories ${someOf(names)}. Restore them from a backup, or delete the claims`;
+    const message = `${this.#directories.persistent} lacks the directories ${someOf(names)}. Restore them from a backup, or delete the claims`;
     return { reason: 'DirectoryMissing', message };
   }
 
@@ -128,11 +128,11 @@ export class VolumeDisk {
       const claim = (await readText(this.#own(claimsName, name)).catch(() => undefined))?.trim() ?? '';
       names.push(claim === '' ? name : `${name} (claim ${claim})`);
     }
-    const message = `${this.#folders.persistent} has directories without a PersistentVolume: ${someOf(names)}. Adopt them as docs/node-conditions.md describes, or move or delete them`;
+    const message = `${this.#directories.persistent} has directories without a PersistentVolume: ${someOf(names)}. Adopt them as docs/node-conditions.md describes, or move or delete them`;
     return { reason: 'DirectoryWithoutVolume', message };
   }
 
   #own(...names: readonly string[]): string {
-    return this.#folders.own(join(this.#folders.persistent, ...names));
+    return this.#directories.own(join(this.#directories.persistent, ...names));
   }
 }

@@ -15,17 +15,17 @@ import type { EventSink } from '../pod/pod-ports.ts';
 import { bindMount } from './bind-mount.ts';
 import { makeDirectory } from './files/agent-files.ts';
 import type { VolumeAccess } from './files/volume-operations.ts';
-import type { FolderVolumes } from './folder-volumes.ts';
 import { prepareHostPath } from './host-path.ts';
+import type { LocalVolumes } from './local-volumes.ts';
 import type { MountTool } from './mount-tool.ts';
-import type { PodFolders } from './pod-folders.ts';
+import type { PodDirectories } from './pod-directories.ts';
 
 export interface VolumeMounterOptions {
-  readonly folders: PodFolders;
+  readonly directories: PodDirectories;
   readonly mounts: MountTool;
   readonly access: VolumeAccess;
   readonly config: ConfigView;
-  readonly folderVolumes: Pick<FolderVolumes, 'grow' | 'open'>;
+  readonly localVolumes: Pick<LocalVolumes, 'grow' | 'open'>;
   readonly drivers: DriverMounter;
   readonly events: EventSink;
 }
@@ -43,19 +43,19 @@ export class VolumeMounter {
 
   /** Mounts the volume, or updates an existing mount. Rejects with a message for the user. */
   async mount(pod: Pod, volume: Volume): Promise<void> {
-    const { drivers, events, folders, folderVolumes, mounts } = this.#options;
+    const { drivers, events, directories, localVolumes, mounts } = this.#options;
     const claim = podClaims(pod).find((each) => each.volume === volume.name);
     const claimed = claim === undefined ? undefined : this.#claimed(pod, claim);
     const use = { pod, volume, claimed };
-    const target = folders.volumeInMemory(pod.metadata.uid ?? '', volume.name);
+    const target = directories.volumeInMemory(pod.metadata.uid ?? '', volume.name);
     if (await mounts.isMounted(target)) await drivers.republish(use);
     else await this.#mountAt(target, use);
     if (claimed?.volume.spec?.csi === undefined) return;
-    if (volumeFolder(claimed.volume) !== undefined) return await folderVolumes.grow(claimed.volume);
+    if (volumeFolder(claimed.volume) !== undefined) return await localVolumes.grow(claimed.volume);
     const size = await drivers.expand(use);
     if (size === undefined) return;
     const message = `volume ${claimed.volume.metadata.name} was expanded to ${size}`;
-    events.tell(pod, {
+    events.emit(pod, {
       type: 'Normal',
       container: '',
       role: 'container',
@@ -65,23 +65,23 @@ export class VolumeMounter {
   }
 
   async #mountAt(target: string, use: VolumeUse): Promise<void> {
-    const { access, folders, mounts } = this.#options;
+    const { access, directories, mounts } = this.#options;
     const { claimed, pod, volume } = use;
-    const behind = claimed?.volume;
-    if (behind !== undefined) checkVolumeMode(use, behind);
-    const origin = behind === undefined ? await this.#inline(use) : await this.#originOf(use, behind);
+    const persistent = claimed?.volume;
+    if (persistent !== undefined) checkVolumeMode(use, persistent);
+    const origin = persistent === undefined ? await this.#inline(use) : await this.#originOf(use, persistent);
     if ('nfs' in origin) {
-      await makeDirectory(folders.own(target));
+      await makeDirectory(directories.own(target));
       await mounts.mountNfs(
         origin.nfs,
         target,
-        behind === undefined ? nfsOptionsOf(pod, volume.name) : (behind.spec?.mountOptions ?? []),
+        persistent === undefined ? nfsOptionsOf(pod, volume.name) : (persistent.spec?.mountOptions ?? []),
       );
       return;
     }
     const { fsGroup, fsGroupChangePolicy } = pod.spec.securityContext ?? {};
     if (fsGroup !== undefined && origin.isOwnable && volume.persistentVolumeClaim?.readOnly !== true)
-      await access.run('giveToGroup', folders.own(origin.path), {
+      await access.run('giveToGroup', directories.own(origin.path), {
         group: fsGroup,
         onlyIfRootDiffers: fsGroupChangePolicy === 'OnRootMismatch',
       });
@@ -104,12 +104,12 @@ export class VolumeMounter {
   }
 
   async #originOf(use: VolumeUse, volume: PersistentVolume): Promise<Origin> {
-    const { drivers, folderVolumes } = this.#options;
+    const { drivers, localVolumes } = this.#options;
     const { name } = use.volume;
     const { hostPath, local, nfs, volumeMode } = volume.spec ?? {};
     if (volumeFolder(volume) !== undefined) {
-      const { path, unlimited } = await folderVolumes.open(volume);
-      if (unlimited !== undefined) this.#tellUnlimited(use.pod, volume, unlimited);
+      const { path, unlimited } = await localVolumes.open(volume);
+      if (unlimited !== undefined) this.#reportUnenforcedSize(use.pod, volume, unlimited);
       return { path, isOwnable: true };
     }
     if (nfs !== undefined) return { nfs };
@@ -128,10 +128,10 @@ export class VolumeMounter {
     );
   }
 
-  #tellUnlimited(pod: Pod, { metadata, spec }: PersistentVolume, why: string): void {
+  #reportUnenforcedSize(pod: Pod, { metadata, spec }: PersistentVolume, why: string): void {
     const message = `the size of volume ${metadata.name}, ${spec?.capacity?.['storage']}, is not enforced: ${why}`;
     const event = { type: 'Warning', container: '', role: 'container', reason: 'VolumeSizeNotKept', message } as const;
-    this.#options.events.tell(pod, event);
+    this.#options.events.emit(pod, event);
   }
 
   async #inline(use: VolumeUse): Promise<Origin> {
@@ -141,8 +141,8 @@ export class VolumeMounter {
 }
 
 /** Containers get a block device by `volumeDevices`, and all else by `volumeMounts`. */
-function checkVolumeMode({ pod, volume: { name } }: VolumeUse, behind: PersistentVolume): void {
-  const { csi, local, volumeMode = 'Filesystem' } = behind.spec ?? {};
+function checkVolumeMode({ pod, volume: { name } }: VolumeUse, persistent: PersistentVolume): void {
+  const { csi, local, volumeMode = 'Filesystem' } = persistent.spec ?? {};
   const [right, wrong] =
     volumeMode === 'Block'
       ? (['volumeDevices', 'volumeMounts'] as const)
@@ -153,8 +153,8 @@ function checkVolumeMode({ pod, volume: { name } }: VolumeUse, behind: Persisten
         `its volumeMode is ${volumeMode}: container "${container.name}" must name it in ${right}, found in ${wrong}`,
       );
   }
-  if (volumeMode === 'Block' && ((csi ?? local) === undefined || volumeFolder(behind) !== undefined))
-    throw new Error(`volume ${behind.metadata.name} has volumeMode Block: it must be a local or CSI volume`);
+  if (volumeMode === 'Block' && ((csi ?? local) === undefined || volumeFolder(persistent) !== undefined))
+    throw new Error(`volume ${persistent.metadata.name} has volumeMode Block: it must be a local or CSI volume`);
 }
 
 function isOwnedBy({ metadata }: PersistentVolumeClaim, uid: string | undefined): boolean {

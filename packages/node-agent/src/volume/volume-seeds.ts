@@ -1,8 +1,8 @@
 import { Readable } from 'node:stream';
 import { imageNamespace, isNamespaceImage, type Pod, type VolumeSeed, volumeHandoversOf } from '@berth/api';
 import type { Engine } from '../engine/engine.ts';
+import { filesImage } from '../image/image-endpoints.ts';
 import { findImageFor, type ImageOwner, markOwner } from '../image/image-ownership.ts';
-import { filesImage } from '../image/image-pages.ts';
 import { parseIdentity } from '../pod/container-identity.ts';
 import { PodStepError } from '../pod/pod-ports.ts';
 import { type FillRequest, fillFromImage } from './image-files.ts';
@@ -26,7 +26,7 @@ export async function seedVolumes(
       );
     if (imageNamespace(seed.image) !== request.owner.namespace)
       throw new PodStepError('CreateContainerConfigError', `seeds: ${seed.image} must be an image of the namespace`);
-    await seedVolume(request, volumePath(request.folders, pod, volume), seed);
+    await seedVolume(request, volumePath(request.directories, pod, volume), seed);
   }
 }
 

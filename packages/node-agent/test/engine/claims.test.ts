@@ -66,7 +66,7 @@ test('the directory of a claim outlives its pods, and is removed at the request 
 });
 
 test('a CSI driver mounts a volume for a pod and unmounts it afterwards', async () => {
-  const kubeletDir = join(node.folder, 'kubelet');
+  const kubeletDir = join(node.directory, 'kubelet');
   const driver = new StorageDriver();
   driver.onPublish = (target) => {
     mkdirSync(target);
@@ -88,7 +88,7 @@ test('a CSI driver mounts a volume for a pod and unmounts it afterwards', async 
 });
 
 test('a local block volume is a device in the container, and is released when the pod has finished', async () => {
-  const path = join(node.folder, 'disk');
+  const path = join(node.directory, 'disk');
   // A device number that is reserved for experimental use. The device is only inspected, never opened.
   execFileSync('mknod', [path, 'b', '60', '9']);
   sendClaim({ local: { path }, volumeMode: 'Block' });

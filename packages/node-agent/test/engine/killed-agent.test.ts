@@ -38,7 +38,7 @@ test('a killed and restarted agent finds its containers untouched, and knows a s
     const status = first.statusOf('kept');
     // Like a real server. An agent that is slow to find the next server continues from its checkpoint.
     first.send({ $case: 'pod', value: { pod: json({ ...pod, status }) } });
-    first.tellServers([first, second]);
+    first.sendServers([first, second]);
     const files = new IdentityFiles(node.dataDir);
     await expect.poll(async () => (await files.loadServers())?.current).toHaveLength(2);
 

@@ -94,14 +94,14 @@ test('a service spreads over its endpoints and keeps the client’s address', as
 });
 
 test('a service with topology hints uses the endpoints of the zone while there are any', async () => {
-  const answersOf = async (...places: agentV1.Endpoint[]): Promise<ReadonlySet<string>> => {
+  const timingsOf = async (...places: agentV1.Endpoint[]): Promise<ReadonlySet<string>> => {
     await route(service({}, { endpoints: places }));
     const answers = await runInNetwork(uid(client), ask(`http://${node.block.serviceIp(10)}${whoPath}`, 20));
     return new Set(answers.split('\n').map((line) => line.split(' ')[0] ?? ''));
   };
   const far = endpoint(second, 8080, { forZones: ['elsewhere'] });
-  expect(await answersOf(endpoint(server, 8080, { forZones: ['here'] }), far)).toEqual(new Set(['server']));
-  expect(await answersOf(far)).toEqual(new Set(['second']));
+  expect(await timingsOf(endpoint(server, 8080, { forZones: ['here'] }), far)).toEqual(new Set(['server']));
+  expect(await timingsOf(far)).toEqual(new Set(['second']));
 });
 
 test('a host process reaches a service', async () => {

@@ -180,7 +180,7 @@ test('memory and CPU limits are enforced, and exceeding the memory limit is repo
   await node.delete(modest);
   // The engine watches for OOM events only after the start. An earlier kill is reported as a plain error.
   const hog = 'until test -e /signs/eat; do sleep 0.1; done; exec dd if=/dev/zero of=/dev/null bs=64M count=1';
-  const signs = `${node.folder}/signs`;
+  const signs = `${node.directory}/signs`;
   mkdirSync(signs);
   const pod = await node.run(
     node.pod(
@@ -288,7 +288,7 @@ test('cleanup removes every trace of a node and is idempotent', async () => {
   expect(machine('ip', 'link')).not.toContain(bridge);
   expect(machine('iptables', '-S')).not.toContain(bridge);
   expect(machine('nft', 'list', 'tables')).not.toMatch(new RegExp(bridge.slice(3)));
-  expect(readFileSync('/proc/self/mountinfo', 'utf8')).not.toContain(other.folder);
+  expect(readFileSync('/proc/self/mountinfo', 'utf8')).not.toContain(other.directory);
   expect(existsSync(other.runtimeDir)).toBe(false);
   await other[Symbol.asyncDispose]();
 });

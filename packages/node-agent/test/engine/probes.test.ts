@@ -49,7 +49,7 @@ test.concurrent('readiness follows HTTP, TCP and exec probes without a restart',
 
 test.concurrent('a container whose liveness probe fails is restarted, but not before its startup probe has succeeded', async () => {
   // Changed from outside: a command in the container could be ended by the restart that it causes.
-  const signs = `${node.folder}/signs`;
+  const signs = `${node.directory}/signs`;
   mkdirSync(signs);
   const probe = (file: string, failureThreshold: number) => ({
     exec: { command: ['test', '-e', `/signs/${file}`] },
@@ -108,7 +108,7 @@ test.concurrent('postStart and preStop hooks run, and the stop signal follows', 
     postStart: { exec: { command: ['sh', '-c', 'echo started >> /shared/story'] } },
     preStop: { exec: { command: ['sh', '-c', 'echo stopping >> /shared/story'] } },
   };
-  const volumes = [{ name: 'shared', hostPath: { path: `${node.folder}/story` } }];
+  const volumes = [{ name: 'shared', hostPath: { path: `${node.directory}/story` } }];
   const pod = await node.run(
     node.pod(
       'hooked',
@@ -126,5 +126,5 @@ test.concurrent('postStart and preStop hooks run, and the stop signal follows', 
   );
   // Long enough for a hook on a busy host. A container that handles the signal exits at once.
   await node.delete(pod, 30);
-  expect(readFileSync(`${node.folder}/story/story`, 'utf8')).toBe('started\nstopping\nasked\n');
+  expect(readFileSync(`${node.directory}/story/story`, 'utf8')).toBe('started\nstopping\nasked\n');
 });

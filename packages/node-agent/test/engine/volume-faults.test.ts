@@ -11,7 +11,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { cleanup } from '../../src/cleanup.ts';
 import { openNodeWatch } from '../../src/node-health.ts';
 import { readNodeRecord, writeNodeRecord } from '../../src/node-record.ts';
-import { PodFolders } from '../../src/volume/pod-folders.ts';
+import { PodDirectories } from '../../src/volume/pod-directories.ts';
 import { EngineNode, engine, machine, untilTerminated } from '../support/engine-node.ts';
 
 /** Has a directory with a file, and a link to that directory, as `/run` and `/var/run` in common base images. */
@@ -77,7 +77,7 @@ test('deleting a pod keeps the files of a directory that is mounted inside its e
   const container = { command: untilTerminated(), volumeMounts: [{ name: 'v', mountPath: '/v' }] };
   const pod = await node.run(node.pod('mounted', container, { volumes: [{ name: 'v', emptyDir: {} }] }));
   const [other, inside] = [
-    join(node.folder, 'other'),
+    join(node.directory, 'other'),
     join(node.dataDir, 'pods', pod.metadata.uid ?? '', 'volumes/v/m'),
   ];
   for (const path of [other, inside]) mkdirSync(path);
@@ -104,7 +104,7 @@ function deadFileSystem(path: string): Disposable {
 }
 
 test('pods start and are removed while other pods wait for a file system that is unresponsive', async () => {
-  const path = join(node.folder, 'dead');
+  const path = join(node.directory, 'dead');
   const container = { command: untilTerminated(), volumeMounts: [{ name: 'v', mountPath: '/v', subPath: 'part' }] };
   const waiting = [1, 2, 3, 4, 5].map((at) =>
     node.pod(`waiting-${at}`, container, { volumes: [{ name: 'v', hostPath: { path, type: 'Socket' } }] }),
@@ -112,7 +112,7 @@ test('pods start and are removed while other pods wait for a file system that is
   {
     using _dead = deadFileSystem(path);
     for (const pod of waiting) node.server.assign(pod);
-    const healthy = node.pod('healthy', container, { volumes: [{ name: 'v', hostPath: { path: node.folder } }] });
+    const healthy = node.pod('healthy', container, { volumes: [{ name: 'v', hostPath: { path: node.directory } }] });
     await node.delete(await node.run(healthy));
   }
   await Promise.all(waiting.map((pod) => node.delete(pod)));
@@ -144,10 +144,10 @@ test('pods share the read-only files of an image volume, which are removed with 
 });
 
 test('a container has a process limit and its seccomp profile, and ping sockets are open to all its users', async () => {
-  mkdirSync(join(node.folder, 'kubelet/seccomp'));
+  mkdirSync(join(node.directory, 'kubelet/seccomp'));
   const syscalls = [{ names: ['mkdir', 'mkdirat'], action: 'SCMP_ACT_ERRNO' }];
   writeFileSync(
-    join(node.folder, 'kubelet/seccomp/p.json'),
+    join(node.directory, 'kubelet/seccomp/p.json'),
     JSON.stringify({ defaultAction: 'SCMP_ACT_ALLOW', syscalls }),
   );
   const securityContext = { runAsUser: 1000, seccompProfile: { type: 'Localhost', localhostProfile: 'p.json' } };
@@ -162,16 +162,16 @@ test('a container has a process limit and its seccomp profile, and ping sockets 
 });
 
 test.each(['docker', 'containerd', 'agent/volumes'])('a full disk at %s is reported as disk pressure', async (full) => {
-  const root = join(node.folder, 'machine');
+  const root = join(node.directory, 'machine');
   mkdirSync(join(root, full), { recursive: true });
   machine('mount', '-t', 'tmpfs', '-o', 'size=4k', 'tmpfs', join(root, full));
   onTestFinished(() => void machine('umount', join(root, full)));
   writeFileSync(join(root, full, 'file'), 'x');
   const options = { ...node.options(), dataDir: '/agent' };
-  const folders = new PodFolders({ ...options, root });
+  const directories = new PodDirectories({ ...options, root });
   const parts = {
     engine,
-    folders,
+    directories,
     engineInfo: { rootDirectory: '/docker' },
     imageDirectory: '/containerd',
     pidsMax: 2 ** 22,
@@ -182,7 +182,7 @@ test.each(['docker', 'containerd', 'agent/volumes'])('a full disk at %s is repor
     storage as never,
     () => undefined,
   );
-  await watch.look();
+  await watch.refresh();
   expect(watch.health.problems.DiskPressure?.message).toContain(`/${full} (`);
 });
 
@@ -203,7 +203,7 @@ test('cleanup keeps the files and the network of containers that it cannot remov
     expect(await node.exec('running', ['ip', 'link', 'show', 'eth0'])).toContain('LOWER_UP');
     return outcome;
   };
-  const socket = join(node.folder, 'other-engine.sock');
+  const socket = join(node.directory, 'other-engine.sock');
   expect(await cleanUpWith(socket)).toContain('Start the container engine and try again');
   // An engine that has started without its disk lists nothing.
   await using empty = createServer((_request, response) => response.setHeader('connection', 'close').end('[]'));

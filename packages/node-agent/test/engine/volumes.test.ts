@@ -45,10 +45,10 @@ test('an emptyDir is shared by the containers, outlives them, and is removed wit
   expect(
     await node.exec('empty', ['sh', '-c', 'dd if=/dev/zero of=/memory/big bs=1M count=2 2>&1; true'], 'side'),
   ).toContain('No space left on device');
-  const folder = join(node.dataDir, 'pods', pod.metadata.uid ?? '');
-  expect(existsSync(folder)).toBe(true);
+  const directory = join(node.dataDir, 'pods', pod.metadata.uid ?? '');
+  expect(existsSync(directory)).toBe(true);
   await node.delete(pod);
-  expect(existsSync(folder)).toBe(false);
+  expect(existsSync(directory)).toBe(false);
   expect(readFileSync('/proc/self/mountinfo', 'utf8')).not.toContain(pod.metadata.uid);
 });
 
@@ -209,12 +209,12 @@ test('pod certificates and trust bundles are projected as files and follow updat
 });
 
 test('hostPath volumes are created or checked according to their type', async () => {
-  const folder = join(node.folder, 'machine');
-  mkdirSync(folder);
-  writeFileSync(join(folder, 'file'), 'hello');
+  const directory = join(node.directory, 'machine');
+  mkdirSync(directory);
+  writeFileSync(join(directory, 'file'), 'hello');
   const volumes = [
-    { name: 'made', hostPath: { path: join(folder, 'made'), type: 'DirectoryOrCreate' } },
-    { name: 'file', hostPath: { path: join(folder, 'file'), type: 'File' } },
+    { name: 'made', hostPath: { path: join(directory, 'made'), type: 'DirectoryOrCreate' } },
+    { name: 'file', hostPath: { path: join(directory, 'file'), type: 'File' } },
   ];
   const volumeMounts = [
     { name: 'made', mountPath: '/made' },
@@ -224,12 +224,12 @@ test('hostPath volumes are created or checked according to their type', async ()
   expect(await node.exec('machine', ['sh', '-c', 'cat /file; touch /made/new; touch /file 2>&1; true'])).toContain(
     'Read-only file system',
   );
-  expect(statSync(join(folder, 'made', 'new')).isFile()).toBe(true);
+  expect(statSync(join(directory, 'made', 'new')).isFile()).toBe(true);
   await node.delete(pod);
   const wrong = node.pod(
     'wrong',
     {},
-    { volumes: [{ name: 'w', hostPath: { path: join(folder, 'file'), type: 'Directory' } }] },
+    { volumes: [{ name: 'w', hostPath: { path: join(directory, 'file'), type: 'Directory' } }] },
   );
   node.server.assign(wrong);
   await node.server.until('it says so', () =>

@@ -78,7 +78,7 @@ export class EngineNode implements AsyncDisposable {
   readonly clusterId: string;
   readonly authority: TestAuthority;
   readonly server: ScriptedServer;
-  readonly folder: string;
+  readonly directory: string;
   readonly block: NetworkBlock;
   readonly podCidr: string;
   readonly #overrides: Partial<AgentOptions>;
@@ -97,7 +97,7 @@ export class EngineNode implements AsyncDisposable {
     this.clusterId = clusterId ?? `test-${unique}`;
     this.authority = authority;
     this.server = server;
-    this.folder = mkdtempSync(join(tmpdir(), 'berth-agent-test-'));
+    this.directory = mkdtempSync(join(tmpdir(), 'berth-agent-test-'));
     this.block = block;
     this.podCidr = block.nodeCidr(nodesMade);
     this.#overrides = overrides;
@@ -119,11 +119,11 @@ export class EngineNode implements AsyncDisposable {
   }
 
   get dataDir(): string {
-    return join(this.folder, 'data');
+    return join(this.directory, 'data');
   }
 
   get runtimeDir(): string {
-    return join(this.folder, 'run');
+    return join(this.directory, 'run');
   }
 
   get agent(): Agent {
@@ -148,7 +148,7 @@ export class EngineNode implements AsyncDisposable {
       labels: {},
       taints: [],
       engineSocket,
-      kubeletDir: join(this.folder, 'kubelet'),
+      kubeletDir: join(this.directory, 'kubelet'),
       machinePid: undefined,
       devices: [],
       reserved: {},
@@ -169,7 +169,7 @@ export class EngineNode implements AsyncDisposable {
     await this.stop();
     await this.server[Symbol.asyncDispose]();
     await cleanup({ nodeName: this.name, dataDir: this.dataDir });
-    rmSync(this.folder, { recursive: true, force: true });
+    rmSync(this.directory, { recursive: true, force: true });
   }
 
   nodeObject(): Node {

@@ -6,7 +6,7 @@ import { silentLog } from '../../src/logging/log.ts';
 import { configHash } from '../../src/pod/config-hash.ts';
 import { containerName, identityLabels, type NodeScope } from '../../src/pod/container-identity.ts';
 import { ContainerTable } from '../../src/pod/container-table.ts';
-import { PodKeeper } from '../../src/pod/pod-keeper.ts';
+import { PodManager } from '../../src/pod/pod-manager.ts';
 import type { PodEvent, PodPorts } from '../../src/pod/pod-ports.ts';
 import type { PodSituation } from '../../src/pod/pod-situation.ts';
 import { StartLimiter } from '../../src/pod/start-limiter.ts';
@@ -32,9 +32,9 @@ export class FakeNode implements AsyncDisposable {
   /** The memory usage of every container. */
   memoryBytes = 0;
   /** While set, unmounting fails with this error. */
-  unmountRefusal: Error | undefined;
+  unmountFailure: Error | undefined;
   lastPass: PodSituation | undefined;
-  #keeper: PodKeeper | undefined;
+  #podManager: PodManager | undefined;
   #table: ContainerTable | undefined;
 
   constructor(options: Partial<FakeEngineOptions> = {}) {
@@ -42,9 +42,9 @@ export class FakeNode implements AsyncDisposable {
     this.engine = new RestartableEngine({ images: { web: {}, sandbox: {} }, ...options, world: this.world });
   }
 
-  get keeper(): PodKeeper {
-    if (this.#keeper === undefined) throw new Error('the agent is not running');
-    return this.#keeper;
+  get podManager(): PodManager {
+    if (this.#podManager === undefined) throw new Error('the agent is not running');
+    return this.#podManager;
   }
 
   get table(): ContainerTable {
@@ -60,13 +60,13 @@ export class FakeNode implements AsyncDisposable {
       world,
       scope,
       log: silentLog,
-      onChange: (uid) => this.#keeper?.containersChanged(uid),
+      onChange: (uid) => this.#podManager?.containersChanged(uid),
       onLost: (containerIds) => this.lost.push(...containerIds),
-      onHealth: (answers) => {
-        if (answers) this.#keeper?.retryAll();
+      onHealth: (isResponding) => {
+        if (isResponding) this.#podManager?.retryAll();
       },
     });
-    this.#keeper = new PodKeeper({
+    this.#podManager = new PodManager({
       ports: { ...this.#ports(this.#table), ...ports },
       hostIps: () => ['192.0.2.1'],
       allocatable: { cpu: '4', memory: '8Gi' },
@@ -81,14 +81,14 @@ export class FakeNode implements AsyncDisposable {
   /** Boots, and runs a pod until its containers have started. */
   async run(pod: Pod): Promise<Pod> {
     await this.boot();
-    this.keeper.assign(pod);
+    this.podManager.assign(pod);
     await this.world.advance(10);
     return pod;
   }
 
   /** Simulates SIGKILL: there is no graceful shutdown, and the engine keeps running. */
   async kill(): Promise<void> {
-    this.#keeper?.[Symbol.dispose]();
+    this.#podManager?.[Symbol.dispose]();
     await this.#table?.[Symbol.asyncDispose]();
   }
 
@@ -114,7 +114,7 @@ export class FakeNode implements AsyncDisposable {
     const { world, engine } = this;
     let addresses = 1;
     const unmount = async (): Promise<void> => {
-      if (this.unmountRefusal !== undefined) throw this.unmountRefusal;
+      if (this.unmountFailure !== undefined) throw this.unmountFailure;
     };
     return {
       engine,
@@ -128,7 +128,7 @@ export class FakeNode implements AsyncDisposable {
         remove: async () => undefined,
       },
       devices: { reserve: () => ({ devices: '', [Symbol.dispose]: () => undefined }) },
-      processes: { shareNetwork: async () => true, endTogether: async () => undefined },
+      processes: { shareNetwork: async () => true, enableOomGroupKill: async () => undefined },
       files: {
         prepare: async () => undefined,
         writeIdentity: async () => undefined,
@@ -156,7 +156,7 @@ export class FakeNode implements AsyncDisposable {
       countRestart: () => {
         this.restarts += 1;
       },
-      events: { tell: (_pod, event) => this.events.push(event) },
+      events: { emit: (_pod, event) => this.events.push(event) },
       starts: new StartLimiter(4),
       world,
       log: silentLog,

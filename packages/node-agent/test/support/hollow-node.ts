@@ -2,10 +2,10 @@ import { formatTime, type Node, type Pod, type PodStatus } from '@berth/api';
 import { realWorld } from '@berth/world';
 import type { NodeIdentity } from '../../src/identity/node-identity.ts';
 import { silentLog } from '../../src/logging/log.ts';
+import { KnownServers } from '../../src/session/known-servers.ts';
 import { ReportQueue } from '../../src/session/report-queue.ts';
-import { ServerBook } from '../../src/session/server-book.ts';
-import type { ServerWord } from '../../src/session/server-session.ts';
-import { SessionKeeper } from '../../src/session/session-keeper.ts';
+import type { ServerPayload } from '../../src/session/server-session.ts';
+import { SessionClient } from '../../src/session/session-client.ts';
 
 export interface HollowNodeOptions {
   readonly identity: NodeIdentity;
@@ -22,12 +22,12 @@ export interface HollowNodeOptions {
 export async function openHollowNode(options: HollowNodeOptions): Promise<AsyncDisposable> {
   const { identity, onRemoved, room } = options;
   const files = { loadServers: async () => undefined, saveServers: async () => undefined };
-  const servers = await ServerBook.open(files, identity.servers, silentLog);
-  const reports = new ReportQueue(() => keeper.flush());
+  const servers = await KnownServers.open(files, identity.servers, silentLog);
+  const reports = new ReportQueue(() => client.flush());
   const pods = new HollowPods(reports);
   const welcomed = Promise.withResolvers<void>();
   const node = { metadata: {}, spec: {}, status: { capacity: room, allocatable: room } };
-  const keeper: SessionKeeper = new SessionKeeper({
+  const client: SessionClient = new SessionClient({
     identity: () => identity,
     servers,
     hello: () => ({
@@ -44,13 +44,13 @@ export async function openHollowNode(options: HollowNodeOptions): Promise<AsyncD
       pods.begin();
       welcomed.resolve();
     },
-    onMessage: (word) => pods.take(word),
+    onMessage: (payload) => pods.take(payload),
     onUnreachable: () => undefined,
-    onAuthorities: () => undefined,
+    onCaBundle: () => undefined,
     onRemoved,
   });
   await welcomed.promise;
-  return keeper;
+  return client;
 }
 
 class HollowPods {
@@ -70,15 +70,15 @@ class HollowPods {
     this.#named = new Set();
   }
 
-  take(word: ServerWord): void {
-    if (word.$case === 'node') {
-      const { spec } = JSON.parse(Buffer.from(word.value.node).toString()) as Node;
+  take(payload: ServerPayload): void {
+    if (payload.$case === 'node') {
+      const { spec } = JSON.parse(Buffer.from(payload.value.node).toString()) as Node;
       this.#block = spec.podCIDR?.replace(/\.\d+\/.*/, '') ?? this.#block;
     }
-    if (word.$case === 'pod') this.#assigned(JSON.parse(Buffer.from(word.value.pod).toString()) as Pod);
-    if (word.$case === 'reportPod') this.#reports.repeatPod(word.value.uid);
-    if (word.$case === 'podGone') this.#forget(word.value.uid);
-    if (word.$case === 'synced') {
+    if (payload.$case === 'pod') this.#assigned(JSON.parse(Buffer.from(payload.value.pod).toString()) as Pod);
+    if (payload.$case === 'reportPod') this.#reports.repeatPod(payload.value.uid);
+    if (payload.$case === 'podGone') this.#forget(payload.value.uid);
+    if (payload.$case === 'synced') {
       this.#reports.retainOnly(this.#named);
       for (const uid of this.#running) if (!this.#named.has(uid)) this.#running.delete(uid);
     }

@@ -28,7 +28,7 @@ export class RestartableEngine extends FakeEngine {
     this.#planned = { call, awayMs };
   }
 
-  get answers(): boolean {
+  get isResponding(): boolean {
     return !this.#session.signal.aborted;
   }
 

@@ -7,7 +7,7 @@ import type { Issued, TestAuthority } from './test-authority.ts';
 
 type Session = ServerDuplexStream<agentV1.AgentMessage, agentV1.ServerMessage>;
 type Tunnel = ServerDuplexStream<agentV1.TunnelFrame, agentV1.TunnelFrame>;
-type Word = NonNullable<agentV1.ServerMessage['message']>;
+type Payload = NonNullable<agentV1.ServerMessage['message']>;
 
 export interface SeenStatus {
   readonly status: PodStatus;
@@ -37,9 +37,9 @@ export class ScriptedServer implements AsyncDisposable {
   networkApplied = 0;
   /** The number of rejected messages. */
   refused = 0;
-  #refusal: Partial<StatusObject> | undefined;
+  #rejection: Partial<StatusObject> | undefined;
   /** Sent to every session right after welcome. */
-  opening: Word[] = [];
+  opening: Payload[] = [];
   /** The server list that is sent after the welcome. Defaults to this server alone. */
   cluster: readonly ScriptedServer[] = [];
   readonly #server = new Server();
@@ -63,7 +63,7 @@ export class ScriptedServer implements AsyncDisposable {
       requestPodCertificate: ({ request }, answer) => {
         server.proofs.push(request);
         answer(null, { name: `req-${server.proofs.length}` });
-        for (const look of server.#watchers) look();
+        for (const check of server.#watchers) check();
       },
       // Like a server of the first release, it serves no kubelet ports.
       issueServingCertificate: (_call, answer) => answer({ code: status.UNIMPLEMENTED }),
@@ -93,8 +93,8 @@ export class ScriptedServer implements AsyncDisposable {
     this.#server.forceShutdown();
   }
 
-  send(word: Word): void {
-    for (const session of this.sessions) session.write({ message: word });
+  send(payload: Payload): void {
+    for (const session of this.sessions) session.write({ message: payload });
   }
 
   assign(pod: Pod): void {
@@ -110,14 +110,14 @@ export class ScriptedServer implements AsyncDisposable {
   }
 
   /** Fails all current and future sessions with this status. Undefined stops that. */
-  refuseAll(refusal: Partial<StatusObject> | undefined): void {
-    this.#refusal = refusal;
-    if (refusal === undefined) return;
-    for (const session of this.sessions) session.emit('error', refusal);
+  rejectAll(rejection: Partial<StatusObject> | undefined): void {
+    this.#rejection = rejection;
+    if (rejection === undefined) return;
+    for (const session of this.sessions) session.emit('error', rejection);
   }
 
   /** Sends a new server list. */
-  tellServers(servers: readonly ScriptedServer[]): void {
+  sendServers(servers: readonly ScriptedServer[]): void {
     this.cluster = servers;
     this.send({ $case: 'servers', value: { servers: serverAddresses(servers), authorities: '' } });
   }
@@ -158,16 +158,19 @@ export class ScriptedServer implements AsyncDisposable {
   /** Resolves as soon as `condition` holds. It is checked again after every message from an agent. */
   async until<T>(what: string, condition: () => T | undefined | false, timeoutMs = 120_000): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<T>();
-    const look = () => {
+    const check = () => {
       const found = condition();
       if (found !== undefined && found !== false) resolve(found);
     };
-    const timer = setTimeout(() => reject(new Error(`timed out after ${timeoutMs} ms waiting until ${what}`)), timeoutMs);
-    this.#watchers.add(look);
-    look();
+    const timer = setTimeout(
+      () => reject(new Error(`timed out after ${timeoutMs} ms waiting until ${what}`)),
+      timeoutMs,
+    );
+    this.#watchers.add(check);
+    check();
     return promise.finally(() => {
       clearTimeout(timer);
-      this.#watchers.delete(look);
+      this.#watchers.delete(check);
     });
   }
 
@@ -178,19 +181,19 @@ export class ScriptedServer implements AsyncDisposable {
   #serve(call: Session): void {
     call.on('error', () => undefined);
     call.on('data', ({ message }: agentV1.AgentMessage) => {
-      if (this.#refusal !== undefined) {
+      if (this.#rejection !== undefined) {
         this.refused += 1;
-        call.emit('error', this.#refusal);
-        for (const look of this.#watchers) look();
+        call.emit('error', this.#rejection);
+        for (const check of this.#watchers) check();
         return;
       }
-      if (message !== undefined) this.#hear(call, message);
-      for (const look of this.#watchers) look();
+      if (message !== undefined) this.#receive(call, message);
+      for (const check of this.#watchers) check();
     });
     const leave = () => {
       const at = this.sessions.indexOf(call);
       if (at >= 0) this.sessions.splice(at, 1);
-      for (const look of this.#watchers) look();
+      for (const check of this.#watchers) check();
     };
     call.on('cancelled', leave);
     call.on('end', () => {
@@ -199,7 +202,7 @@ export class ScriptedServer implements AsyncDisposable {
     });
   }
 
-  #hear(call: Session, message: NonNullable<agentV1.AgentMessage['message']>): void {
+  #receive(call: Session, message: NonNullable<agentV1.AgentMessage['message']>): void {
     switch (message.$case) {
       case 'hello':
         this.hellos.push(message.value);
@@ -231,7 +234,7 @@ export class ScriptedServer implements AsyncDisposable {
   #greet(call: Session): void {
     call.write({ message: { $case: 'welcome', value: this.#welcome() } });
     call.write({ message: { $case: 'servers', value: { servers: serverAddresses(this.#members), authorities: '' } } });
-    for (const word of this.opening) call.write({ message: word });
+    for (const payload of this.opening) call.write({ message: payload });
     this.sessions.push(call);
   }
 

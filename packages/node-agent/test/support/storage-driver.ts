@@ -11,7 +11,7 @@ export function driverMount(podUid: string): DriverMount {
   return {
     podUid,
     name: 'data',
-    folderName: 'data',
+    directoryName: 'data',
     driver: driverName,
     volumeHandle: 'vol-1',
     form: 'filesystem',
@@ -35,29 +35,29 @@ export class StorageDriver {
   /** The latest full request of each kind. */
   readonly last: Record<string, object> = {};
   capabilities: readonly csiV1.RPC_Type[] = [csiV1.RPC_Type.STAGE_UNSTAGE_VOLUME, csiV1.RPC_Type.EXPAND_VOLUME];
-  refusalCode: status = status.INTERNAL;
+  rejectionCode: status = status.INTERNAL;
   /** If set, the next call fails with this message. */
-  refusal: string | undefined;
+  rejection: string | undefined;
   /** Mounts a volume at a path; by default nothing. */
   onPublish: (target: string) => void = () => undefined;
   readonly #server = new Server();
 
-  async start(folder: string): Promise<void> {
+  async start(directory: string): Promise<void> {
     const { name } = this;
-    const endpoint = join(folder, 'plugins', name, 'csi.sock');
-    mkdirSync(join(folder, 'plugins', name), { recursive: true });
+    const endpoint = join(directory, 'plugins', name, 'csi.sock');
+    mkdirSync(join(directory, 'plugins', name), { recursive: true });
     const answer =
       <Request extends object, Response>(what: string, response: Response) =>
       ({ request }: { readonly request: Request }, done: (error: object | null, response?: Response) => void): void => {
         const paths = Object.entries(request).flatMap(([key, value]) =>
-          key.endsWith('Path') && value !== '' ? [String(value).replace(folder, '')] : [],
+          key.endsWith('Path') && value !== '' ? [String(value).replace(directory, '')] : [],
         );
         this.asked.push([what, ...paths].join(' '));
         this.last[what] = request;
-        const { refusal } = this;
-        this.refusal = undefined;
-        if (refusal === undefined) done(null, response);
-        else done({ code: this.refusalCode, details: refusal });
+        const { rejection } = this;
+        this.rejection = undefined;
+        if (rejection === undefined) done(null, response);
+        else done({ code: this.rejectionCode, details: rejection });
       };
     const capabilities = this.capabilities.map((type) => ({ type: { $case: 'rpc', value: { type } } }) as const);
     const node: csiV1.NodeServer = {
@@ -82,7 +82,7 @@ export class StorageDriver {
     };
     this.#server.addService(csiV1.NodeService, node);
     this.#server.addService(registrationV1.RegistrationService, registration);
-    for (const socket of [endpoint, join(folder, 'plugins_registry', `${name}-reg.sock`)])
+    for (const socket of [endpoint, join(directory, 'plugins_registry', `${name}-reg.sock`)])
       await new Promise<void>((resolve, reject) => {
         this.#server.bindAsync(`unix:${socket}`, ServerCredentials.createInsecure(), (error) =>
           error === null ? resolve() : reject(error),

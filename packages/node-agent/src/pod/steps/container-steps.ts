@@ -2,7 +2,7 @@ import { EngineError, isNotFound, isUnreachable } from '../../engine/engine-erro
 import { isMember } from '../observed-container.ts';
 import type { PodAction } from '../pod-action.ts';
 import { PodStepError } from '../pod-ports.ts';
-import { failureOf, knownPod, type StepContext, tellContainer } from './step-context.ts';
+import { emitContainerEvent, failureOf, knownPod, type StepContext } from './step-context.ts';
 
 type Step<K extends PodAction['kind']> = Extract<PodAction, { kind: K }>;
 
@@ -10,21 +10,21 @@ type Step<K extends PodAction['kind']> = Extract<PodAction, { kind: K }>;
 const postStartLimitMs = 120_000;
 
 export async function ensureImage(context: StepContext, step: Step<'ensure-image'>): Promise<void> {
-  const { ports, memory } = context;
+  const { ports, workerState } = context;
   const { container, attempt } = step;
   const { name } = container.spec;
   try {
     await ports.images.ensure(knownPod(context), container, context.ending);
-    memory.changeContainer(name, { image: { kind: 'present', attempt } });
+    workerState.changeContainer(name, { image: { kind: 'present', attempt } });
   } catch (error) {
     if (context.ending.aborted) return;
     if (!(error instanceof PodStepError)) throw error;
-    memory.imageFailed(name, failureOf(context, error, 'ErrImagePull'));
+    workerState.imageFailed(name, failureOf(context, error, 'ErrImagePull'));
   }
 }
 
 export async function createContainer(context: StepContext, step: Step<'create-container'>): Promise<void> {
-  const { ports, memory } = context;
+  const { ports, workerState } = context;
   const { container, attempt, sandboxId, backoffSeconds } = step;
   const { name } = container.spec;
   const pod = knownPod(context);
@@ -34,7 +34,7 @@ export async function createContainer(context: StepContext, step: Step<'create-c
   try {
     await ports.files.writeIdentity(pod, podIp);
     const target = targetOf(context, container);
-    const place = {
+    const placement = {
       attempt,
       sandboxId,
       podIp,
@@ -43,15 +43,19 @@ export async function createContainer(context: StepContext, step: Step<'create-c
       backoffSeconds,
       ...(target === undefined ? {} : { targetId: target.id }),
     };
-    const spec = await ports.composer.container(pod, container, place);
+    const spec = await ports.composer.container(pod, container, placement);
     const id = await ports.engine.create(spec);
-    memory.changeContainer(name, { failure: undefined });
+    workerState.changeContainer(name, { failure: undefined });
     await ports.containers.refresh(id);
     // Record the attempt only after the refresh, so that a retry conflicts with this container's name.
-    memory.sawAttempt(name, attempt);
-    tellContainer(context, container, { type: 'Normal', reason: 'Created', message: `Created container: ${name}` });
+    workerState.sawAttempt(name, attempt);
+    emitContainerEvent(context, container, {
+      type: 'Normal',
+      reason: 'Created',
+      message: `Created container: ${name}`,
+    });
   } catch (error) {
-    await refuseContainer(context, step, error);
+    await handleCreateError(context, step, error);
   }
 }
 
@@ -70,73 +74,73 @@ function targetOf(
   throw new PodStepError('CreateContainerError', `unable to find target container ${name}`);
 }
 
-async function refuseContainer(context: StepContext, step: Step<'create-container'>, error: unknown): Promise<void> {
-  const { memory, ports } = context;
+async function handleCreateError(context: StepContext, step: Step<'create-container'>, error: unknown): Promise<void> {
+  const { workerState, ports } = context;
   const { container, attempt } = step;
   const { name } = container.spec;
   if (error instanceof EngineError) {
     if (isUnreachable(error)) throw error;
     // The image was removed after it was checked, so check again.
-    if (isNotFound(error)) memory.changeContainer(name, { image: { kind: 'unknown' } });
+    if (isNotFound(error)) workerState.changeContainer(name, { image: { kind: 'unknown' } });
     // An earlier call created it but its response was lost. Use that container or, if it is not listed, the next
     // attempt.
     if (error.code === 'conflict') {
       await ports.containers.relist();
-      memory.sawAttempt(name, attempt);
+      workerState.sawAttempt(name, attempt);
     }
     if (isNotFound(error) || error.code === 'conflict') return;
   }
   const failure = failureOf(context, error, 'CreateContainerError');
-  memory.makingFailed(name, failure);
-  tellContainer(context, container, { type: 'Warning', reason: 'Failed', message: `Error: ${failure.message}` });
+  workerState.createFailed(name, failure);
+  emitContainerEvent(context, container, { type: 'Warning', reason: 'Failed', message: `Error: ${failure.message}` });
 }
 
 export async function startContainer(context: StepContext, step: Step<'start-container'>): Promise<void> {
-  const { ports, memory } = context;
+  const { ports, workerState } = context;
   const { container, containerId } = step;
   const { name } = container.spec;
-  let refusal: EngineError | undefined;
+  let rejection: EngineError | undefined;
   try {
     await ports.starts.run(() => ports.engine.start(containerId));
-    tellContainer(context, container, { type: 'Normal', reason: 'Started', message: `Started container ${name}` });
+    emitContainerEvent(context, container, { type: 'Normal', reason: 'Started', message: `Started container ${name}` });
     if ((ports.containers.get(containerId)?.identity.attempt ?? 0) > 0) ports.countRestart();
   } catch (error) {
     if (!(error instanceof EngineError) || isUnreachable(error)) throw error;
-    refusal = error;
+    rejection = error;
     const message = `Error: failed to start container "${name}": ${error.message}`;
-    tellContainer(context, container, { type: 'Warning', reason: 'Failed', message });
+    emitContainerEvent(context, container, { type: 'Warning', reason: 'Failed', message });
   }
   await ports.containers.refresh(containerId);
   const started = ports.containers.get(containerId);
-  if (started?.state.kind === 'running') await ports.processes.endTogether(started.state.pid);
+  if (started?.state.kind === 'running') await ports.processes.enableOomGroupKill(started.state.pid);
   // The start failed because of the container's configuration, such as a missing file. Remove it so that it is
   // recreated.
-  if (refusal === undefined || started?.state.kind !== 'created' || started.removed) return;
-  memory.makingFailed(name, failureOf(context, refusal, 'RunContainerError'));
+  if (rejection === undefined || started?.state.kind !== 'created' || started.removed) return;
+  workerState.createFailed(name, failureOf(context, rejection, 'RunContainerError'));
   await ports.engine.remove(containerId);
   ports.containers.forget(containerId);
 }
 
 export async function runPostStart(context: StepContext, step: Step<'run-post-start'>): Promise<void> {
-  const { ports, memory } = context;
+  const { ports, workerState } = context;
   const { container, containerId } = step;
   const handler = container.spec.lifecycle?.postStart;
   if (handler === undefined) return;
-  memory.changeRun(containerId, { postStart: 'running' });
+  workerState.changeRun(containerId, { postStart: 'running' });
   const podIp = ports.containers.ofPod(context.uid).find(({ identity }) => identity.role === 'sandbox')?.identity;
-  const place = {
+  const placement = {
     containerId,
     pod: knownPod(context),
     container: container.spec.name,
     podIp: podIp?.role === 'sandbox' ? podIp.podIp : '',
   };
   try {
-    await ports.hooks.run(handler, place, postStartLimitMs);
-    memory.changeRun(containerId, { postStart: 'done' });
+    await ports.hooks.run(handler, placement, postStartLimitMs);
+    workerState.changeRun(containerId, { postStart: 'done' });
   } catch (error) {
     const failed = failureOf(context, error, 'FailedPostStartHook').message;
-    memory.changeRun(containerId, { postStart: { failed }, unhealthy: 'FailedPostStartHook' });
+    workerState.changeRun(containerId, { postStart: { failed }, unhealthy: 'FailedPostStartHook' });
     const message = `PostStartHook failed: ${failed}`;
-    tellContainer(context, container, { type: 'Warning', reason: 'FailedPostStartHook', message });
+    emitContainerEvent(context, container, { type: 'Warning', reason: 'FailedPostStartHook', message });
   }
 }

@@ -1,8 +1,8 @@
-import { groupLimits } from '../../container/resource-settings.ts';
+import { podCgroupLimits } from '../../container/resource-settings.ts';
 import { messageOf } from '../../engine/engine-error.ts';
 import type { PodAction } from '../pod-action.ts';
 import { PodStepError } from '../pod-ports.ts';
-import { failureOf, knownPod, type StepContext, tellPod } from './step-context.ts';
+import { emitPodEvent, failureOf, knownPod, type StepContext } from './step-context.ts';
 
 type Step<K extends PodAction['kind']> = Extract<PodAction, { kind: K }>;
 
@@ -11,30 +11,30 @@ const terminationLogBytes = 2048;
 const terminationLogLines = 80;
 
 export async function prepareFiles(context: StepContext): Promise<void> {
-  const { ports, memory } = context;
-  const before = memory.files;
+  const { ports, workerState } = context;
+  const before = workerState.files;
   try {
-    const trouble = await ports.files.prepare(knownPod(context));
+    const problem = await ports.files.prepare(knownPod(context));
     // A refresh was requested in the meantime, so the volumes are not ready yet.
-    if (memory.files !== before) return;
-    if (trouble === undefined) memory.files = { kind: 'ready' };
-    else noteTrouble(context, 'outdated', trouble);
+    if (workerState.files !== before) return;
+    if (problem === undefined) workerState.files = { kind: 'ready' };
+    else recordVolumeFailure(context, 'outdated', problem);
   } catch (error) {
     // The missing object may have arrived in the meantime.
-    if (memory.files !== before) return;
-    noteTrouble(context, 'failed', error);
+    if (workerState.files !== before) return;
+    recordVolumeFailure(context, 'failed', error);
     if (!(error instanceof PodStepError)) ports.log.error({ error, uid: context.uid }, 'volumes could not be prepared');
   }
 }
 
-function noteTrouble(context: StepContext, kind: 'failed' | 'outdated', error: unknown): void {
+function recordVolumeFailure(context: StepContext, kind: 'failed' | 'outdated', error: unknown): void {
   const failure = failureOf(context, error, 'FailedMount');
-  context.memory.filesFailed(kind, failure);
-  tellPod(context, { type: 'Warning', reason: failure.reason, message: failure.message });
+  context.workerState.filesFailed(kind, failure);
+  emitPodEvent(context, { type: 'Warning', reason: failure.reason, message: failure.message });
 }
 
 export async function collectTermination(context: StepContext, step: Step<'collect-termination'>): Promise<void> {
-  const { ports, memory, uid } = context;
+  const { ports, workerState, uid } = context;
   const { container, attempt, containerId } = step;
   let message = await ports.files.readTermination(uid, container.spec.name, attempt).catch(() => '');
   const ended = ports.containers.get(containerId);
@@ -47,7 +47,7 @@ export async function collectTermination(context: StepContext, step: Step<'colle
   ) {
     message = await lastLogLines(context, containerId);
   }
-  memory.changeRun(containerId, { terminationMessage: message });
+  workerState.changeRun(containerId, { terminationMessage: message });
 }
 
 async function lastLogLines({ ports }: StepContext, containerId: string): Promise<string> {
@@ -63,22 +63,22 @@ async function lastLogLines({ ports }: StepContext, containerId: string): Promis
 }
 
 export async function unmountVolumes(context: StepContext): Promise<void> {
-  const { memory, ports, uid } = context;
+  const { workerState, ports, uid } = context;
   await ports.files.unmount(uid).catch((error: unknown) => failUnmount(context, error));
-  memory.files = { kind: 'unmounted' };
+  workerState.files = { kind: 'unmounted' };
 }
 
 export async function releasePod(context: StepContext): Promise<void> {
   const { pod, ports, uid } = context;
   await ports.files.release(uid).catch((error: unknown) => failUnmount(context, error));
-  if (pod === undefined || groupLimits(pod) !== undefined) await ports.groups.remove(uid);
+  if (pod === undefined || podCgroupLimits(pod) !== undefined) await ports.groups.remove(uid);
 }
 
 /** The step is retried every second, but each distinct error is reported only once. */
 function failUnmount(context: StepContext, error: unknown): never {
   const message = `cannot unmount the pod's volumes yet: ${messageOf(error)}`;
-  if (context.memory.unmountTrouble !== message)
-    tellPod(context, { type: 'Warning', reason: 'FailedUnmount', message });
-  context.memory.unmountTrouble = message;
+  if (context.workerState.unmountError !== message)
+    emitPodEvent(context, { type: 'Warning', reason: 'FailedUnmount', message });
+  context.workerState.unmountError = message;
   throw error;
 }

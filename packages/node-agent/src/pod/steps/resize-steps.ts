@@ -1,46 +1,46 @@
 import { isUnreachable } from '../../engine/engine-error.ts';
 import type { PodAction } from '../pod-action.ts';
-import { failureOf, type StepContext, tellContainer, tellPod } from './step-context.ts';
+import { emitContainerEvent, emitPodEvent, failureOf, type StepContext } from './step-context.ts';
 
 type Step<K extends PodAction['kind']> = Extract<PodAction, { kind: K }>;
 
 /** Sets the limits of the pod's cgroup. */
 export async function limitPod(context: StepContext, step: Step<'limit-pod'>): Promise<void> {
-  const { ports, memory } = context;
+  const { ports, workerState } = context;
   const { containerId, limits } = step;
   const sandbox = ports.containers.get(containerId);
   if (sandbox?.state.kind !== 'running') return;
   try {
     await ports.groups.limit(sandbox.state.pid, limits);
-    memory.groupLimits = { sandboxId: containerId, limits };
-    memory.resizeFailure = undefined;
+    workerState.podCgroupLimits = { sandboxId: containerId, limits };
+    workerState.resizeFailure = undefined;
   } catch (error) {
     const failure = failureOf(context, error, 'ResizeError');
-    memory.resizeFailed(failure);
-    tellPod(context, { type: 'Warning', reason: failure.reason, message: failure.message });
+    workerState.resizeFailed(failure);
+    emitPodEvent(context, { type: 'Warning', reason: failure.reason, message: failure.message });
   }
 }
 
 export async function resizeContainer(context: StepContext, step: Step<'resize-container'>): Promise<void> {
-  const { ports, memory } = context;
+  const { ports, workerState } = context;
   const { container, containerId, limits } = step;
   const running = ports.containers.get(containerId);
   if (running?.state.kind !== 'running') return;
   try {
-    if (limits.memoryBytes > 0) await refuseTooLittle(context, step, running.state.pid);
+    if (limits.memoryBytes > 0) await checkMemoryLimit(context, step, running.state.pid);
     await ports.engine.resize(containerId, limits);
-    memory.resizeFailure = undefined;
+    workerState.resizeFailure = undefined;
   } catch (error) {
     if (isUnreachable(error)) throw error;
     const failure = failureOf(context, error, 'ResizeError');
-    memory.resizeFailed(failure);
-    tellContainer(context, container, { type: 'Warning', reason: failure.reason, message: failure.message });
+    workerState.resizeFailed(failure);
+    emitContainerEvent(context, container, { type: 'Warning', reason: failure.reason, message: failure.message });
   }
   await ports.containers.refresh(containerId);
 }
 
 /** A memory limit below the current usage would get the container OOM-killed. */
-async function refuseTooLittle({ ports }: StepContext, step: Step<'resize-container'>, pid: number): Promise<void> {
+async function checkMemoryLimit({ ports }: StepContext, step: Step<'resize-container'>, pid: number): Promise<void> {
   const { container, limits } = step;
   const used = await ports.groups.memoryInUse(pid);
   if (used === undefined || used < limits.memoryBytes) return;

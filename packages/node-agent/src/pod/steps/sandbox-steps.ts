@@ -1,16 +1,16 @@
 import { EngineError, isNotFound, isUnreachable } from '../../engine/engine-error.ts';
 import { isSandbox } from '../observed-container.ts';
 import type { PodAction } from '../pod-action.ts';
-import { failureOf, knownPod, type StepContext, tellPod } from './step-context.ts';
+import { emitPodEvent, failureOf, knownPod, type StepContext } from './step-context.ts';
 
 type Step<K extends PodAction['kind']> = Extract<PodAction, { kind: K }>;
 
 export async function createSandbox(context: StepContext, { attempt }: Step<'create-sandbox'>): Promise<void> {
-  const { ports, memory, uid } = context;
+  const { ports, workerState, uid } = context;
   const pod = knownPod(context);
   if (attempt > 0) {
     const message = 'Pod sandbox changed, it will be killed and re-created.';
-    tellPod(context, { type: 'Normal', reason: 'SandboxChanged', message });
+    emitPodEvent(context, { type: 'Normal', reason: 'SandboxChanged', message });
   }
   try {
     using reservation = pod.spec.hostNetwork === true ? undefined : await ports.network.reserve(uid);
@@ -24,16 +24,16 @@ export async function createSandbox(context: StepContext, { attempt }: Step<'cre
     });
     await ports.containers.refresh(id);
     // Record the attempt only after the refresh, so that a retry conflicts with this sandbox's name.
-    memory.sandboxAttempt = Math.max(memory.sandboxAttempt, attempt);
+    workerState.sandboxAttempt = Math.max(workerState.sandboxAttempt, attempt);
   } catch (error) {
     if (isUnreachable(error)) throw error;
     // An earlier call created it but its response was lost. Use that sandbox or, if it is not listed, the next attempt.
     if (error instanceof EngineError && error.code === 'conflict') {
       await ports.containers.relist();
-      memory.sandboxAttempt = Math.max(memory.sandboxAttempt, attempt);
+      workerState.sandboxAttempt = Math.max(workerState.sandboxAttempt, attempt);
       if (ports.containers.ofPod(uid).some((found) => isSandbox(found) && found.identity.attempt === attempt)) return;
     }
-    refuseSandbox(context, error);
+    recordSandboxFailure(context, error);
   }
 }
 
@@ -45,30 +45,30 @@ export async function startSandbox(context: StepContext, { containerId }: Step<'
   } catch (error) {
     if (isUnreachable(error)) throw error;
     await discard(context, containerId);
-    refuseSandbox(context, error);
+    recordSandboxFailure(context, error);
   }
 }
 
 export async function attachNetwork(context: StepContext, { containerId }: Step<'attach-network'>): Promise<void> {
-  const { ports, memory } = context;
+  const { ports, workerState } = context;
   const sandbox = ports.containers.get(containerId);
   if (sandbox?.state.kind !== 'running' || sandbox.identity.role !== 'sandbox') return;
   const { podIp } = sandbox.identity;
   const { pid } = sandbox.state;
   if (!(await isSandboxOfMembers(context, containerId, pid))) {
-    memory.changeRun(containerId, { isRepeated: true });
+    workerState.changeRun(containerId, { isRepeated: true });
     return;
   }
   try {
     await ports.network.attach(knownPod(context), { id: containerId, pid, podIp });
-    memory.wiredSandboxes.add(containerId);
-    memory.sandboxFailure = undefined;
+    workerState.attachedSandboxes.add(containerId);
+    workerState.sandboxFailure = undefined;
   } catch (error) {
     // If the sandbox exited during the attach, the engine's event handles that.
     await ports.containers.refresh(containerId);
     if (ports.containers.get(containerId)?.state.kind !== 'running') return;
     await discard(context, containerId);
-    refuseSandbox(context, error);
+    recordSandboxFailure(context, error);
   }
 }
 
@@ -92,9 +92,9 @@ async function discard({ ports }: StepContext, containerId: string): Promise<voi
   }
 }
 
-function refuseSandbox(context: StepContext, error: unknown): void {
+function recordSandboxFailure(context: StepContext, error: unknown): void {
   const failure = failureOf(context, error, 'FailedCreatePodSandBox');
-  context.memory.sandboxFailed(failure);
+  context.workerState.sandboxFailed(failure);
   const message = `Failed to create pod sandbox: ${failure.message}`;
-  tellPod(context, { type: 'Warning', reason: 'FailedCreatePodSandBox', message });
+  emitPodEvent(context, { type: 'Warning', reason: 'FailedCreatePodSandBox', message });
 }

@@ -1,16 +1,16 @@
 import type { Pod } from '@berth/api';
 import { messageOf } from '../../engine/engine-error.ts';
-import type { Failure } from '../pod-memory.ts';
-import type { PodMemoryBook } from '../pod-memory-book.ts';
 import { type PodEvent, type PodPorts, PodStepError } from '../pod-ports.ts';
 import type { SpecifiedContainer } from '../pod-situation.ts';
+import type { PodWorkerState } from '../pod-worker-state.ts';
+import type { Failure } from '../pod-worker-state-view.ts';
 
 /** The context of the steps of one pod worker. */
 export interface StepContext {
   readonly uid: string;
   /** The last known pod. Undefined only for leftovers of a pod that this process never saw. */
   readonly pod: Pod | undefined;
-  readonly memory: PodMemoryBook;
+  readonly workerState: PodWorkerState;
   readonly ports: PodPorts;
   /** Aborted when the pod will start no more containers. */
   readonly ending: AbortSignal;
@@ -31,10 +31,10 @@ export function failureOf({ ports }: StepContext, error: unknown, reason: string
 
 type EventText = Pick<PodEvent, 'type' | 'reason' | 'message'>;
 
-export function tellPod(context: StepContext, event: EventText): void {
-  if (context.pod !== undefined) context.ports.events.tell(context.pod, { ...event, container: '', role: 'container' });
+export function emitPodEvent(context: StepContext, event: EventText): void {
+  if (context.pod !== undefined) context.ports.events.emit(context.pod, { ...event, container: '', role: 'container' });
 }
 
-export function tellContainer(context: StepContext, { spec, role }: SpecifiedContainer, event: EventText): void {
-  if (context.pod !== undefined) context.ports.events.tell(context.pod, { ...event, container: spec.name, role });
+export function emitContainerEvent(context: StepContext, { spec, role }: SpecifiedContainer, event: EventText): void {
+  if (context.pod !== undefined) context.ports.events.emit(context.pod, { ...event, container: spec.name, role });
 }

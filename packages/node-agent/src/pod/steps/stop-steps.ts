@@ -2,40 +2,40 @@ import { volumeHandoversOf } from '@berth/api';
 import { messageOf } from '../../engine/engine-error.ts';
 import type { PodAction } from '../pod-action.ts';
 import { isBeingDeleted, specifiedContainers } from '../pod-situation.ts';
-import { failureOf, type StepContext, tellContainer, tellPod } from './step-context.ts';
+import { emitContainerEvent, emitPodEvent, failureOf, type StepContext } from './step-context.ts';
 
 type Step<K extends PodAction['kind']> = Extract<PodAction, { kind: K }>;
 
 /** Emits the `Killing` event and runs the preStop hook, if any, within the grace period. */
 export async function beginStop(context: StepContext, step: Step<'begin-stop'>): Promise<void> {
-  const { ports, memory, pod } = context;
+  const { ports, workerState, pod } = context;
   const { containerId, name, graceMs, preStop, reason: message } = step;
   const { clock } = ports.world;
   const sinceMs = clock.monotonicMs();
   const container = pod === undefined ? undefined : specifiedContainers(pod).find(({ spec }) => spec.name === name);
-  if (container !== undefined) tellContainer(context, container, { type: 'Normal', reason: 'Killing', message });
+  if (container !== undefined) emitContainerEvent(context, container, { type: 'Normal', reason: 'Killing', message });
   const fresh = { sinceMs, graceMs, signalledAtMs: undefined, killedAtMs: undefined };
   if (preStop === undefined || pod === undefined) {
-    memory.stops.set(containerId, { ...fresh, hook: { kind: 'ended', atMs: sinceMs } });
+    workerState.stops.set(containerId, { ...fresh, hook: { kind: 'ended', atMs: sinceMs } });
     return;
   }
-  memory.stops.set(containerId, { ...fresh, hook: { kind: 'running' } });
+  workerState.stops.set(containerId, { ...fresh, hook: { kind: 'running' } });
   const sandbox = ports.containers.ofPod(context.uid).find(({ identity }) => identity.role === 'sandbox')?.identity;
   const podIp = sandbox?.role === 'sandbox' ? sandbox.podIp : '';
   try {
     await ports.hooks.run(preStop, { containerId, pod, container: name, podIp }, graceMs);
   } catch (error) {
     const failed = failureOf(context, error, 'FailedPreStopHook').message;
-    tellPod(context, { type: 'Warning', reason: 'FailedPreStopHook', message: `PreStopHook failed: ${failed}` });
+    emitPodEvent(context, { type: 'Warning', reason: 'FailedPreStopHook', message: `PreStopHook failed: ${failed}` });
   }
-  memory.changeStop(containerId, { hook: { kind: 'ended', atMs: clock.monotonicMs() } });
+  workerState.changeStop(containerId, { hook: { kind: 'ended', atMs: clock.monotonicMs() } });
 }
 
 export async function sendSignal(context: StepContext, step: Step<'signal'>): Promise<void> {
-  const { ports, memory } = context;
+  const { ports, workerState } = context;
   const { containerId, signal, final } = step;
   const atMs = ports.world.clock.monotonicMs();
-  memory.changeStop(containerId, final ? { killedAtMs: atMs } : { signalledAtMs: atMs });
+  workerState.changeStop(containerId, final ? { killedAtMs: atMs } : { signalledAtMs: atMs });
   await ports.engine.signal(containerId, signal);
   // The container may have exited before the signal, so that no further event follows.
   await ports.containers.refresh(containerId);
@@ -54,7 +54,7 @@ async function handOver(context: StepContext, containerId: string): Promise<void
   try {
     await ports.handOver(pod, { id: containerId, name: own.container });
   } catch (error) {
-    tellPod(context, { type: 'Warning', reason: 'FailedVolumeHandover', message: messageOf(error) });
+    emitPodEvent(context, { type: 'Warning', reason: 'FailedVolumeHandover', message: messageOf(error) });
     throw error;
   }
 }

@@ -1,7 +1,7 @@
 import { constants } from 'node:fs';
 import { chmod, mkdir, open, readdir, readFile, rmdir, unlink } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { unlessMissing } from '../../host/whole-file.ts';
+import { undefinedIfMissing } from '../../host/atomic-file.ts';
 import { ignoring } from './open-path.ts';
 
 // These functions take paths. Use them only for entries of directories that no pod can write, such as `pods/UID`.
@@ -40,23 +40,23 @@ export async function writeInPlace(path: string, content: Uint8Array, mode: numb
 
 /** The first bytes of a file that a container may have made very large. Undefined when it is missing. */
 export async function readStart(path: string, bytesMax: number): Promise<Buffer | undefined> {
-  await using file = await open(path, O_RDONLY | O_NOFOLLOW).catch(unlessMissing);
+  await using file = await open(path, O_RDONLY | O_NOFOLLOW).catch(undefinedIfMissing);
   const read = await file?.read(Buffer.alloc(bytesMax));
   return read?.buffer.subarray(0, read.bytesRead);
 }
 
 /** Undefined when the file is missing. */
 export function readText(path: string): Promise<string | undefined> {
-  return readFile(path, 'utf8').catch(unlessMissing);
+  return readFile(path, 'utf8').catch(undefinedIfMissing);
 }
 
 /** Empty when the directory is missing. Rejects when it cannot be read. */
 export async function listNames(path: string): Promise<readonly string[]> {
-  return (await readdir(path).catch(unlessMissing)) ?? [];
+  return (await readdir(path).catch(undefinedIfMissing)) ?? [];
 }
 
 export function removeFile(path: string): Promise<void> {
-  return unlink(path).catch(unlessMissing);
+  return unlink(path).catch(undefinedIfMissing);
 }
 
 /** Does nothing when the directory has entries or something is mounted on it. */

@@ -43,14 +43,14 @@ export async function unpackArchive(
   for (const [parts, header] of directories.reverse()) await setAttributes(await cursor.moveTo(parts), header, 0o7777);
 }
 
-interface EntryPlace {
+interface EntryLocation {
   readonly target: OpenPath;
   readonly parent: OpenPath;
   readonly name: string;
   readonly rules: UnpackRules;
 }
 
-async function createEntry(place: EntryPlace, header: Header, content: AsyncIterable<unknown>): Promise<void> {
+async function createEntry(place: EntryLocation, header: Header, content: AsyncIterable<unknown>): Promise<void> {
   const { name, parent, rules, target } = place;
   const linkname = header.linkname ?? '';
   if (header.type === 'file') {

@@ -14,24 +14,24 @@ export async function giveToGroup(
   root: OpenPath,
   { group, onlyIfRootDiffers }: { readonly group: number; readonly onlyIfRootDiffers: boolean },
 ): Promise<void> {
-  if (onlyIfRootDiffers && isGiven(await root.stat(), group)) return;
-  await giveDirectory(root, group, 0);
+  if (onlyIfRootDiffers && isApplied(await root.stat(), group)) return;
+  await applyToDirectory(root, group, 0);
 }
 
-async function giveDirectory(directory: OpenPath, group: number, depth: number): Promise<void> {
+async function applyToDirectory(directory: OpenPath, group: number, depth: number): Promise<void> {
   if (depth > depthMax) throw new Error(`fsGroup cannot be applied: directories are nested more than ${depthMax} deep`);
   for await (const names of directory.nameBatches()) {
-    const areDirectories = await allSettled(names.map((name) => giveUnlessDirectory(directory, name, group)));
+    const areDirectories = await allSettled(names.map((name) => applyUnlessDirectory(directory, name, group)));
     for (const name of names.filter((_, at) => areDirectories[at])) {
       await using child = await directory.entry(name);
-      if (child !== undefined && (await child.stat()).isDirectory()) await giveDirectory(child, group, depth + 1);
+      if (child !== undefined && (await child.stat()).isDirectory()) await applyToDirectory(child, group, depth + 1);
     }
   }
   await give(directory, await directory.stat(), group, directoryRights);
 }
 
 /** Returns whether the entry is a directory. */
-async function giveUnlessDirectory(directory: OpenPath, name: Buffer, group: number): Promise<boolean> {
+async function applyUnlessDirectory(directory: OpenPath, name: Buffer, group: number): Promise<boolean> {
   await using entry = await directory.entry(name);
   if (entry === undefined) return false;
   const stats = await entry.stat();
@@ -44,6 +44,6 @@ async function give(entry: OpenPath, { gid, mode, uid }: Stats, group: number, r
   if ((mode & rights) !== rights || gid !== group) await entry.chmod(mode | rights);
 }
 
-function isGiven({ gid, mode }: Stats, group: number): boolean {
+function isApplied({ gid, mode }: Stats, group: number): boolean {
   return gid === group && (mode & directoryRights) === directoryRights;
 }

@@ -10,7 +10,7 @@ import type {
 } from './volume-operations.ts';
 
 /** An operation fails if its file system has not responded for this long. The pod's step is then retried. */
-const volumeSilenceLimitMs = 30_000;
+const volumeTimeoutMs = 30_000;
 /** A process without work is stopped after this long, to free its memory. */
 const idleLimitMs = 15_000;
 /** A blocked call occupies one thread. With this many, the volumes of a dead server do not delay other volumes. */
@@ -173,10 +173,10 @@ class WorkerProcess {
   #restartTimer(operation: Operation): void {
     operation.timer?.[Symbol.dispose]();
     if (operation.answering !== undefined) return;
-    operation.timer = this.#options.world.timers.after(volumeSilenceLimitMs, () => {
+    operation.timer = this.#options.world.timers.after(volumeTimeoutMs, () => {
       this.isRetired = true;
       this.#onTimeout(operation.path);
-      const message = `the file system at ${operation.path} has not responded for ${volumeSilenceLimitMs / 1000} s; check its server or disk`;
+      const message = `the file system at ${operation.path} has not responded for ${volumeTimeoutMs / 1000} s; check its server or disk`;
       operation.result.reject(new Error(message));
     });
   }

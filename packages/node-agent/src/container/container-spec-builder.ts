@@ -1,0 +1,251 @@
+import { type Container, type EngineSettings, engineSettingsOf, type Pod } from '@berth/api';
+import type { agentV1 } from '@berth/wire';
+import { containerDevices } from '../device/device-allocator.ts';
+import type { Device, DeviceInventory } from '../device/device-inventory.ts';
+import type { BindMount, ContainerSpec, DeviceMapping, NamespaceChoice } from '../engine/container-spec.ts';
+import type { Engine } from '../engine/engine.ts';
+import { messageOf } from '../engine/engine-error.ts';
+import { podCgroupName } from '../host/pod-cgroups.ts';
+import { ownerOfPod } from '../image/image-ownership.ts';
+import { formatHostPorts, hostPortsOf } from '../network/host-ports.ts';
+import { configHash } from '../pod/config-hash.ts';
+import {
+  containerName,
+  identityLabels,
+  type MemberIdentity,
+  type NodeScope,
+  type SandboxIdentity,
+  scopeLabels,
+} from '../pod/container-identity.ts';
+import { type ContainerComposer, type ContainerPlacement, PodStepError } from '../pod/pod-ports.ts';
+import type { SpecifiedContainer } from '../pod/pod-situation.ts';
+import { podGraceMs } from '../pod/teardown-plan.ts';
+import { hostNetworkArguments } from '../sandbox/sandbox-program.ts';
+import type { VolumeTools } from '../volume/bind-mount.ts';
+import { podHostname } from '../volume/identity-files.ts';
+import { fillFromImage } from '../volume/image-files.ts';
+import { type ImageVolumes, imageVolumesOf } from '../volume/image-volumes.ts';
+import { seedVolumes } from '../volume/volume-seeds.ts';
+import { binaryStart } from './binary-start.ts';
+import type { ConfigView } from './config-store.ts';
+import { blockDevices, checkDeviceVolumes, containerMounts, isAgentOwned } from './container-mounts.ts';
+import type { DownwardApiValues } from './downward-value.ts';
+import { binaryVariables, environmentOf } from './environment.ts';
+import { containerPidsMax, podCgroupLimits, resourceSettings } from './resource-settings.ts';
+import { chosenRuntime } from './runtime-choice.ts';
+import { type NodeProfiles, securityProfiles } from './security-profiles.ts';
+import { securitySettings } from './security-settings.ts';
+import { serviceEnvironment } from './service-environment.ts';
+import { expandVariables } from './variable-expansion.ts';
+
+/** Log retention per container: five files of 10 MiB, the kubelet's defaults. */
+const log = { kind: 'file', maxBytes: 10 * 2 ** 20, maxFiles: 5 } as const;
+
+export interface ContainerSpecBuilderOptions extends VolumeTools {
+  readonly engine: Engine;
+  readonly scope: NodeScope;
+  readonly sandboxImage: string;
+  readonly config: ConfigView;
+  readonly nodeMemoryBytes: number;
+  /** See `EngineInfo`. */
+  readonly cgroupDriver: string;
+  readonly inventory: DeviceInventory;
+  readonly imageVolumes: Pick<ImageVolumes, 'prepare'>;
+  readonly profiles: NodeProfiles;
+  /** The PID limit per pod. 0 means no limit. */
+  readonly podPidsMax: number;
+  readonly clusterDomain: () => string;
+  readonly services: () => readonly agentV1.ServiceEntry[];
+  /** The node's downward API values. The pod's address is added later. */
+  readonly facts: () => Omit<DownwardApiValues, 'podIp'>;
+}
+
+/** Translates pod specs into container specs for the engine. */
+export class ContainerSpecBuilder implements ContainerComposer {
+  readonly #options: ContainerSpecBuilderOptions;
+
+  constructor(options: ContainerSpecBuilderOptions) {
+    this.#options = options;
+  }
+
+  async sandbox(pod: Pod, attempt: number, given: Pick<SandboxIdentity, 'devices' | 'podIp'>): Promise<ContainerSpec> {
+    const { scope, sandboxImage, clusterDomain, config, engine } = this.#options;
+    const hostPorts = formatHostPorts(hostPortsOf(pod));
+    const runtime = await chosenRuntime(pod, config, engine);
+    const identity: SandboxIdentity = { ...podOf(pod), role: 'sandbox', attempt, ...given, hostPorts, runtime };
+    const { hostNetwork, hostPID, hostIPC } = pod.spec;
+    return {
+      name: containerName(identity),
+      image: sandboxImage,
+      labels: identityLabels(scope, identity),
+      ...(hostNetwork === true ? { arguments: hostNetworkArguments } : { hostname: podHostname(pod, clusterDomain()) }),
+      environment: [],
+      // The sandbox program unshares the host's network namespace itself. See sandbox-program.ts.
+      network: { kind: 'host' },
+      ...this.#group(pod),
+      ipc: hostIPC === true ? { kind: 'host' } : { kind: 'shareable' },
+      pid: hostPID === true ? { kind: 'host' } : { kind: 'own' },
+      mounts: [],
+      security: {
+        user: '',
+        supplementalGroups: [],
+        privileged: false,
+        addCapabilities: hostNetwork === true ? [] : ['SYS_ADMIN'],
+        dropCapabilities: ['ALL'],
+        readOnlyRoot: true,
+        noNewPrivileges: true,
+        seccomp: 'default',
+        appArmor: 'default',
+        seLinux: [],
+      },
+      resources: { cpuShares: 2, cpuQuotaMicros: 0, memoryBytes: 0, oomScoreAdjust: 0 },
+      terminal: { tty: false, stdin: false, stdinOnce: false },
+      sysctls: ipcSysctls(pod),
+      log: { kind: 'none' },
+    };
+  }
+
+  /** Under SELinux, containers may use only files with their label. The agent has it set on its own files alone. */
+  #labelled(pod: Pod, container: Container, mount: BindMount): BindMount {
+    const { config, profiles } = this.#options;
+    const needsLabel = profiles.features.includes('selinux') && isAgentOwned(pod, container, mount.target, config);
+    return needsLabel ? { ...mount, relabel: true } : mount;
+  }
+
+  /** Containers that share pod-level resources get a common parent cgroup. */
+  #group(pod: Pod): Pick<ContainerSpec, 'cgroupParent'> {
+    if (podCgroupLimits(pod) === undefined) return {};
+    return { cgroupParent: podCgroupName(pod.metadata.uid ?? '', this.#options.cgroupDriver) };
+  }
+
+  async container(pod: Pod, container: SpecifiedContainer, place: ContainerPlacement): Promise<ContainerSpec> {
+    const { engine, scope, directories, access, config, nodeMemoryBytes, facts, inventory, services } = this.#options;
+    const { spec } = container;
+    const { attempt, sandboxId, podIp, runtime, targetId } = place;
+    const sources = { config, facts: { ...facts(), podIp }, services: serviceEnvironment(pod, services()) };
+    const environment = environmentOf(pod, spec, sources);
+    const expand = (text: string) => expandVariables(text, (name) => environment.get(name));
+    const identity = memberIdentity(pod, container, place);
+    const stopSignal = spec.lifecycle?.stopSignal;
+    const settings = engineSettings(pod, spec.name);
+    const { devices = [], fill = [], init, seeds = {}, ulimits } = settings;
+    checkDeviceVolumes(pod, spec, devices);
+    for (const { name, reference } of imageVolumesOf(pod, spec))
+      await this.#options.imageVolumes.prepare(pod.metadata.uid ?? '', name, reference);
+    const request = { engine, access, directories, image: spec.image ?? '', labels: scopeLabels(scope) };
+    await seedVolumes({ ...request, owner: ownerOfPod(pod, config) }, pod, seeds);
+    const allMounts = [...(await containerMounts(this.#options, pod, spec, attempt, environment))];
+    for (const mount of allMounts)
+      if (fill.includes(mount.target) && !mount.readOnly) await fillFromImage(request, mount);
+    const start = entry(spec.command?.map(expand), spec.args?.map(expand));
+    const binary = binaryVariables(pod, spec, config, environment);
+    if (binary.size > 0) {
+      const wanted = { image: spec.image ?? '', ...start, searchPath: environment.get('PATH') };
+      const replaced = await binaryStart({ engine, directories }, pod.metadata.uid ?? '', spec.name, binary, wanted);
+      allMounts.push(...replaced.mounts);
+      Object.assign(start, replaced.start);
+    }
+    const isDevice = ({ target }: BindMount): boolean => devices.includes(target);
+    const imageUser =
+      needsImageUser(pod, container) || settings.group !== undefined
+        ? ((await engine.inspectImage(spec.image ?? ''))?.user ?? '')
+        : '';
+    return {
+      name: containerName(identity),
+      image: spec.image ?? '',
+      labels: identityLabels(scope, identity),
+      ...start,
+      environment: [...environment].map(([name, value]) => `${name}=${value}`),
+      ...(spec.workingDir === undefined || spec.workingDir === '' ? {} : { workingDir: spec.workingDir }),
+      network: { kind: 'container', containerId: sandboxId },
+      ipc: pod.spec.hostIPC === true ? { kind: 'host' } : { kind: 'container', containerId: sandboxId },
+      pid: targetId === undefined ? processNamespace(pod, sandboxId) : { kind: 'container', containerId: targetId },
+      mounts: allMounts.filter((mount) => !isDevice(mount)).map((mount) => this.#labelled(pod, spec, mount)),
+      ...deviceSettings(
+        [...allMounts.filter(isDevice).map(deviceMapping), ...(await blockDevices(this.#options, pod, spec))],
+        containerDevices(pod, spec, place.devices, inventory),
+      ),
+      ...this.#group(pod),
+      ...(runtime === '' ? {} : { runtime }),
+      ...(init === undefined ? {} : { init }),
+      ...(ulimits === undefined ? {} : { ulimits }),
+      security: {
+        ...securitySettings(pod, spec, imageUser, settings),
+        ...(await securityProfiles(pod, spec, this.#options.profiles)),
+      },
+      pidsMax: containerPidsMax(pod, this.#options.podPidsMax),
+      resources: resourceSettings(pod, spec, nodeMemoryBytes),
+      terminal: { tty: spec.tty ?? false, stdin: spec.stdin ?? false, stdinOnce: spec.stdinOnce ?? false },
+      ...(stopSignal === undefined ? {} : { stopSignal }),
+      stopTimeoutSeconds: podGraceMs(pod) / 1000,
+      sysctls: {},
+      log,
+    };
+  }
+}
+
+function deviceMapping({ readOnly, source, target }: BindMount): DeviceMapping {
+  return { source, target, ...(readOnly && { permissions: 'r' }) };
+}
+
+/** Combines the devices that the pod names with the node devices allocated to it. */
+function deviceSettings(
+  named: readonly DeviceMapping[],
+  given: readonly Device[],
+): Pick<ContainerSpec, 'devices' | 'gpus'> {
+  const files = given.flatMap((device) => (device.kind === 'files' ? device.paths : []));
+  const devices = [...named, ...[...new Set(files)].map((path) => ({ source: path, target: path }))];
+  const gpus = given.flatMap((device) => (device.kind === 'gpu' ? [device] : []));
+  return {
+    ...(devices.length === 0 ? {} : { devices }),
+    ...(gpus[0] === undefined ? {} : { gpus: { driver: gpus[0].driver, ids: gpus.map(({ id }) => id) } }),
+  };
+}
+
+function engineSettings(pod: Pod, container: string): EngineSettings {
+  try {
+    return engineSettingsOf(pod, container);
+  } catch (error) {
+    throw new PodStepError('CreateContainerConfigError', messageOf(error), { cause: error });
+  }
+}
+
+function podOf(pod: Pod): Pick<SandboxIdentity, 'uid' | 'namespace' | 'pod'> {
+  const { uid = '', namespace = '', name = '' } = pod.metadata;
+  return { uid, namespace, pod: name };
+}
+
+function memberIdentity(pod: Pod, { spec, role }: SpecifiedContainer, place: ContainerPlacement): MemberIdentity {
+  const { attempt, sandboxId, backoffSeconds } = place;
+  return { ...podOf(pod), role, container: spec.name, attempt, sandboxId, backoffSeconds, hash: configHash(spec) };
+}
+
+/** `command` replaces the image's entry point and its arguments; `args` alone replaces the arguments. */
+function entry(
+  command: readonly string[] | undefined,
+  args: readonly string[] | undefined,
+): Pick<ContainerSpec, 'entrypoint' | 'arguments'> {
+  const hasCommand = command !== undefined && command.length > 0;
+  const hasArgs = args !== undefined && args.length > 0;
+  return {
+    ...(hasCommand ? { entrypoint: command } : {}),
+    ...(hasArgs ? { arguments: args } : hasCommand ? { arguments: [] } : {}),
+  };
+}
+
+function processNamespace(pod: Pod, sandboxId: string): NamespaceChoice | { readonly kind: 'own' } {
+  if (pod.spec.hostPID === true) return { kind: 'host' };
+  return pod.spec.shareProcessNamespace === true ? { kind: 'container', containerId: sandboxId } : { kind: 'own' };
+}
+
+/** IPC sysctls are set on the sandbox. Network sysctls are set when the pod network is attached. */
+function ipcSysctls(pod: Pod): Readonly<Record<string, string>> {
+  const all = pod.spec.securityContext?.sysctls ?? [];
+  return Object.fromEntries(all.filter(({ name }) => !name.startsWith('net.')).map(({ name, value }) => [name, value]));
+}
+
+/** True if the pod sets `runAsGroup` or `runAsNonRoot` without `runAsUser`. */
+function needsImageUser(pod: Pod, { spec }: SpecifiedContainer): boolean {
+  const { runAsGroup, runAsNonRoot, runAsUser } = { ...pod.spec.securityContext, ...spec.securityContext };
+  return runAsUser === undefined && (runAsNonRoot === true || runAsGroup !== undefined);
+}

@@ -1,0 +1,97 @@
+import { readFile, writeFile } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import type { ContainerLimits } from '../engine/container-spec.ts';
+import type { PodCgroups } from '../pod/pod-ports.ts';
+import { type CgroupController, type CgroupDirectory, cgroupDirectory, cgroupMounts } from '../usage/cgroups.ts';
+import { cgroupMemoryBytes } from '../usage/usage-source.ts';
+import type { HostCommands } from './host-commands.ts';
+
+const periodMicros = 100_000;
+
+/** The name of a pod's cgroup for the cgroup driver `cgroupfs` or `systemd`. */
+export function podCgroupName(uid: string, driver: string): string {
+  return driver === 'systemd' ? `berth-pod${uid.replaceAll('-', '_')}.slice` : `/berth/pod${uid}`;
+}
+
+/** Manages pod cgroups (v1 or v2). The engine creates a pod's cgroup together with its first container. */
+export class HostPodCgroups implements PodCgroups {
+  readonly #commands: HostCommands;
+  readonly #driver: string;
+
+  constructor(commands: HostCommands, driver: string) {
+    this.#commands = commands;
+    this.#driver = driver;
+  }
+
+  async limit(pid: number, limits: ContainerLimits): Promise<void> {
+    const [cpu, memory] = await Promise.all([this.#groupOfPod(pid, 'cpu'), this.#groupOfPod(pid, 'memory')]);
+    const { cpuQuotaMicros: quota, cpuShares: shares, memoryBytes: bytes } = limits;
+    if (bytes > 0) {
+      const used = await cgroupMemoryBytes(this.#commands.filePrefix, memory);
+      if (used >= bytes) throw new Error(`attempting to set pod memory limit (${bytes}) below current usage (${used})`);
+    }
+    if (cpu.version === 1) {
+      await this.#write(cpu, 'cpu.shares', shares);
+      await this.#write(cpu, 'cpu.cfs_period_us', periodMicros);
+      await this.#write(cpu, 'cpu.cfs_quota_us', quota === 0 ? -1 : quota);
+    } else {
+      await this.#write(cpu, 'cpu.weight', weightOf(shares));
+      await this.#write(cpu, 'cpu.max', `${quota === 0 ? 'max' : quota} ${periodMicros}`);
+    }
+    if (memory.version === 1) await this.#write(memory, 'memory.limit_in_bytes', bytes === 0 ? -1 : bytes);
+    else await this.#write(memory, 'memory.max', bytes === 0 ? 'max' : bytes);
+    if (this.#driver === 'systemd') await this.#updateSystemd(basename(cpu.path), limits);
+  }
+
+  async memoryInUse(pid: number): Promise<number | undefined> {
+    const directory = await this.#directory(pid, 'memory').catch(() => undefined);
+    return directory === undefined ? undefined : await cgroupMemoryBytes(this.#commands.filePrefix, directory);
+  }
+
+  /** Does nothing if the cgroup does not exist. */
+  async remove(uid: string): Promise<void> {
+    const name = podCgroupName(uid, this.#driver);
+    const [program, args]: [string, string[]] =
+      this.#driver === 'systemd'
+        ? ['systemctl', ['stop', name]]
+        : ['sh', ['-c', 'rmdir "/sys/fs/cgroup$0" /sys/fs/cgroup/*"$0"', name]];
+    await this.#commands.runOnHost(program, args).catch(() => undefined);
+  }
+
+  /** Without this, systemd would restore its own values on the next daemon reload. */
+  async #updateSystemd(slice: string, { cpuQuotaMicros, cpuShares, memoryBytes }: ContainerLimits): Promise<void> {
+    const settings = [
+      `CPUWeight=${weightOf(cpuShares)}`,
+      `CPUQuota=${cpuQuotaMicros === 0 ? '' : `${(cpuQuotaMicros * 100) / periodMicros}%`}`,
+      `MemoryMax=${memoryBytes === 0 ? 'infinity' : memoryBytes}`,
+    ];
+    await this.#commands.runOnHost('systemctl', ['set-property', '--runtime', slice, ...settings]);
+  }
+
+  async #groupOfPod(pid: number, counted: CgroupController): Promise<CgroupDirectory> {
+    const { path, version } = await this.#directory(pid, counted);
+    return { version, path: dirname(path) };
+  }
+
+  async #directory(pid: number, counted: CgroupController): Promise<CgroupDirectory> {
+    const { mountTable } = this.#commands;
+    const [mounts, groups] = await Promise.all(
+      [mountTable, `/proc/${pid}/cgroup`].map((path) => this.#commands.readCgroupFile(path)),
+    );
+    const directory = cgroupDirectory(cgroupMounts(mounts ?? ''), groups ?? '', counted);
+    if (directory === undefined) throw new Error(`the host has no ${counted} cgroup controller`);
+    return directory;
+  }
+
+  /** Skips unchanged values, because the kernel rejects some values that it reports itself. */
+  async #write({ path }: CgroupDirectory, file: string, value: string | number): Promise<void> {
+    const place = join(this.#commands.filePrefix, path, file);
+    const before = await readFile(place, 'utf8');
+    if (before.trim() !== String(value)) await writeFile(place, String(value));
+  }
+}
+
+/** Converts v1 CPU shares to a v2 weight, as container engines do. */
+function weightOf(shares: number): number {
+  return 1 + Math.floor(((shares - 2) * 9999) / 262_142);
+}

@@ -1,0 +1,182 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { Readable } from 'node:stream';
+import {
+  type ImageInspection,
+  type InspectedImage,
+  imageNamespace,
+  isNamespaceImage,
+  type ListedImage,
+} from '@berth/api';
+import type { Engine, ImageRecord } from '../engine/engine.ts';
+import { EngineError, messageOf } from '../engine/engine-error.ts';
+import { ArchiveError, bounded, confinedArchive } from './image-archive.ts';
+import { findImageFor, type ImageOwner, markOwner, mayUse } from './image-ownership.ts';
+
+export interface ImageEndpointsOptions {
+  readonly engine: Pick<Engine, 'importImage' | 'inspectImage' | 'listImages' | 'loadImages' | 'tagImage'>;
+  /** Finds a shared image as a pod with these pull secrets would, and pulls it if the request says so. */
+  readonly provide: (
+    request: ImageInspection,
+    owner: ImageOwner,
+    signal: AbortSignal,
+  ) => Promise<ImageRecord | undefined>;
+}
+
+type Reply = readonly [code: number, body: string | object];
+
+/** A request that the client has to correct. */
+class BadRequest extends Error {}
+
+const inspectionBytesMax = 1024 * 1024;
+
+/**
+ * The images of this node, for the servers.
+ *
+ * - `/images` is for administrators. GET lists all images, or with `name` checks whether one exists; POST loads any archive.
+ * - `/images/NAMESPACE?uid=UID` lists the images of a namespace. POST to `…/load` stores one, and POST to `…/inspect` describes one.
+ */
+export async function serveImages(
+  options: ImageEndpointsOptions,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
+  const url = new URL(request.url ?? '', 'http://agent');
+  const [namespace, action = ''] = url.pathname.split('/').slice(2);
+  // Keep the request open when a reader stops early, so that the response can still be sent.
+  const upload: AsyncIterable<Buffer> = { [Symbol.asyncIterator]: () => request.iterator({ destroyOnReturn: false }) };
+  const left = new AbortController();
+  response.once('close', () => left.abort());
+  const call = { method: request.method ?? '', query: url.searchParams, upload, signal: left.signal };
+  const answering = namespace
+    ? handleNamespaceImages(options, call, namespace, action)
+    : handleClusterImages(options, call);
+  const [code, body] = await answering.catch(
+    (error: unknown): Reply => [isClientError(error) ? 400 : 500, messageOf(error)],
+  );
+  const isText = typeof body === 'string';
+  response
+    .writeHead(code, { 'content-type': isText ? 'text/plain; charset=utf-8' : 'application/json' })
+    .end(`${isText ? body : JSON.stringify(body)}\n`);
+  // Drain the rest of the upload, which would otherwise block the connection.
+  request.resume();
+}
+
+function isClientError(error: unknown): boolean {
+  const isAboutImage = error instanceof EngineError && (error.code === 'invalid' || error.code === 'registry');
+  return isAboutImage || error instanceof BadRequest || error instanceof ArchiveError;
+}
+
+interface Call {
+  readonly method: string;
+  readonly query: URLSearchParams;
+  readonly upload: AsyncIterable<Buffer>;
+  /** Aborted when the client disconnects. */
+  readonly signal: AbortSignal;
+}
+
+async function handleClusterImages({ engine }: ImageEndpointsOptions, { method, query, upload }: Call): Promise<Reply> {
+  const name = query.get('name') ?? '';
+  if (method === 'POST') {
+    await engine.loadImages(Readable.from(upload));
+    return [200, 'loaded'];
+  }
+  if (method !== 'GET') return [405, 'method not allowed: use GET to list images and POST to load them'];
+  if (name === '') return [200, listOf(await engine.listImages(), (each) => !/@|^berth\.local\/[^/]*$/.test(each))];
+  return (await engine.inspectImage(name)) === undefined ? [204, ''] : [200, name];
+}
+
+async function handleNamespaceImages(
+  options: ImageEndpointsOptions,
+  call: Call,
+  namespace: string,
+  action: string,
+): Promise<Reply> {
+  const owner = { namespace, uid: call.query.get('uid') ?? undefined };
+  switch (`${call.method} ${action}`) {
+    case 'GET ': {
+      const own = (await options.engine.listImages()).filter((image) => mayUse(image, owner));
+      return [200, listOf(own, (name) => isNamespaceImage(namespace, name))];
+    }
+    case 'POST load':
+      await load(options, call, owner);
+      return [200, 'loaded'];
+    case 'POST inspect': {
+      const request = await inspectionOf(call.upload);
+      const isShared = imageNamespace(request.name) === undefined;
+      const image = await (isShared
+        ? options.provide(request, owner, call.signal)
+        : findImageFor(options.engine, request.name, owner));
+      return image === undefined ? [204, ''] : [200, inspected(image)];
+    }
+    default:
+      return [405, 'the images of a namespace are listed with GET, and loaded and inspected with POST'];
+  }
+}
+
+function listOf(
+  images: readonly ImageRecord[],
+  isListed: (name: string) => boolean,
+): { readonly items: readonly ListedImage[] } {
+  return {
+    items: images.flatMap(({ id, names, sizeBytes }) =>
+      names.filter(isListed).map((name) => ({ name, id, sizeBytes })),
+    ),
+  };
+}
+
+async function load({ engine }: ImageEndpointsOptions, { query, upload }: Call, owner: ImageOwner): Promise<void> {
+  const name = query.get('name') ?? '';
+  const content = query.get('content') ?? 'image';
+  if (!isNamespaceImage(owner.namespace, name))
+    throw new BadRequest(`name: must be berth.local/${owner.namespace}/NAME:TAG, got ${JSON.stringify(name)}`);
+  if (content !== 'image' && content !== 'files')
+    throw new BadRequest(`content: must be image or files, got ${JSON.stringify(content)}`);
+  const archive = content === 'image' ? confinedArchive(upload, name) : Readable.from(bounded(upload));
+  archive.on('error', () => undefined);
+  try {
+    await (content === 'image' ? engine.loadImages(archive) : engine.importImage(archive, name, filesImage));
+  } catch (error) {
+    // The engine only sees a truncated archive, so prefer the archive's own error.
+    throw archive.errored ?? error;
+  } finally {
+    archive.destroy();
+  }
+  await markOwner(engine, name, owner);
+}
+
+/** An image that only carries files, to seed a volume. */
+export const filesImage = { entrypoint: ['/none'], purpose: 'files' } as const;
+
+async function inspectionOf(upload: AsyncIterable<Buffer>): Promise<ImageInspection> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of upload) {
+    bytes += chunk.length;
+    if (bytes > inspectionBytesMax) throw new BadRequest(`the body has more than ${inspectionBytesMax} bytes`);
+    chunks.push(chunk);
+  }
+  const { name, pull = 'never', pullSecrets = [] } = fieldsOf(Buffer.concat(chunks).toString());
+  // The name becomes a part of a path of the engine's API.
+  if (typeof name !== 'string' || !/^\w[\w.:@/-]{0,400}$/.test(name) || /\/\.*(?:\/|$)/.test(name))
+    throw new BadRequest(`name: must be the name of an image, got ${JSON.stringify(name)}`);
+  if (pull !== 'always' && pull !== 'missing' && pull !== 'never')
+    throw new BadRequest(`pull: must be always, missing or never, got ${JSON.stringify(pull)}`);
+  const isData = (data: unknown) =>
+    typeof data === 'object' && data !== null && Object.values(data).every((each) => typeof each === 'string');
+  if (!Array.isArray(pullSecrets) || !pullSecrets.every(isData))
+    throw new BadRequest('pullSecrets: must be a list with the data of Secrets');
+  return { name, pull, pullSecrets };
+}
+
+function fieldsOf(text: string): Readonly<Record<string, unknown>> {
+  try {
+    return { ...(JSON.parse(text) as object) };
+  } catch {
+    throw new BadRequest('the body must be JSON');
+  }
+}
+
+function inspected({ healthcheck, id, names, volumes = [] }: ImageRecord): InspectedImage {
+  const digests = [...new Set(names.flatMap((name) => name.split('@').slice(1)))];
+  return { id, digests, volumes, ...(healthcheck && { healthcheck }) };
+}

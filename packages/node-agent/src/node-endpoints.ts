@@ -1,0 +1,156 @@
+import { X509Certificate } from 'node:crypto';
+import type { Pod } from '@berth/api';
+import type { World } from '@berth/world';
+import type { AgentOptions } from './agent-options.ts';
+import { rotationLimits } from './container-logs/rotated-file.ts';
+import type { NodeIdentity } from './identity/node-identity.ts';
+import type { AgentMetrics } from './metrics/agent-metrics.ts';
+import { cadvisorMetrics, resourceMetrics } from './metrics/container-metrics.ts';
+import {
+  jsonType,
+  type KubeletEndpoint,
+  type KubeletEndpoints,
+  metricsType,
+  textType,
+} from './metrics/kubelet-endpoints.ts';
+import { MetricText } from './metrics/metric-text.ts';
+import { statsSummary } from './metrics/stats-summary.ts';
+import { nodeVersion } from './node/machine-facts.ts';
+import type { NodeWork } from './node-work.ts';
+import { isMember, isSandbox } from './pod/observed-container.ts';
+import { NodeStatsReader } from './usage/node-stats.ts';
+import { type FileSystemStats, StorageStats } from './usage/storage-stats.ts';
+
+export interface NodeEndpointsOptions {
+  readonly options: AgentOptions;
+  readonly work: NodeWork;
+  readonly metrics: Pick<AgentMetrics, 'probesOfPods' | 'registry'>;
+  readonly identity: () => NodeIdentity;
+  readonly world: World;
+}
+
+/** The kubelet endpoints that monitoring tools read. Every response is computed on request. */
+export function nodeEndpoints(parts: NodeEndpointsOptions): KubeletEndpoints {
+  const { metrics, options, work, world } = parts;
+  const { config, containers, machine, usage } = work;
+  const { commands, engineInfo } = machine;
+  const engineDirectory = engineInfo.rootDirectory;
+  const reader = new NodeStatsReader({
+    containers: () => containers.existing(),
+    groups: usage.groups,
+    filePrefix: commands.filePrefix,
+    clock: world.clock,
+  });
+  const storage = new StorageStats({ ...machine, engineDirectory, config, world });
+  const summary: KubeletEndpoint['render'] = async (query) => {
+    const pods = new Map(podsOf(work).map((pod) => [pod.metadata.uid, pod]));
+    return await statsSummary({
+      nodeName: options.name,
+      memoryBytes: engineInfo.memoryBytes,
+      stats: await reader.read(),
+      usage: usage.meter.measured,
+      podOf: (uid) => pods.get(uid),
+      storage:
+        query.get('only_cpu_and_memory') === 'true'
+          ? undefined
+          : { stats: storage, dataDir: machine.directories.onDisk, engineDirectory },
+    });
+  };
+  const ofMetrics = (render: KubeletEndpoint['render']): KubeletEndpoint => ({
+    subresources: ['metrics'],
+    type: metricsType,
+    render,
+  });
+  const json = (subresource: string, make: () => object): KubeletEndpoint => {
+    return { subresources: [subresource, 'proxy'], type: jsonType, render: () => JSON.stringify(make()) };
+  };
+  return new Map([
+    ['/metrics', ofMetrics(async () => `${await metrics.registry.metrics()}${await kubeletMetrics(parts, storage)}`)],
+    ['/metrics/cadvisor', ofMetrics(async () => cadvisorMetrics(await reader.read(), engineInfo))],
+    ['/metrics/resource', ofMetrics(async () => resourceMetrics(await reader.read()))],
+    ['/metrics/probes', ofMetrics(() => metrics.probesOfPods.registry.metrics())],
+    ['/stats/summary', { subresources: ['stats'], type: jsonType, render: summary }],
+    ['/pods', json('pods', () => ({ kind: 'PodList', apiVersion: 'v1', metadata: {}, items: podsOf(work) }))],
+    ['/configz', json('configz', () => ({ kubeletconfig: kubeletConfiguration(parts) }))],
+    ['/healthz', { subresources: ['healthz', 'proxy'], type: textType, render: () => 'ok\n' }],
+  ]);
+}
+
+/** With the status that the agent last reported. */
+function podsOf({ podManager }: NodeWork): readonly Pod[] {
+  return podManager.reported().map(({ pod, status }) => ({ ...pod, status }));
+}
+
+const volumeMetrics: readonly (readonly [field: keyof FileSystemStats, name: string, help: string])[] = [
+  ['capacityBytes', 'capacity_bytes', 'Size of the volume.'],
+  ['availableBytes', 'available_bytes', 'Free space in the volume.'],
+  ['usedBytes', 'used_bytes', 'Used space in the volume.'],
+  ['inodes', 'inodes', 'Inodes of the volume.'],
+  ['inodesFree', 'inodes_free', 'Free inodes of the volume.'],
+  ['inodesUsed', 'inodes_used', 'Used inodes of the volume.'],
+];
+
+async function kubeletMetrics(
+  { identity, options, work, world }: NodeEndpointsOptions,
+  storage: StorageStats,
+): Promise<string> {
+  const text = new MetricText();
+  const [, major = '', minor = ''] = /^v(\d+)\.(\d+)/.exec(nodeVersion) ?? [];
+  text.add(
+    'kubernetes_build_info',
+    'The Kubernetes version of the node.',
+    { major, minor, git_version: nodeVersion },
+    1,
+  );
+  text.add('kubelet_node_name', 'The name of the node.', { node: options.name }, 1);
+  const secondsLeft = (new X509Certificate(identity().certificate).validToDate.getTime() - world.clock.wallMs()) / 1000;
+  text.add(
+    'kubelet_certificate_manager_client_ttl_seconds',
+    'Time until the client certificate expires.',
+    {},
+    Math.floor(secondsLeft),
+  );
+  const containers = work.containers.existing();
+  const sandboxes = containers.filter(isSandbox).filter(({ state }) => state.kind === 'running');
+  text.add('kubelet_running_pods', 'Pods that have a running sandbox.', {}, sandboxes.length);
+  for (const kind of ['created', 'running', 'exited']) {
+    const count = containers.filter(isMember).filter(({ state }) => state.kind === kind).length;
+    text.add('kubelet_running_containers', 'Containers, by state.', { container_state: kind }, count);
+  }
+  // The volumes of a pod are mounted before its sandbox starts.
+  const mounted = new Set(sandboxes.map(({ identity: { uid } }) => uid));
+  const measured = podsOf(work)
+    .filter(({ metadata }) => mounted.has(metadata.uid ?? ''))
+    .map(async (pod) => {
+      for (const volume of await storage.volumes(pod, { emptyDirs: false })) {
+        const labels = { namespace: pod.metadata.namespace ?? '', persistentvolumeclaim: volume.claim ?? '' };
+        for (const [field, name, help] of volumeMetrics)
+          text.add(`kubelet_volume_stats_${name}`, help, labels, volume[field]);
+      }
+    });
+  await Promise.all(measured);
+  return text.toString();
+}
+
+/** The fields of a KubeletConfiguration that have a counterpart in the agent. */
+function kubeletConfiguration({ options, work }: NodeEndpointsOptions): object {
+  const { address, clusterDomain } = work.network.resolver();
+  const { containerLogDir, imageCleaning, kubeletPort = 0, podsMax, reserved } = options;
+  return {
+    port: kubeletPort,
+    readOnlyPort: 0,
+    tlsMinVersion: 'VersionTLS12',
+    authentication: { anonymous: { enabled: false }, webhook: { enabled: true } },
+    authorization: { mode: 'Webhook' },
+    clusterDomain,
+    clusterDNS: address === '' ? [] : [address],
+    maxPods: podsMax,
+    systemReserved: reserved,
+    cgroupDriver: work.machine.engineInfo.cgroupDriver,
+    imageGCHighThresholdPercent: imageCleaning.highPercent,
+    imageGCLowThresholdPercent: imageCleaning.lowPercent,
+    podLogsDir: containerLogDir && `${containerLogDir}/pods`,
+    containerLogMaxSize: `${rotationLimits.fileBytes / 2 ** 20}Mi`,
+    containerLogMaxFiles: rotationLimits.files,
+  };
+}

@@ -1,0 +1,105 @@
+import type { ContainerLimits } from '../engine/container-spec.ts';
+import type { ResizeRejection } from './resize-admission.ts';
+
+/**
+ * A pod worker's state beyond the engine's records. All of it may be lost with the process: anything that cannot be
+ * observed again is stored in labels or taken from the pod's last reported status.
+ */
+export interface PodWorkerStateView {
+  /** Volumes and the files that all containers share. */
+  readonly files: Preparation;
+  /** Highest attempt of a sandbox ever seen; -1 when none. */
+  readonly sandboxAttempt: number;
+  readonly sandboxFailure: Failure | undefined;
+  /** The IDs of the sandboxes whose network is known to be attached. */
+  readonly attachedSandboxes: ReadonlySet<string>;
+  /**
+   * When the deletion was first seen, and when the pod was last a service endpoint after that. All times are monotonic.
+   */
+  readonly deletionSeenMs: number | undefined;
+  readonly lastServedMs: number | undefined;
+  /** The pod-level limits that were applied to the cgroup of this sandbox. */
+  readonly podCgroupLimits: { readonly sandboxId: string; readonly limits: ContainerLimits } | undefined;
+  /** Why the last in-place resize failed. */
+  readonly resizeFailure: Failure | undefined;
+  /** Why the requested resize was not admitted. */
+  readonly resizeRejection: ResizeRejection | undefined;
+  readonly containers: ReadonlyMap<string, ContainerSyncState>;
+  /** By engine id. */
+  readonly runs: ReadonlyMap<string, RunState>;
+  readonly stops: ReadonlyMap<string, StopProgress>;
+  /** The keys of the actions in progress. See `actionKey`. */
+  readonly busy: ReadonlySet<string>;
+}
+
+export type Preparation =
+  | { readonly kind: 'pending' }
+  | { readonly kind: 'ready' }
+  /** The pod has finished and its volumes are unmounted. */
+  | { readonly kind: 'unmounted' }
+  /** All are there and containers may use them, but some could not be brought up to date. */
+  | { readonly kind: 'outdated'; readonly failure: Failure }
+  | { readonly kind: 'failed'; readonly failure: Failure };
+
+export interface Failure {
+  /** A machine-readable reason, e.g. `ErrImagePull`. */
+  readonly reason: string;
+  readonly message: string;
+  readonly atMs: number;
+  /** The number of consecutive failures. */
+  readonly count: number;
+}
+
+/** By container name. */
+export interface ContainerSyncState {
+  /** Highest attempt ever seen; -1 when none. */
+  readonly attempt: number;
+  readonly image: ImageState;
+  /** Why the last attempt to create the container failed. */
+  readonly failure: Failure | undefined;
+}
+
+export type ImageState =
+  | { readonly kind: 'unknown' }
+  /** Checked, and pulled if the policy requires it, for this attempt. */
+  | { readonly kind: 'present'; readonly attempt: number }
+  | { readonly kind: 'failed'; readonly failure: Failure };
+
+/** The state of one run of a container. */
+export interface RunState {
+  /** When the engine started it; undefined until that was seen. Another time means another run. */
+  readonly startedAtMs: number | undefined;
+  /** The container was restarted externally. */
+  readonly isRepeated: boolean;
+  readonly postStart: 'none' | 'running' | 'done' | { readonly failed: string };
+  /** Undefined until the probe has a result, and always without a probe. */
+  readonly startup: boolean | undefined;
+  readonly readiness: boolean | undefined;
+  /** Set to the event message once the container must be restarted. */
+  readonly unhealthy: string | undefined;
+  /** When it exited, on the agent's monotonic clock. Undefined while it runs. */
+  readonly endedAtMs: number | undefined;
+  /** Undefined until it has been read. */
+  readonly terminationMessage: string | undefined;
+}
+
+export interface StopProgress {
+  readonly sinceMs: number;
+  readonly graceMs: number;
+  readonly hook: { readonly kind: 'running' } | { readonly kind: 'ended'; readonly atMs: number };
+  readonly signalledAtMs: number | undefined;
+  readonly killedAtMs: number | undefined;
+}
+
+export const freshContainer: ContainerSyncState = { attempt: -1, image: { kind: 'unknown' }, failure: undefined };
+
+export const freshRun: RunState = {
+  startedAtMs: undefined,
+  isRepeated: false,
+  postStart: 'none',
+  startup: undefined,
+  readiness: undefined,
+  unhealthy: undefined,
+  endedAtMs: undefined,
+  terminationMessage: undefined,
+};

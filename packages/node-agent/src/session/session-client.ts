@@ -1,0 +1,344 @@
+import { once } from 'node:events';
+import type { agentV1 } from '@berth/wire';
+import { spreadPauseMs, type World } from '@berth/world';
+import { type CallOptions, Metadata, type ServiceError, status } from '@grpc/grpc-js';
+import type { NodeIdentity } from '../identity/node-identity.ts';
+import type { Log } from '../logging/log.ts';
+import type { KnownServers } from './known-servers.ts';
+import type { ReportQueue } from './report-queue.ts';
+import { ServerRotation } from './server-rotation.ts';
+import { type AgentPayload, type ServerPayload, ServerSession, type SessionEnd } from './server-session.ts';
+
+/** The backoff after every known server has failed once. */
+const pauseMsMin = 50;
+const pauseMsMax = 2000;
+/** The delay after a server has rejected this node. */
+const rejectedPauseMs = 5000;
+/** The timeout for unary calls. */
+const requestTimeoutMs = 5000;
+/** Repeated sessions shorter than this count as failures, because another agent may keep displacing this one. */
+const shortMs = 2000;
+
+/**
+ * A host that is down does not even refuse the connection. The first timeout is short, so that the other servers are
+ * tried soon. It grows in later rounds, because the host may just be busy or far away.
+ */
+const connectMsMin = 1000;
+const connectMsMax = 8000;
+
+/**
+ * With an impaired server, the command line's servers are tried only after this many rounds. Elections finish sooner.
+ */
+const impairedRoundsMax = 5;
+
+/** The session that the agent uses. */
+interface CurrentSession {
+  readonly session: ServerSession;
+  readonly sinceMs: number;
+  /** The server can revoke `impaired`, but not `leaving`. In both states the agent looks for another server. */
+  state: 'healthy' | 'impaired' | 'leaving';
+}
+
+const noServer: SessionEnd = { kind: 'lost', reason: 'no other server is known' };
+
+export interface SessionClientOptions {
+  readonly identity: () => NodeIdentity;
+  readonly servers: Pick<KnownServers, 'list' | 'learn'>;
+  readonly hello: () => agentV1.Hello;
+  readonly world: World;
+  readonly log: Log;
+  readonly reports: ReportQueue;
+  /** Called when a session begins. The messages from here to `synced` are the full state. */
+  readonly onWelcome: (welcome: agentV1.Welcome) => void;
+  readonly onMessage: (payload: ServerPayload, session: ServerSession) => void;
+  /** Called when every known server has failed. */
+  readonly onUnreachable: () => void;
+  /** Called with the new CA bundle in PEM. Its first CA signs node certificates. */
+  readonly onCaBundle: (authorities: string) => void;
+  /**
+   * Called when this node was removed from the cluster and must stop its pods. Called once until a server accepts it
+   * again.
+   */
+  readonly onRemoved: (reason: string) => void;
+  /** An older agent has the identity of this node. Called once: this process never gets a session again. */
+  readonly onDuplicate?: () => void;
+}
+
+/**
+ * Maintains a session with one of the servers. If it breaks, the next server is tried at once. Exponential backoff with
+ * jitter applies only after all have failed. A server that is shutting down or impaired is left only after another has
+ * sent `welcome`.
+ */
+export class SessionClient implements AsyncDisposable {
+  readonly #options: SessionClientOptions;
+  readonly #stop = new AbortController();
+  readonly #running: Promise<void>;
+  readonly #rotation: ServerRotation;
+  #current: CurrentSession | undefined;
+  /** The latest session that is still waiting for `welcome`. */
+  #opening: ServerSession | undefined;
+  /** Aborted, and replaced, whenever the current session or its state changes. */
+  #change = new AbortController();
+  /** Set when a session ends: the least time to wait before the next attempt. */
+  #backoffMs = 0;
+  #shortSessions = 0;
+  #isRemoved = false;
+  #wasWelcomed = false;
+  #rejection: string | undefined;
+  /** The addresses of servers for which an expired or not yet valid certificate was already logged. */
+  readonly #outOfDate = new Set<string>();
+  readonly #startedMs: number;
+
+  constructor(options: SessionClientOptions) {
+    this.#options = options;
+    const { servers, world } = options;
+    this.#startedMs = world.clock.monotonicMs();
+    const start = world.random.integer(Math.max(1, servers.list.current.length));
+    this.#rotation = new ServerRotation(() => servers.list, start);
+    this.#running = this.#run();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#stop.abort();
+    this.#current?.session.close();
+    this.#opening?.close();
+    this.#changed();
+    await this.#running;
+  }
+
+  get connected(): boolean {
+    return this.#current !== undefined;
+  }
+
+  /** Why the servers have rejected this process as a duplicate; undefined when they have not. */
+  get rejection(): string | undefined {
+    return this.#rejection;
+  }
+
+  /** Address of the server that holds our session. */
+  get server(): string | undefined {
+    return this.#current?.session.address;
+  }
+
+  /** Sends queued reports until the connection applies backpressure. */
+  flush(): void {
+    const session = this.#current?.session;
+    while (session?.writable === true && session === this.#current?.session) {
+      const payload: AgentPayload | undefined = this.#options.reports.next();
+      if (payload === undefined) return;
+      session.send(payload);
+    }
+  }
+
+  /** Requests a service account token for a pod's volume from the current server. Rejects with a readable message. */
+  async issueToken(request: agentV1.PodTokenRequest): Promise<string> {
+    const response = await this.#ask<agentV1.PodToken>((client, options, done) =>
+      client.issuePodToken(request, new Metadata(), options, done),
+    );
+    return response.token;
+  }
+
+  /** Has the current server request a pod certificate from a signer. Resolves to the name of the request. */
+  async requestCertificate(proof: agentV1.PodKeyProof): Promise<string> {
+    const response = await this.#ask<agentV1.RequestedPodCertificate>((client, options, done) =>
+      client.requestPodCertificate(proof, new Metadata(), options, done),
+    );
+    return response.name;
+  }
+
+  /** Signs a certificate request for the kubelet port; both are PEM. */
+  async issueServingCertificate(request: string): Promise<string> {
+    const response = await this.#ask<agentV1.ServingCertificate>((client, options, done) =>
+      client.issueServingCertificate({ request }, new Metadata(), options, done),
+    );
+    return response.certificate;
+  }
+
+  reviewKubeletRequest(request: agentV1.KubeletRequest): Promise<agentV1.KubeletRequestReview> {
+    return this.#ask((client, options, done) => client.reviewKubeletRequest(request, new Metadata(), options, done));
+  }
+
+  #ask<Response>(
+    call: (
+      client: agentV1.AgentGatewayClient,
+      options: Partial<CallOptions>,
+      done: (error: ServiceError | null, response: Response) => void,
+    ) => void,
+  ): Promise<Response> {
+    const { promise, resolve, reject } = Promise.withResolvers<Response>();
+    const deadline = this.#options.world.clock.wallMs() + requestTimeoutMs;
+    if (this.#current === undefined) reject(new Error('no server can be reached'));
+    else
+      call(this.#current.session.client, { deadline }, (error, response) => {
+        if (error === null) resolve(response);
+        else if (error.code === status.UNIMPLEMENTED)
+          reject(new Error("the server's version does not support this request"));
+        else reject(new Error(error.details));
+      });
+    return promise;
+  }
+
+  async #run(): Promise<void> {
+    let pauseMs = pauseMsMin;
+    while (!this.#stop.signal.aborted) {
+      if (this.#current?.state === 'healthy') {
+        this.#rotation.succeeded(this.#current.session.address);
+        pauseMs = pauseMsMin;
+        await once(this.#change.signal, 'abort');
+      } else if (this.#backoffMs > 0) {
+        const backoffMs = this.#backoffMs;
+        this.#backoffMs = 0;
+        await this.#pause(backoffMs);
+      } else if (await this.#attempt()) {
+        await this.#pause(pauseMs);
+        pauseMs = Math.min(pauseMs * 2, pauseMsMax);
+      }
+    }
+  }
+
+  /** Ends early when the current session changes. */
+  async #pause(leastMs: number): Promise<void> {
+    if (this.#stop.signal.aborted) return;
+    const { random, timers } = this.#options.world;
+    await timers.sleep(spreadPauseMs(random, leastMs), this.#change.signal).catch(() => undefined);
+  }
+
+  /** Tries to open a session with the next server. Resolves to true if every server has now failed. */
+  async #attempt(): Promise<boolean> {
+    const { log, onUnreachable } = this.#options;
+    const impaired = this.#current?.state === 'impaired' ? this.#current.session : undefined;
+    const address = this.#rotation.next(impaired?.address);
+    const end = address === undefined ? noServer : await this.#open(address, impaired !== undefined);
+    if (end === undefined || this.#stop.signal.aborted || this.#current?.state === 'healthy') return false;
+    log.debug({ server: address, reason: end.reason }, 'no session with this server');
+    if (end.kind === 'refused') log.error({ server: address, reason: end.reason }, 'the server rejected this node');
+    if (end.kind === 'removed') this.#removed(end.reason);
+    if (end.kind === 'duplicate') this.#rejected(end.reason);
+    if (address !== undefined) this.#reportDates(address, end.reason);
+    if (end.kind !== 'lost') this.#backoffMs = rejectedPauseMs;
+    if (!this.#rotation.roundEnded) return false;
+    if (impaired === undefined || this.#rotation.rounds > impairedRoundsMax) onUnreachable();
+    return end.kind === 'lost';
+  }
+
+  /** Resolves to undefined once the server has sent `welcome`, or to the reason for the failure. */
+  async #open(address: string, hasSession: boolean): Promise<SessionEnd | undefined> {
+    const { identity, hello, world } = this.#options;
+    const session = new ServerSession({
+      address,
+      identity: identity(),
+      hello: {
+        ...hello(),
+        hasSession,
+        processAgeMs: Math.round(world.clock.monotonicMs() - this.#startedMs),
+        wasWelcomed: this.#wasWelcomed,
+        isDuplicate: this.#rejection !== undefined,
+      },
+      connectMs: Math.min(connectMsMin * 2 ** (this.#rotation.rounds - 1), connectMsMax),
+      world,
+      onWelcome: (welcome, from) => this.#begin(welcome, from),
+      onMessage: (payload, from) => {
+        // Ignore messages from the previous server once a new session is established.
+        if (from === this.#current?.session) this.#take(payload, this.#current);
+      },
+      onDrain: () => this.flush(),
+    });
+    this.#opening = session;
+    return await session.welcome.then(
+      () => undefined,
+      () => session.ended,
+    );
+  }
+
+  /** With a large clock skew no session can be established, so the server cannot measure and report the skew. */
+  #reportDates(server: string, reason: string): void {
+    if (!/certificate (has expired|is not yet valid)/.test(reason) || this.#outOfDate.has(server)) return;
+    this.#outOfDate.add(server);
+    this.#options.log.error(
+      { server, reason },
+      'a certificate is not valid at this time: check the clocks of this node and of the server',
+    );
+  }
+
+  #rejected(reason: string): void {
+    if (this.#rejection !== undefined) return;
+    this.#rejection = reason;
+    this.#options.log.error({}, reason);
+    this.#options.onDuplicate?.();
+  }
+
+  #removed(reason: string): void {
+    if (this.#isRemoved) return;
+    this.#isRemoved = true;
+    this.#options.log.error({}, reason);
+    this.#options.onRemoved(reason);
+  }
+
+  #begin(welcome: agentV1.Welcome, session: ServerSession): void {
+    // A server of an earlier version does not know that this process was rejected.
+    if (this.#rejection !== undefined) {
+      this.#backoffMs = rejectedPauseMs;
+      session.close();
+      return;
+    }
+    const { log, onWelcome, reports, world } = this.#options;
+    this.#isRemoved = false;
+    this.#wasWelcomed = true;
+    this.#outOfDate.clear();
+    this.#opening = undefined;
+    this.#current?.session.close();
+    const current: CurrentSession = { session, sinceMs: world.clock.monotonicMs(), state: 'healthy' };
+    this.#current = current;
+    void session.ended.then((end) => this.#ended(current, end));
+    this.#rotation.succeeded();
+    log.info({ server: welcome.serverName, address: session.address }, 'session opened');
+    onWelcome(welcome);
+    reports.restart();
+  }
+
+  #take(payload: ServerPayload, current: CurrentSession): void {
+    const { log, onCaBundle, onMessage, servers } = this.#options;
+    const { address } = current.session;
+    if (payload.$case === 'servers') {
+      servers.learn(payload.value.servers);
+      if (payload.value.authorities !== '') onCaBundle(payload.value.authorities);
+    } else if (payload.$case === 'goodbye') {
+      log.info({ address, reason: payload.value.reason }, 'the server is closing the session');
+      current.state = 'leaving';
+      this.#changed();
+    } else if (payload.$case === 'impairment') this.#impaired(current, payload.value.reason);
+    else onMessage(payload, current.session);
+  }
+
+  /** An empty `reason` means that the server has recovered. */
+  #impaired(current: CurrentSession, reason: string): void {
+    if (current.state === 'leaving') return;
+    const { log } = this.#options;
+    const { address } = current.session;
+    if (reason === '') {
+      log.info({ address }, 'the server has recovered');
+      this.#opening?.close();
+    } else log.warn({ address, reason }, 'the server is impaired: looking for another one');
+    current.state = reason === '' ? 'healthy' : 'impaired';
+    this.#changed();
+  }
+
+  #ended(current: CurrentSession, { kind, reason }: SessionEnd): void {
+    if (this.#current !== current) return;
+    this.#current = undefined;
+    if (this.#stop.signal.aborted) return;
+    const { log, world } = this.#options;
+    if (current.state !== 'leaving') log.warn({ address: current.session.address, reason }, 'session ended');
+    this.#shortSessions = world.clock.monotonicMs() - current.sinceMs < shortMs ? this.#shortSessions + 1 : 0;
+    if (this.#shortSessions > 1) this.#backoffMs = Math.min(pauseMsMin * 2 ** (this.#shortSessions - 2), pauseMsMax);
+    if (kind === 'removed') this.#removed(reason);
+    if (kind === 'duplicate') this.#rejected(reason);
+    if (kind !== 'lost') this.#backoffMs = rejectedPauseMs;
+    this.#changed();
+  }
+
+  #changed(): void {
+    this.#change.abort();
+    this.#change = new AbortController();
+  }
+}

@@ -1,0 +1,55 @@
+import { createHash } from 'node:crypto';
+import { messageOf } from '../engine/engine-error.ts';
+import type { HostCommands } from '../host/host-commands.ts';
+
+interface FileSystem {
+  readonly mountPoint: string;
+  readonly hasQuotas: boolean;
+}
+
+/** Limits directory sizes with project quotas, which ext4 and XFS support when mounted with `prjquota`. */
+export class DirectoryQuota {
+  readonly #commands: Pick<HostCommands, 'readMountTable' | 'runOnHost'>;
+
+  constructor(commands: Pick<HostCommands, 'readMountTable' | 'runOnHost'>) {
+    this.#commands = commands;
+  }
+
+  /** Sets the directory's size limit. If that is not possible, resolves with the reason as a sentence fragment. */
+  async limit(path: string, sizeBytes: number): Promise<string | undefined> {
+    const project = String(projectOf(path));
+    const kibibytes = String(Math.ceil(sizeBytes / 1024));
+    try {
+      // A link may lead to another disk.
+      const real = (await this.#commands.runOnHost('readlink', ['-f', path])).trimEnd();
+      const { hasQuotas, mountPoint } = await this.#fileSystemOf(real);
+      if (!hasQuotas) return `the file system at ${mountPoint} has no project quotas (mount option prjquota)`;
+      // +P makes new files in the directory inherit its project.
+      await this.#commands.runOnHost('chattr', ['-p', project, '+P', path]);
+      await this.#commands.runOnHost('setquota', ['-P', project, '0', kibibytes, '0', '0', mountPoint]);
+      return undefined;
+    } catch (error) {
+      return `its quota could not be set (${messageOf(error)})`;
+    }
+  }
+
+  /** A path is on the last mount at the deepest mount point above it (proc(5)). */
+  async #fileSystemOf(path: string): Promise<FileSystem> {
+    const table = await this.#commands.readMountTable();
+    let found: FileSystem = { mountPoint: '/', hasQuotas: false };
+    for (const line of table.split('\n')) {
+      const [left = '', right = ''] = line.split(' - ');
+      const mountPoint = left.split(' ')[4] ?? '';
+      const isAbove = mountPoint === '/' || path === mountPoint || path.startsWith(`${mountPoint}/`);
+      if (mountPoint === '' || !isAbove || mountPoint.length < found.mountPoint.length) continue;
+      const options = right.split(' ')[2]?.split(',') ?? [];
+      found = { mountPoint, hasQuotas: options.includes('prjquota') || options.includes('pquota') };
+    }
+    return found;
+  }
+}
+
+/** A stable project ID for a directory, far above the small IDs that administrators assign. */
+function projectOf(path: string): number {
+  return 2 ** 30 + (createHash('sha256').update(path).digest().readUInt32BE() % 2 ** 30);
+}
