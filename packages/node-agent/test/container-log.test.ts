@@ -174,5 +174,5 @@ test('a follower that is too far behind gets an error and releases its files', a
       await files.scan();
     }
   };
-  await expect(rotations()).rejects.toThrow('the reader is 50 files behind the program that writes');
+  await expect(rotations()).rejects.toThrow("the reader is 50 files behind the container's output");
 });

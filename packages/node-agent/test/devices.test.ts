@@ -44,7 +44,7 @@ test('no device is allocated to two pods, whether or not the first has its sandb
   const reserved = allocator.reserve(podOf('a', [asking('web', 1)]));
   expect(reserved.devices).toBe(`{"${modem}":[1]}`);
   expect(() => allocator.reserve(podOf('b', [asking('web', 2)]))).toThrow(
-    'the node lacks devices of example.com/modem: requested: 2, available: 1',
+    'the node has too few free example.com/modem devices: requested: 2, available: 1',
   );
   reserved[Symbol.dispose]();
   expect(allocator.reserve(podOf('b', [asking('web', 2)])).devices).toBe(`{"${modem}":[1,2]}`);

@@ -64,7 +64,7 @@ test.each([
 test('an engine with userns-remap or in rootless mode is rejected with advice', () => {
   expect(incompatibilitiesOf(['name=apparmor', 'name=seccomp,profile=default', 'name=cgroupns'])).toEqual([]);
   expect(incompatibilitiesOf(['name=userns'])[0]).toContain('userns-remap');
-  expect(incompatibilitiesOf(['name=rootless'])[0]).toContain('without root');
+  expect(incompatibilitiesOf(['name=rootless'])[0]).toContain('rootless mode');
 });
 
 async function infoOf(info: object) {
@@ -74,7 +74,7 @@ async function infoOf(info: object) {
 
 test('the Docker snap is rejected with advice', async () => {
   const { hindrances } = await infoOf({ DockerRootDir: '/var/snap/docker/common/var-lib-docker' });
-  expect(hindrances).toEqual([expect.stringContaining('it is the snap of Docker')]);
+  expect(hindrances).toEqual([expect.stringContaining('it is the Docker snap')]);
 });
 
 const snapshotter = { DriverStatus: [['driver-type', 'io.containerd.snapshotter.v1']] };

@@ -60,13 +60,13 @@ test('a directory is created world-writable on first use, and reported to the se
 
 test('a missing directory that held data is not recreated', async () => {
   const made = { [folderMadeAnnotation]: '2026-01-01T00:00:00Z' };
-  await expect(volumes.open(volume('pvc-1', made))).rejects.toThrow(/pvc-1 held its data/);
+  await expect(volumes.open(volume('pvc-1', made))).rejects.toThrow(/is missing: its data was in .*pvc-1\. Check/);
   expect(existsSync(join(dataDir, 'volumes'))).toBe(false);
 });
 
 test.each(['..', '../pods', 'a/b', ''])('a volume handle cannot escape the volumes directory: %j', async (handle) => {
   mkdirSync(join(dataDir, 'pods'));
-  await expect(volumes.open(volume(handle))).rejects.toThrow(/cannot name a folder/);
+  await expect(volumes.open(volume(handle))).rejects.toThrow(/is not a valid directory name/);
 });
 
 test('a requested removal deletes the directory and is reported, also when repeated', async () => {

@@ -176,7 +176,7 @@ test.each(['is deleted', 'has ended'])('a pod that %s reports once why its volum
   else node.engine.end(node.idOf(pod, 'web'), 0);
   await node.world.advance(5 * second);
   expect(node.events.filter(({ type }) => type === 'Warning')).toMatchObject([
-    { reason: 'FailedUnmount', message: 'the volumes of the pod cannot be given up yet: the disk is busy' },
+    { reason: 'FailedUnmount', message: "cannot unmount the pod's volumes yet: the disk is busy" },
   ]);
   node.unmountFailure = undefined;
   await node.world.advance(2 * second);

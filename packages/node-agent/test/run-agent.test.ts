@@ -32,6 +32,6 @@ test('a startup failure exits with 1 and a one-line message', () => {
   const { status, stderr } = agent('--name', 'n1');
   expect(status).toBe(1);
   expect(stderr).toBe(
-    'berth agent: node n1 has not joined a cluster yet: give --server and --token (made by `berth token create`)\n',
+    'berth agent: node n1 has not joined a cluster yet: pass --server and --token (from `berth token create`)\n',
   );
 });

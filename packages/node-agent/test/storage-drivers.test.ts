@@ -259,10 +259,12 @@ test('an inline volume is not staged, and is released even if the driver does no
 
 test('a driver that has not opted in gets no inline volumes', async () => {
   const { config, mounter } = await nodeWith({ volumeLifecycleModes: ['Persistent'] });
-  await expect(mounter.mount(inline())).rejects.toThrow('must have Ephemeral for a volume in a pod, found Persistent');
+  await expect(mounter.mount(inline())).rejects.toThrow(
+    'volumeLifecycleModes must include Ephemeral, found Persistent',
+  );
   config.delete('CSIDriver', '', name);
   await expect(mounter.mount(inline())).rejects.toThrow(
-    'must have Ephemeral for a volume in a pod, found no CSIDriver',
+    'volumeLifecycleModes must include Ephemeral, found no CSIDriver',
   );
   expect(verbs()).toBe('');
 });

@@ -76,7 +76,7 @@ test('a request over the concurrency limit is rejected with the reason, unless i
     kind: 'Status',
     code: 429,
     reason: 'TooManyRequests',
-    message: `the agent of this node serves ${tunnelsMax} requests at once, and all are taken: try again later`,
+    message: `the agent of this node has reached its limit of ${tunnelsMax} concurrent requests: try again later`,
   });
   served.push(server.logs({ ...request, podUid: 'u2' }));
   while (engine.following <= tunnelsMax) await turn();
@@ -103,6 +103,6 @@ test('a request type from a later version gets an error response', async () => {
   await using bench = await openHandler();
   await expect(bench.server.ask(undefined)).rejects.toMatchObject({
     code: 400,
-    message: 'the agent of this node does not know this request',
+    message: 'the agent of this node does not support this request',
   });
 });

@@ -147,7 +147,7 @@ test('an unresponsive disk is reported, and only one call waits for it', async (
   const first = disk.problems();
   await expect.poll(() => calls, { interval: 1 }).toBe(1);
   await world.advance(30_000);
-  expect((await first).VolumesUnavailable?.message).toContain('its file system does not answer');
+  expect((await first).VolumesUnavailable?.message).toContain('its file system is not responding');
   await expect(volumes.open(volume('new'))).rejects.toThrow('does not answer');
   expect(calls).toBe(1);
 });

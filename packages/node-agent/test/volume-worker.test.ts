@@ -38,7 +38,7 @@ test('an operation without a response fails after 30 s, and a new process takes 
   process.kill(pid, 'SIGSTOP');
   const outcome = worker.run('inspect', root).catch((error: Error) => error.message);
   await world.advance(30_000);
-  expect(await outcome).toContain(`the file system at ${root} has not answered for 30 s`);
+  expect(await outcome).toContain(`the file system at ${root} has not responded for 30 s`);
   expect(worker.unresponsivePaths()).toEqual([root]);
   expect(await worker.run('inspect', root)).toMatchObject({ kind: 'directory' });
   expect(worker.unresponsivePaths()).toEqual([]);

@@ -88,7 +88,7 @@ function verifiedCa(server: string, pem: unknown, wanted: string): string {
   if (found !== wanted) {
     const host = new URL(server).host;
     throw rejection(
-      `the server at ${host} belongs to another cluster: its CA certificate has hash ${found}, but the token expects ${wanted}`,
+      `the server at ${host} belongs to another cluster: its CA certificate has hash ${found}, the token wants ${wanted}`,
     );
   }
   return pem;

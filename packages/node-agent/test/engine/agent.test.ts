@@ -72,7 +72,7 @@ test('an agent that starts without a reachable server continues from its checkpo
 test('a node that has not joined explains how to join', async () => {
   await using node = await EngineNode.open();
   await expect(startAgent({ ...node.options(), dataDir: `${node.directory}/other` })).rejects.toThrow(
-    `node ${node.name} has not joined a cluster yet: give --server and --token (made by \`berth token create\`)`,
+    `node ${node.name} has not joined a cluster yet: pass --server and --token (from \`berth token create\`)`,
   );
   await expect(startAgent({ ...node.options(), name: 'other' })).rejects.toThrow(
     `belongs to node ${node.name}, not to other`,

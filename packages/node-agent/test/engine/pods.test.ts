@@ -113,7 +113,7 @@ test('a killed or removed container is restarted promptly', async () => {
   });
   // A second crash would cause a backoff, but an external removal does not.
   await engine.remove(second);
-  await node.server.until('it was made anew', () => restarts('killed') === 2 && isReady('killed'));
+  await node.server.until('it was recreated', () => restarts('killed') === 2 && isReady('killed'));
   const { state, lastState } = node.server.statusOf('killed')?.containerStatuses?.[0] ?? {};
   const pauseMs = Date.parse(state?.running?.startedAt ?? '') - Date.parse(lastState?.terminated?.finishedAt ?? '');
   expect(pauseMs).toBeLessThan(10_000);
