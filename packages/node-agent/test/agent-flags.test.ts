@@ -85,7 +85,7 @@ test.each([
   { args: ['--name', 'Upper'], message: 'got "Upper"' },
   {
     args: [...least, '--node-ip', '10.0.0'],
-    message: '--node-ip "10.0.0": an IPv4 address such as 10.0.0.1 is wanted',
+    message: '--node-ip "10.0.0": expected an IPv4 address such as 10.0.0.1',
   },
   { args: [...least, '--create-node-ip'], message: '--create-node-ip needs --node-ip' },
   { args: [...least, '--metrics-listen', '0.0.0.0:9100'], message: 'must be HOST:PORT on a loopback address' },

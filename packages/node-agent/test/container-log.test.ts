@@ -58,8 +58,8 @@ const docker = new Docker({ socketPath: '/nowhere' });
 docker.getContainer = (id) => {
   const container = new Docker.Container(docker.modem, id);
   const LogConfig = { Type: format === jsonLog ? 'json-file' : 'local', Config: {} };
-  const told = { Id: id, LogPath: path, HostConfig: { LogConfig } } as Docker.ContainerInspectInfo;
-  return Object.assign(container, { inspect: async () => told });
+  const inspected = { Id: id, LogPath: path, HostConfig: { LogConfig } } as Docker.ContainerInspectInfo;
+  return Object.assign(container, { inspect: async () => inspected });
 };
 
 async function read(options: Omit<Partial<LogRequest>, 'follow'> = {}): Promise<string> {

@@ -331,16 +331,16 @@ test('a removed init container stays completed, also after an agent restart', as
 const endOf = (exitCode: number) => ({ terminated: { exitCode, reason: exitCode === 0 ? 'Completed' : 'Error' } });
 
 test.each([
-  { what: 'that it runs', told: { state: { running: {} } }, lastState: {} },
-  { what: 'that it has failed', told: { state: endOf(1) }, lastState: endOf(1) },
-  { what: 'that it waits', told: { state: { waiting: {} }, lastState: endOf(0) }, lastState: {} },
+  { what: 'running', reported: { state: { running: {} } }, lastState: {} },
+  { what: 'failed', reported: { state: endOf(1) }, lastState: endOf(1) },
+  { what: 'waiting', reported: { state: { waiting: {} }, lastState: endOf(0) }, lastState: {} },
 ])(
   'a removed init container counts as completed once the next one runs, although its last report was $what',
-  async ({ lastState, told }) => {
+  async ({ lastState, reported }) => {
     await using node = new FakeNode({ images: { sandbox: {}, web: {}, quick: { endsAfterMs: 50 } } });
     const pod = await node.run(aPod({ initContainers: [{ name: 'setup', image: 'quick' }] }));
     await node.world.advance(second);
-    const setup = { name: 'setup', image: 'quick', imageID: '', ready: false, restartCount: 0, ...told };
+    const setup = { name: 'setup', image: 'quick', imageID: '', ready: false, restartCount: 0, ...reported };
     const status = { ...node.status('web-1'), initContainerStatuses: [setup] };
     await node.kill();
     node.engine.vanish(node.idOf(pod, 'setup'));

@@ -26,7 +26,7 @@ test.each<{ what: string; resources: ResourceRequirements; wanted: object }>([
     resources: { limits: { cpu: '2', memory: '1Gi' } },
     wanted: { cpuShares: 2048, cpuQuotaMicros: 200_000, memoryBytes: gib, oomScoreAdjust: 0 },
   },
-  { what: 'a crumb of CPU', resources: { limits: { cpu: '1m' } }, wanted: { cpuShares: 2, cpuQuotaMicros: 1000 } },
+  { what: 'tiny CPU limits', resources: { limits: { cpu: '1m' } }, wanted: { cpuShares: 2, cpuQuotaMicros: 1000 } },
   {
     what: 'limits of 0',
     resources: { limits: { cpu: '0', memory: '0' } },
@@ -63,7 +63,7 @@ test("a container can override the pod's runAsNonRoot", () => {
 test.each([
   { what: 'an image that runs as root', container: {}, imageUser: '', message: 'image will run as root' },
   { what: 'an image with a named user', container: {}, imageUser: 'app', message: 'image has non-numeric user (app)' },
-  { what: 'root by its own wish', container: { runAsUser: 0 }, imageUser: '5', message: 'breaks non-root policy' },
+  { what: 'runAsUser 0', container: { runAsUser: 0 }, imageUser: '5', message: 'breaks non-root policy' },
 ])('runAsNonRoot rejects $what', ({ container, imageUser, message }) => {
   expect(() => security({ securityContext: { runAsNonRoot: true, ...container } }, {}, imageUser)).toThrow(message);
 });

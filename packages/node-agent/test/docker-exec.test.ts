@@ -27,8 +27,8 @@ test('the time that the engine takes to start a command does not count towards i
 });
 
 test.each([
-  { what: 'one that has begun has its time, and no more', begins: true, waitMs: 1_000 },
-  { what: 'one that never begins is given up', begins: false, waitMs: 100_000 },
+  { what: 'a started command times out on schedule', begins: true, waitMs: 1_000 },
+  { what: 'a command that never starts times out eventually', begins: false, waitMs: 100_000 },
 ])('$what', async ({ begins, waitMs }) => {
   const { result, state, world } = busyEngine();
   if (begins) state.Pid = 2 ** 30;

@@ -114,7 +114,7 @@ test('a foreign chain with a drop policy is reported, but not those of iptables'
 describe('firewalld', () => {
   /** Fakes `firewall-cmd` and records its calls. */
   class Firewalld extends HostCommands {
-    readonly told: string[] = [];
+    readonly recorded: string[] = [];
     readonly #zoneAnswer: string | CommandError;
 
     constructor(zoneAnswer: string | CommandError) {
@@ -127,7 +127,7 @@ describe('firewalld', () => {
         if (this.#zoneAnswer instanceof CommandError) throw this.#zoneAnswer;
         return `${this.#zoneAnswer}\n`;
       }
-      this.told.push(args.join(' '));
+      this.recorded.push(args.join(' '));
       return '';
     }
   }
@@ -141,20 +141,20 @@ describe('firewalld', () => {
   ])('where it %s, nothing is changed', async (_, answer) => {
     const firewalld = new Firewalld(answer);
     await joinFirewalld(firewalld, bridge);
-    expect(firewalld.told).toEqual([]);
+    expect(firewalld.recorded).toEqual([]);
   });
 
   test('is permanently configured to allow all traffic from and to the bridge', async () => {
     const firewalld = new Firewalld(new CommandError('firewall-cmd', 2, 'no zone'));
     await joinFirewalld(firewalld, bridge);
-    expect(firewalld.told).toEqual(
+    expect(firewalld.recorded).toEqual(
       expect.arrayContaining([
         '--permanent --zone=berth --set-target=ACCEPT',
         '--permanent --policy=berth-forward --add-egress-zone=berth',
         `--permanent --zone=berth --change-interface=${bridge}`,
       ]),
     );
-    expect(firewalld.told.at(-1)).toBe('--reload');
+    expect(firewalld.recorded.at(-1)).toBe('--reload');
   });
 
   interface Rules {

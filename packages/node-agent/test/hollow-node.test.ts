@@ -27,7 +27,10 @@ test('a hollow node that loses its session reconnects and reports its pods again
   const hellos = server.hellos.length;
   // As a server does after a heartbeat timeout.
   server.sessions.at(-1)?.end();
-  await server.until('it is told again', () => server.hellos.length > hellos && server.seen.get('a') !== undefined);
+  await server.until(
+    'it reports its pod again',
+    () => server.hellos.length > hellos && server.seen.get('a') !== undefined,
+  );
   expect(server.seen.get('a')?.status.podIP).toBe('10.128.7.3');
   server.assign({ ...pod, metadata: { ...metadata, deletionTimestamp: '2026-01-01T00:00:00Z' } });
   await server.until('it is gone', () => server.seen.get('a')?.gone);

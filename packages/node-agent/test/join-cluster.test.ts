@@ -160,13 +160,13 @@ test('a certificate is renewed with a new key and the same identity', async () =
   const onRenewed = (renewed: typeof current) => {
     current = renewed;
   };
-  const told: string[] = [];
-  const onServers = (servers: typeof current.servers) => told.push(...servers.map(({ name }) => name));
+  const reported: string[] = [];
+  const onServers = (servers: typeof current.servers) => reported.push(...servers.map(({ name }) => name));
   const { signal } = new AbortController();
   await renew({ identity: () => current, onRenewed, onServers, files, signal }, ['https://127.0.0.1:1', url()]);
   expect(current.privateKey).not.toBe(before.privateKey);
   expect(current).toMatchObject({ clusterId: 'c1', settings: before.settings });
-  expect(told).toEqual(current.servers.map(({ name }) => name));
+  expect(reported).toEqual(current.servers.map(({ name }) => name));
   expect(await files.load()).toEqual(current);
   expect(asked.at(-1)).toBe('POST /berth/v1/certificates/renew');
 });

@@ -82,9 +82,9 @@ test('servers are tried round-robin, and former servers only after all current o
 
 test('without current servers the former ones are tried, and without any there is no address', () => {
   expect(new ServerRotation(() => ({ current: [], former: servers('x') }), 0).next()).toBe('x:6444');
-  const nobody = new ServerRotation(() => ({ current: [], former: [] }), 0);
-  expect(nobody.next()).toBeUndefined();
-  expect(nobody.roundEnded).toBe(true);
+  const empty = new ServerRotation(() => ({ current: [], former: [] }), 0);
+  expect(empty.next()).toBeUndefined();
+  expect(empty.roundEnded).toBe(true);
 });
 
 test('unknown servers from the command line are queried with backoff', async () => {

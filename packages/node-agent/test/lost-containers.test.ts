@@ -45,7 +45,7 @@ describe('the processes of a container are killed if the engine crashed while st
     'when the next start fails': (node) => node.engine.addImage('web', { startError: 'task already exists' }),
     'when its sandbox is gone': (node) => node.engine.vanish(node.idOf(aPod(), 'sandbox')),
     'when its pod is gone': (node) => node.podManager.unassign('u1'),
-    'when somebody removes it': (node, id) => node.engine.vanish(id),
+    'when it is removed externally': (node, id) => node.engine.vanish(id),
   };
 
   test.each(Object.entries(ends))('%s, and not before', async (_, end) => {

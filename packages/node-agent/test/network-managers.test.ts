@@ -11,17 +11,17 @@ import { leaveNetworkd, markUnmanagedInNetworkd } from '../src/network/networkd.
 describe('systemd-networkd', () => {
   const bridge = 'br-12345678';
   let machine: string;
-  let told: string[];
+  let recorded: string[];
   let commands: HostCommands;
   beforeEach(() => {
     machine = mkdtempSync(join(tmpdir(), 'berth-networkd-'));
-    told = [];
+    recorded = [];
     commands = new (class extends HostCommands {
       override get filePrefix(): string {
         return machine;
       }
       override async runOnHost(program: string, args: readonly string[]): Promise<string> {
-        told.push([program, ...args].join(' '));
+        recorded.push([program, ...args].join(' '));
         return '';
       }
     })(undefined);
@@ -32,7 +32,7 @@ describe('systemd-networkd', () => {
     mkdirSync(`${machine}/run/systemd/netif`, { recursive: true });
     writeFileSync(`${machine}/run/systemd/netif/state`, '');
     for (let look = 0; look < 2; look += 1) await markUnmanagedInNetworkd(commands, bridge);
-    expect(told).toEqual(['networkctl reload']);
+    expect(recorded).toEqual(['networkctl reload']);
     const directory = `${machine}/run/systemd/network`;
     const [file = ''] = readdirSync(directory);
     expect([file, '10-netplan-eth0.network'].sort()[0]).toBe(file);
@@ -56,7 +56,7 @@ describe('systemd-networkd', () => {
     expect(readdirSync(machine)).toEqual([]);
     mkdirSync(`${machine}/run/systemd`, { recursive: true });
     await markUnmanagedInNetworkd(commands, bridge);
-    expect([readdirSync(`${machine}/run/systemd/network`).length, told]).toEqual([1, []]);
+    expect([readdirSync(`${machine}/run/systemd/network`).length, recorded]).toEqual([1, []]);
   });
 });
 

@@ -129,20 +129,20 @@ test('a message that cannot be parsed is skipped', async () => {
 test('the checkpoint serves an agent that starts offline, is private, and drops outdated entries', async () => {
   await using node = new FakeNode();
   await node.boot();
-  const told = assignmentFor(node).assignment;
+  const online = assignmentFor(node).assignment;
   const table: agentV1.NetworkTable = { version: 7, services: [], routes: [] };
-  told.begin();
-  told.take({
+  online.begin();
+  online.take({
     $case: 'node',
     value: {
       node: json({ apiVersion: 'v1', kind: 'Node', metadata: { name: 'n1' }, spec: { podCIDR: '10.244.1.0/24' } }),
     },
   });
-  told.take(say.config('settings', 'one'));
-  for (const pod of [first, second]) told.take(say.pod(pod));
-  told.take({ $case: 'network', value: table });
-  told.take(say.synced);
-  told.take(say.gone('u2'));
+  online.take(say.config('settings', 'one'));
+  for (const pod of [first, second]) online.take(say.pod(pod));
+  online.take({ $case: 'network', value: table });
+  online.take(say.synced);
+  online.take(say.gone('u2'));
   const kept = join(directory, 'assigned');
   const names = () =>
     ['pods', 'config', 'node', 'network'].flatMap((kind) => {

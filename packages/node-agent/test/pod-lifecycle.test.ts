@@ -293,10 +293,10 @@ test('a running pod follows changes of its readiness gate', async () => {
   await using node = new FakeNode();
   const pod = await node.run(aPod({ readinessGates: [{ conditionType: 'a' }] }));
   for (const status of ['True', 'False']) {
-    const told = node.status('web-1');
+    const reported = node.status('web-1');
     node.podManager.assign({
       ...pod,
-      status: { ...told, conditions: [...(told.conditions ?? []), { type: 'a', status }] },
+      status: { ...reported, conditions: [...(reported.conditions ?? []), { type: 'a', status }] },
     });
     await node.world.advance(10);
     expect(conditionsOf(node)['Ready']).toBe(status);

@@ -81,27 +81,27 @@ const deleted = (grace: number): Pod => aPod({}, { deletionTimestamp: 'now', del
 
 test.each<{ what: string; containers: ObservedContainer[]; state: PodWorkerState; wanted: string[]; goal?: PodGoal }>([
   {
-    what: 'the pod has a size as a whole: that is set once the sandbox runs, before any container starts',
+    what: 'pod-level limits are set once the sandbox runs, before any container starts',
     containers: [sandbox('s0', running)],
     state: memory(),
     goal: { kind: 'assigned', pod: aPod({ resources: { limits: { cpu: '1' } } }) },
     wanted: ['create-container web', 'limit-pod s0'],
   },
   {
-    what: 'the pod has a size as a whole, and its sandbox does not run yet',
+    what: 'pod-level limits wait for the sandbox to run',
     containers: [sandbox('s0', { kind: 'created' })],
     state: memory(),
     goal: { kind: 'assigned', pod: aPod({ resources: { limits: { cpu: '1' } } }) },
     wanted: ['start-sandbox s0', 'create-container web'],
   },
   {
-    what: 'nothing is there: files, image and sandbox at once',
+    what: 'a new pod gets files, image and sandbox concurrently',
     containers: [],
     state: new PodWorkerState(),
     wanted: ['prepare-files', 'create-sandbox', 'ensure-image web'],
   },
   {
-    what: 'a sandbox is made: it starts, and the container is made beside it',
+    what: 'a created sandbox starts while the container is created',
     containers: [sandbox('s0', created)],
     state: memory(),
     wanted: ['start-sandbox s0', 'create-container web'],
@@ -115,43 +115,43 @@ test.each<{ what: string; containers: ObservedContainer[]; state: PodWorkerState
     wanted: ['prepare-files', 'start-sandbox s0'],
   },
   {
-    what: 'a sandbox without a wire is wired before anything starts in it',
+    what: 'the network is attached before any container starts',
     containers: [sandbox('s1', running), member('w', 's1', created)],
     state: memory(),
     wanted: ['attach-network s1'],
   },
   {
-    what: 'all is ready: the container starts',
+    what: 'the container starts once everything is ready',
     containers: [sandbox('s0', running), member('w', 's0', created)],
     state: memory(),
     wanted: ['start-container w'],
   },
   {
-    what: 'all runs: nothing',
+    what: 'a running pod needs no action',
     containers: [sandbox('s0', running), member('w', 's0', running)],
     state: memory(),
     wanted: [],
   },
   {
-    what: 'a container of another sandbox runs: it ends',
+    what: 'a running container of another sandbox is stopped',
     containers: [sandbox('s0', running, 1), member('w', 'old', running)],
     state: memory(),
     wanted: ['begin-stop w'],
   },
   {
-    what: 'a container made for another sandbox: it goes',
+    what: 'a container created for another sandbox is removed',
     containers: [sandbox('s0', running, 1), member('w', 'old', created)],
     state: memory(),
     wanted: ['remove w'],
   },
   {
-    what: 'an older sandbox is left: it goes',
+    what: 'an older sandbox is removed',
     containers: [sandbox('s0', running, 1), sandbox('old', running, 0), member('w', 's0', running)],
     state: memory(),
     wanted: ['remove old'],
   },
   {
-    what: 'what is under way is not begun again',
+    what: 'an action in progress is not started again',
     containers: [sandbox('s0', created)],
     state: memory((state) => {
       state.busy.add('start-sandbox/s0').add('create-container/web');
@@ -159,28 +159,28 @@ test.each<{ what: string; containers: ObservedContainer[]; state: PodWorkerState
     wanted: [],
   },
   {
-    what: 'the pod is deleted: the container ends first',
+    what: 'a deleted pod first stops its container',
     containers: [sandbox('s0', running), member('w', 's0', running)],
     state: memory(),
     goal: { kind: 'assigned', pod: deleted(30) },
     wanted: ['begin-stop w'],
   },
   {
-    what: 'then all goes',
+    what: 'a deleted pod then removes its containers',
     containers: [sandbox('s0', running), member('w', 's0', created)],
     state: memory(),
     goal: { kind: 'assigned', pod: deleted(30) },
     wanted: ['remove s0', 'remove w'],
   },
   {
-    what: 'then the files',
+    what: 'a deleted pod finally releases its files',
     containers: [],
     state: memory(),
     goal: { kind: 'assigned', pod: deleted(30) },
     wanted: ['release'],
   },
   {
-    what: 'but not while something is under way',
+    what: 'files are not released while an action is in progress',
     containers: [],
     state: memory((state) => {
       state.busy.add('create-sandbox');
@@ -189,7 +189,7 @@ test.each<{ what: string; containers: ObservedContainer[]; state: PodWorkerState
     wanted: [],
   },
   {
-    what: 'leftovers of a pod nobody knows go as well',
+    what: 'leftovers of an unknown pod are removed',
     containers: [sandbox('s0', running), member('w', 's0', running)],
     state: memory(),
     goal: { kind: 'gone', pod: undefined },

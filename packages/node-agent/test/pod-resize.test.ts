@@ -89,19 +89,19 @@ test('a resize is Deferred while other pods use the capacity, and Infeasible if 
 });
 
 test('the pod cgroup grows before its containers and shrinks after them', async () => {
-  const told: string[] = [];
+  const recorded: string[] = [];
   const limit = async (_pid: number, { cpuQuotaMicros }: { cpuQuotaMicros: number }) => {
-    told.push(`pod ${cpuQuotaMicros}`);
+    recorded.push(`pod ${cpuQuotaMicros}`);
   };
   const resize = node.engine.resize.bind(node.engine);
   node.engine.resize = (id, limits) => {
-    told.push(`container ${limits.cpuQuotaMicros}`);
+    recorded.push(`container ${limits.cpuQuotaMicros}`);
     return resize(id, limits);
   };
   await node.boot({ groups: { limit, memoryInUse: async () => 0, remove: async () => undefined } });
   for (const cpu of ['1', '2', '1'])
     await assign(aPod({ resources: sized(cpu), containers: [{ name: 'web', image: 'web' }] }));
-  expect(told).toEqual(['pod 100000', 'pod 200000', 'container 200000', 'container 100000', 'pod 100000']);
+  expect(recorded).toEqual(['pod 100000', 'pod 200000', 'container 200000', 'container 100000', 'pod 100000']);
   expect(node.status('web-1')).toMatchObject({ resources: sized('1'), allocatedResources: sized('1').requests });
 });
 

@@ -61,9 +61,9 @@ test('the series of a pod that exposes too many are truncated', async () => {
   pods = Array.from({ length: 12 }, (_, at) => aPod({}, { uid: `u${at}`, annotations: scraped }));
   const text = Array.from({ length: 300 }, (_, at) => `m${at} 1`).join('\n');
   for (let at = 1; at <= 12; at++) answers.set(`http://10.0.0.${at}:9000/metrics`, text);
-  const told = await reader().read();
-  expect(told[0]?.series).toHaveLength(seriesPerPodMax);
-  expect(told.flatMap(({ series }) => series)).toHaveLength(seriesPerNodeMax);
+  const reported = await reader().read();
+  expect(reported[0]?.series).toHaveLength(seriesPerPodMax);
+  expect(reported.flatMap(({ series }) => series)).toHaveLength(seriesPerNodeMax);
 });
 
 test('a namespace with many series leaves another namespace its share', async () => {

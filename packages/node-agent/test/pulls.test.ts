@@ -44,8 +44,8 @@ function openNode() {
     const data = { '.dockercfg': btoa(JSON.stringify({ 'images.example': { username: name, password: 'p' } })) };
     config.put('Secret', { apiVersion: 'v1', kind: 'Secret', metadata: { name, namespace: 'default' }, data });
   }
-  const told: string[] = [];
-  const events = { emit: (_pod: unknown, { reason }: { readonly reason: string }) => void told.push(reason) };
+  const recorded: string[] = [];
+  const events = { emit: (_pod: unknown, { reason }: { readonly reason: string }) => void recorded.push(reason) };
   const options = { engine, defaultRegistry: 'images.example', config, events, world };
   let images = new EngineImageProvider(options);
   const restart = (more: Partial<EngineImageProviderOptions>) => {
@@ -68,7 +68,7 @@ function openNode() {
         (error: { readonly reason?: string; readonly message: string }) => error.reason ?? error.message,
       );
   };
-  return { engine, inspect, ensure, images, restart, told, world };
+  return { engine, inspect, ensure, images, restart, recorded, world };
 }
 
 test.each([
@@ -79,9 +79,9 @@ test.each([
   ['Never', 'here', 'ready', ['Pulled']],
   ['Never', 'there', 'ErrImageNeverPull', ['ErrImageNeverPull']],
 ])('with the policy %s an image that is %s is %s', async (policy, image, outcome, events) => {
-  const { engine, ensure, told } = openNode();
+  const { engine, ensure, recorded } = openNode();
   expect(await ensure(image, policy)).toBe(outcome);
-  expect(told).toEqual(events);
+  expect(recorded).toEqual(events);
   expect(engine.pulledAs).toHaveLength(events.includes('Pulling') ? 1 : 0);
 });
 
@@ -124,9 +124,9 @@ test('an engine error is not reported as a registry error', async () => {
 });
 
 test('a missing pull secret is reported, and the pull is tried without it', async () => {
-  const { ensure, told } = openNode();
+  const { ensure, recorded } = openNode();
   expect(await ensure('there', 'Always', 'ann', 'nobody-has-this')).toBe('ready');
-  expect(told).toEqual(['FailedToRetrieveImagePullSecret', 'Pulling', 'Pulled']);
+  expect(recorded).toEqual(['FailedToRetrieveImagePullSecret', 'Pulling', 'Pulled']);
 });
 
 test('pulls without progress fail after five minutes and free their slots, but a slow pull continues', async () => {

@@ -9,8 +9,8 @@ test('delays double from 10 s to 5 minutes and stay there', () => {
 });
 
 test.each([
-  { what: 'a short run waits as was decided', ranMs: 599_999, delay: 40 },
-  { what: 'ten minutes of running are forgiven', ranMs: 600_000, delay: 0 },
+  { what: 'a short run waits for its backoff', ranMs: 599_999, delay: 40 },
+  { what: 'a ten-minute run resets the backoff', ranMs: 600_000, delay: 0 },
 ])('$what', ({ ranMs, delay }) => {
   expect(afterCrash({ startedAtMs: 1000, finishedAtMs: 1000 + ranMs, backoffSeconds: 40 }).delaySeconds).toBe(delay);
 });

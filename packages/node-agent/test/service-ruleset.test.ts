@@ -85,7 +85,7 @@ describe('a service with topology hints', () => {
     ['those of the zone where none is on the node', [beside, far], ['10.244.2.2']],
     ['those of the zone where nodes do not count', withoutNodes([here, beside, far]), ['10.244.1.2', '10.244.2.2']],
     ['all where none is near', [far], ['10.244.3.2']],
-    ['all where one is meant for nobody in particular', [here, endpoint('10.244.3.3')], ['10.244.1.2', '10.244.3.3']],
+    ['all endpoints if one has no hints', [here, endpoint('10.244.3.3')], ['10.244.1.2', '10.244.3.3']],
   ])('uses %s', (_, endpoints, used) => {
     const rules = rulesAt(ruleset([service([port([...endpoints])])]), 'addresses', place);
     expect(rules.match(/10\.244\.\d\.\d/g)).toEqual(used);

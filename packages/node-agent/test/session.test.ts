@@ -87,18 +87,18 @@ test('when its server dies the agent fails over without delay and resends all st
   await using _keeper = client;
   reports.podStatus(status('a', 'Running'));
   const both = [first, second];
-  const told = await Promise.race(
+  const sent = await Promise.race(
     both.map((server) => server.until('the status has come', () => server.seen.has('a') && server)),
   );
-  const other = told === first ? second : first;
-  await told[Symbol.asyncDispose]();
+  const other = sent === first ? second : first;
+  await sent[Symbol.asyncDispose]();
   await other.until('the other one has the status', () => other.seen.has('a'));
   expect(pauses).toEqual([]);
 });
 
 test.each([
   { agent: 'is on time', intervalsPerBeat: 1 },
-  { agent: 'stands still again and again', intervalsPerBeat: 3 },
+  { agent: 'stalls repeatedly', intervalsPerBeat: 3 },
 ])('an unresponsive server is abandoned by an agent that $agent', async ({ intervalsPerBeat }) => {
   const authority = new TestAuthority();
   await using first = await ScriptedServer.open(authority, 's1');
@@ -289,26 +289,26 @@ test('only the latest status of each pod is queued, and a new session gets all o
   queue.podStatus(status('a', 'Pending'));
   queue.podStatus(status('b', 'Pending'));
   queue.podStatus(status('a', 'Running'));
-  const told = () => {
+  const sent = () => {
     const words: string[] = [];
     for (let payload = queue.next(); payload !== undefined; payload = queue.next()) {
       words.push(payload.$case === 'podStatus' ? `${payload.value.uid} ${payload.value.status}` : payload.$case);
     }
     return words;
   };
-  expect(told()).toEqual(['a {"phase":"Running"}', 'b {"phase":"Pending"}']);
-  expect(told()).toEqual([]);
+  expect(sent()).toEqual(['a {"phase":"Running"}', 'b {"phase":"Pending"}']);
+  expect(sent()).toEqual([]);
   queue.repeatPod('a');
   queue.repeatPod('unknown');
-  expect(told()).toEqual(['a {"phase":"Running"}']);
+  expect(sent()).toEqual(['a {"phase":"Running"}']);
   queue.forgetPod('b');
   queue.networkApplied(3);
-  expect(told()).toEqual(['networkApplied']);
+  expect(sent()).toEqual(['networkApplied']);
   queue.restart();
-  expect(told()).toEqual(['a {"phase":"Running"}', 'networkApplied']);
+  expect(sent()).toEqual(['a {"phase":"Running"}', 'networkApplied']);
   queue.retainOnly(new Set());
   queue.restart();
-  expect(told()).toEqual(['networkApplied']);
+  expect(sent()).toEqual(['networkApplied']);
 });
 
 test('the event queue is bounded and drops the oldest first', () => {

@@ -272,21 +272,21 @@ test('a driver that has not opted in gets no inline volumes', async () => {
 test('a driver with requiresRepublish is called every minute with valid tokens while the pod exists', async () => {
   const tokenRequests = [{ audience: 'vault', expirationSeconds: 600 }];
   const { due, mounter, world } = await nodeWith({ requiresRepublish: true, tokenRequests });
-  const told = (token: string, expirationTimestamp: string) => ({
+  const withToken = (token: string, expirationTimestamp: string) => ({
     volumeContext: {
       'csi.storage.k8s.io/serviceAccount.tokens': JSON.stringify({ vault: { token, expirationTimestamp } }),
     },
   });
   await mounter.mount(claimed());
   expect(driver.last['stage']).toHaveProperty('volumeContext', {});
-  expect(driver.last['publish']).toMatchObject(told('token-1', '2023-11-14T22:23:20Z'));
+  expect(driver.last['publish']).toMatchObject(withToken('token-1', '2023-11-14T22:23:20Z'));
   for (let minute = 1; minute <= 8; minute += 1) {
     await world.advance(60_000);
     expect(due).toHaveLength(minute);
     await mounter.republish(claimed());
   }
   expect(verbs()).toBe(`stage${' publish'.repeat(9)}`);
-  expect(driver.last['publish']).toMatchObject(told('token-2', '2023-11-14T22:31:20Z'));
+  expect(driver.last['publish']).toMatchObject(withToken('token-2', '2023-11-14T22:31:20Z'));
   await mounter.release('a');
   await world.advance(60_000);
   expect(due).toHaveLength(8);

@@ -54,7 +54,7 @@ async function openHandler() {
     },
     onDrain: () => undefined,
   });
-  await server.until('the session stands', () => server.heartbeats > 0);
+  await server.until('the session is established', () => server.heartbeats > 0);
   return {
     server,
     engine,

@@ -72,7 +72,7 @@ test('host usage excludes idle time and reclaimable memory', () => {
 describe('averages between measurements', () => {
   const world = new FakeWorld();
   const readings = new Map<string, UsageReading>();
-  const told: agentV1.NodeUsage[] = [];
+  const reported: agentV1.NodeUsage[] = [];
   let containers: readonly ObservedContainer[] = [];
 
   const running = (name: string, uid: string, ageMs: number): ObservedContainer =>
@@ -91,7 +91,7 @@ describe('averages between measurements', () => {
       containers: () => containers,
       world,
       log: silentLog,
-      onUsage: (usage) => told.push(usage),
+      onUsage: (usage) => reported.push(usage),
     });
 
   test('a pod is reported as soon as all its containers can be measured', async () => {
@@ -101,12 +101,12 @@ describe('averages between measurements', () => {
     await world.advance(0);
     // Two seconds of CPU time in the four seconds since its start.
     const first = { name: 'young', usage: { cpuNanocores: 500_000_000, memoryBytes: 1_000, windowMs: 4_000 } };
-    expect(told.at(-1)?.pods).toEqual([{ uid: 'b', containers: [first] }]);
+    expect(reported.at(-1)?.pods).toEqual([{ uid: 'b', containers: [first] }]);
 
     readings.set('a-old', { cpuNanos: 7_000_000_000, memoryBytes: 1_000 });
     await world.advance(5_000);
-    expect(told.at(-1)?.pods.map(({ uid }) => uid)).toEqual(['a', 'b', 'c']);
-    expect(told.at(-1)?.pods[0]?.containers[0]?.usage?.cpuNanocores).toBe(1_000_000_000);
+    expect(reported.at(-1)?.pods.map(({ uid }) => uid)).toEqual(['a', 'b', 'c']);
+    expect(reported.at(-1)?.pods[0]?.containers[0]?.usage?.cpuNanocores).toBe(1_000_000_000);
   });
 
   test('a pod is omitted if only some of its containers can be measured', async () => {
@@ -114,9 +114,9 @@ describe('averages between measurements', () => {
     for (const { id } of containers) readings.set(id, { cpuNanos: 0, memoryBytes: 1_000 });
     using _meter = startMeter();
     await world.advance(0);
-    expect(told.at(-1)?.pods).toMatchObject([{ uid: 'b' }]);
+    expect(reported.at(-1)?.pods).toMatchObject([{ uid: 'b' }]);
     await world.advance(5_000);
-    expect(told.at(-1)?.pods).toMatchObject([
+    expect(reported.at(-1)?.pods).toMatchObject([
       { uid: 'a', containers: [{ name: 'web' }, { name: 'log' }] },
       { uid: 'b' },
     ]);
@@ -143,13 +143,13 @@ describe('averages between measurements', () => {
       containers: () => containers,
       world,
       log: silentLog,
-      onUsage: (usage) => told.push(usage),
+      onUsage: (usage) => reported.push(usage),
     });
     const after = async ({ cpu, load }: typeof strain) => {
       await world.advance(0);
       Object.assign(machine, { cpuNanos: machine.cpuNanos + cpu * 5e9, load });
       await world.advance(5_000);
-      return told.at(-1)?.pods[0]?.containers[0]?.probe;
+      return reported.at(-1)?.pods[0]?.containers[0]?.probe;
     };
     expect(await after({ cpu: 1, load: 1 })).toEqual({ answers: 3, fastestMs: 3, slowestMs: 40, nodeWasBusy: false });
     await after(strain);
@@ -166,15 +166,15 @@ describe('averages between measurements', () => {
       containers: () => containers,
       world,
       log: silentLog,
-      onUsage: (usage) => told.push(usage),
+      onUsage: (usage) => reported.push(usage),
     });
     await world.advance(0);
     readings.set('a-web', { cpuNanos: 5_000_000_000, memoryBytes: 1_000 });
     await world.advance(5_000);
-    expect(told.at(-1)).toMatchObject({ pods: [{ uid: 'a' }], series: [] });
+    expect(reported.at(-1)).toMatchObject({ pods: [{ uid: 'a' }], series: [] });
     const series = { uid: 'a', series: [{ name: 'requests', labels: {}, value: 3 }] };
     answer.resolve([series]);
     await world.advance(0);
-    expect(told.at(-1)).toMatchObject({ pods: [{ uid: 'a' }], series: [series] });
+    expect(reported.at(-1)).toMatchObject({ pods: [{ uid: 'a' }], series: [series] });
   });
 });

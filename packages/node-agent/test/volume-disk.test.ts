@@ -148,6 +148,6 @@ test('an unresponsive disk is reported, and only one call waits for it', async (
   await expect.poll(() => calls, { interval: 1 }).toBe(1);
   await world.advance(30_000);
   expect((await first).VolumesUnavailable?.message).toContain('its file system is not responding');
-  await expect(volumes.open(volume('new'))).rejects.toThrow('does not answer');
+  await expect(volumes.open(volume('new'))).rejects.toThrow('is not responding');
   expect(calls).toBe(1);
 });

@@ -52,9 +52,9 @@ test(`despite external interference with its containers, each pod converges, and
   const pods = ['one', 'two'].map((name) => node.pod(name, {}, { containers: [container('web'), container('side')] }));
   for (const pod of pods) await node.run(pod);
   const draw = dice(seed);
-  const told: string[] = [];
+  const history: string[] = [];
   onTestFailed(() => {
-    process.stderr.write(`what was done, in order:\n${told.join('\n')}\n`);
+    process.stderr.write(`what was done, in order:\n${history.join('\n')}\n`);
   });
   const ofNode = () => engine.list({ 'berth.dev/node': node.name });
   for (let step = 0; step < steps; step += 1) {
@@ -62,10 +62,10 @@ test(`despite external interference with its containers, each pod converges, and
     const [what = '', meddle] = Object.entries(disruptions)[draw(Object.keys(disruptions).length)] ?? [];
     const chosen = all[draw(Math.max(1, all.length))];
     if (draw(6) === 0) {
-      told.push('agent replaced');
+      history.push('agent replaced');
       await bootAgain(node, pods);
     } else if (chosen !== undefined) {
-      told.push(`${what} ${chosen.name}`);
+      history.push(`${what} ${chosen.name}`);
       // The container may have exited or been removed in the meantime, which is fine.
       await meddle?.(docker.getContainer(chosen.id)).catch(() => undefined);
     }

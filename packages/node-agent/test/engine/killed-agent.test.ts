@@ -51,7 +51,7 @@ test('a killed and restarted agent finds its containers untouched, and knows a s
       { $case: 'synced', value: { revision: 1 } },
     ];
     agent = startProcess(node);
-    await second.until('it tells of its pod', () => second.seen.has('kept'));
+    await second.until('it reports its pod', () => second.seen.has('kept'));
     expect(second.statusOf('kept')).toEqual(status);
     expect(second.statusOf('kept')?.containerStatuses).toMatchObject([
       { containerID: `docker://${id}`, restartCount: 0, ready: true },

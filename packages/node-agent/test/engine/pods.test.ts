@@ -173,8 +173,9 @@ test('with FallbackToLogsOnError, the last log lines replace a missing terminati
 test('memory and CPU limits are enforced, and exceeding the memory limit is reported as OOMKilled', async () => {
   const resources = { limits: { memory: '32Mi', cpu: '250m' }, requests: { memory: '32Mi', cpu: '100m' } };
   const modest = await node.run(node.pod('modest', { command: untilTerminated(), resources }));
-  const told = '{{.HostConfig.Memory}} {{.HostConfig.CpuQuota}}/{{.HostConfig.CpuPeriod}} {{.HostConfig.CpuShares}}';
-  expect(machine('docker', 'inspect', '--format', told, node.containerId('modest'))).toBe(
+  const template =
+    '{{.HostConfig.Memory}} {{.HostConfig.CpuQuota}}/{{.HostConfig.CpuPeriod}} {{.HostConfig.CpuShares}}';
+  expect(machine('docker', 'inspect', '--format', template, node.containerId('modest'))).toBe(
     '33554432 25000/100000 102\n',
   );
   await node.delete(modest);
