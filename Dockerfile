@@ -1,5 +1,5 @@
-# The image of Berth: server, agent and command line in one. Any base with Node 24 and a Debian user land will do;
-# BASE_IMAGE names another one on machines that reach no registry.
+# The Berth image contains the server, the agent and the CLI. It builds on any Debian-based image with Node 24.
+# Set BASE_IMAGE to a local image on machines without registry access.
 ARG BASE_IMAGE=node:24-bookworm-slim
 
 FROM ${BASE_IMAGE} AS dashboard
@@ -17,6 +17,6 @@ COPY packages packages
 RUN npm ci --omit=dev --omit=optional --no-audit --no-fund
 COPY --from=dashboard /opt/berth/packages/dashboard/lib packages/dashboard/lib
 COPY berth LICENSE ./
-# Loaded once here, the sources are compiled for every container of this image.
+# Loading the sources once fills the compile cache for every container of this image.
 RUN ln -s /opt/berth/berth /usr/local/bin/berth && berth server --help >/dev/null && berth agent --help >/dev/null
 ENTRYPOINT ["/usr/local/bin/berth"]

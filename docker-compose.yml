@@ -2,9 +2,9 @@
 #   docker-compose up -d --build        (or: docker compose up -d --build)
 #   docker-compose exec -T server-1 berth kubeconfig --data-dir /data --server https://127.0.0.1:6443 > kubeconfig
 #   KUBECONFIG=$PWD/kubeconfig kubectl get nodes -L topology.kubernetes.io/zone
-# Taken down without a trace; agents leave their pods running when they stop, so those are removed in between:
+# To remove it completely (agents leave their pods running when they stop, so the cleanup service removes them):
 #   docker-compose stop && docker-compose run --rm cleanup && docker-compose down --volumes
-# BERTH_BASE_IMAGE names a base with Node 24 where no registry can be reached; BERTH_NETWORK the first three octets of the servers' network.
+# Without registry access, set BERTH_BASE_IMAGE to a local image with Node 24. BERTH_NETWORK sets the first three octets of the servers' network.
 
 x-berth: &berth
   image: berth.dev/berth:local
@@ -17,12 +17,12 @@ x-berth: &berth
 
 x-server: &server
   <<: *berth
-  # As process 1, a server that is still starting would not get the signal to stop.
+  # As PID 1, a server that is still starting would ignore SIGTERM.
   init: true
   stop_grace_period: 15s
 
-# An agent works on the machine itself: its engine, its network, its processes, its files: those by way of its
-# container's shim. It is not privileged, since an engine that may not do everything itself refuses that, and so makes the kernel's settings writable.
+# An agent manages the host: its Docker Engine, network, processes and, through the container's shim, its files.
+# The container is not privileged, because an engine that lacks some capabilities rejects that. It remounts /proc/sys as writable instead.
 x-agent: &agent
   <<: *berth
   network_mode: host
@@ -60,7 +60,7 @@ services:
     ports: ["127.0.0.1:8443:6443"]
     volumes: ["server-3:/data", "join:/join:ro"]
 
-  # Makes the join tokens once server-1 answers; they reach the others through a volume that nobody else sees.
+  # Creates the join tokens once server-1 responds, and shares them with the other services through a private volume.
   join-tokens:
     <<: *berth
     init: true
@@ -121,7 +121,7 @@ services:
       ]
     command: agent --name node-4 --data-dir /var/lib/berth-compose/node-4 --kubelet-dir /var/lib/berth-compose/node-4/kubelet --server https://${BERTH_NETWORK:-10.90.0}.11:6443 --server https://${BERTH_NETWORK:-10.90.0}.12:6443 --server https://${BERTH_NETWORK:-10.90.0}.13:6443 --token-file /join/agent.token --node-ip ${BERTH_NODE_NETWORK:-10.90.1}.104 --create-node-ip --region local --zone dc-2
 
-  # Run on purpose only, when the agents have stopped: removes their pods, networks and rules, and at last their folder on the machine.
+  # Run this manually after the agents have stopped. It removes their pods, networks and rules, and then their directory on the host.
   cleanup:
     <<: *agent
     profiles: [cleanup]
@@ -134,8 +134,8 @@ services:
           berth cleanup --name $$node --data-dir /var/lib/berth-compose/$$node --machine-pid $$PPID
         done
         rm -rf /var/lib/berth-compose/*
-        for folder in /proc/$$PPID/root/var/lib/berth-compose /proc/$$PPID/root/run/berth; do
-          [ ! -d $$folder ] || [ -n "$$(ls -A $$folder)" ] || rmdir $$folder
+        for directory in /proc/$$PPID/root/var/lib/berth-compose /proc/$$PPID/root/run/berth; do
+          [ ! -d $$directory ] || [ -n "$$(ls -A $$directory)" ] || rmdir $$directory
         done
 
 networks:

@@ -1,5 +1,5 @@
-// Builds what `npm install -g` installs: below node_modules Node strips no types, so each `packages/*/src` gets a `lib` beside it, with the
-// same files as JavaScript. npm runs this when it packs; a checkout needs no build, and `./berth` uses none there.
+// Builds the package for `npm install -g`. Node does not strip types under node_modules, so each `packages/*/src` gets
+// a sibling `lib` with the same files as JavaScript. npm runs this script when it packs. A checkout needs no build.
 
 import { spawnSync } from 'node:child_process';
 import {
@@ -23,10 +23,11 @@ const { stripTypeScriptTypes } = nodeModule;
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const pinnedNode = `node_modules/node-linux-${process.arch}`;
-// `npm install -g` of a git URL installs no packages here before, as it promises, but a link to this folder, which is about to go, where it will then
-// unpack what is packed here (npm/cli#8440, npm/cli#3692).
+// `npm install -g` of a git URL does not install the dependencies first, although it should. Instead it links the
+// global package path to this temporary directory, and later unpacks the package at that path (npm/cli#8440,
+// npm/cli#3692).
 if (!existsSync(join(root, 'node_modules'))) {
-  // Those for development too: they build the page of the dashboard, and do not come along.
+  // Include dev dependencies: they build the dashboard, but are not shipped.
   run('npm', ['ci', '--global=false', '--include=dev', '--ignore-scripts', '--no-audit', '--no-fund']);
   const { npm_config_global: isGlobal, npm_config_global_prefix: prefix = '' } = process.env;
   const place = join(prefix, 'lib/node_modules/berth');
@@ -35,7 +36,7 @@ if (!existsSync(join(root, 'node_modules'))) {
     mkdirSync(place);
   }
 }
-// And it runs it with the Node of whoever installs.
+// npm runs this script with the user's Node, which may be too old to strip types.
 if (stripTypeScriptTypes === undefined) {
   run(join(root, pinnedNode, 'bin/node'), [fileURLToPath(import.meta.url)]);
   process.exit();
@@ -46,48 +47,48 @@ function run(command, args) {
   if (status !== 0) throw new Error(`${command} ${args.join(' ')} failed`, { cause: error });
 }
 
-/** Of a file that is named by another one in the same package, or of another package. */
-function builtName(name, folder, file) {
+/** Maps an import of a file in the same package, or of another package, to its built path. */
+function builtName(name, directory, file) {
   const own = /^@berth\/([a-z-]+)$/.exec(name)?.[1];
   if (own !== undefined) {
-    const from = join(packages, folder, 'lib', dirname(file));
+    const from = join(packages, directory, 'lib', dirname(file));
     return relative(from, join(packages, own, 'lib/index.js'));
   }
-  const isFile = /^\.\.?\//.test(name) && existsSync(join(packages, folder, 'src', dirname(file), name));
+  const isFile = /^\.\.?\//.test(name) && existsSync(join(packages, directory, 'src', dirname(file), name));
   return isFile ? name.replace(/\.ts$/, '.js') : name;
 }
 
-/** Folders below `packages` of all that the `berth` command needs. */
-function ownPackages(folder = 'cli', found = new Set()) {
-  if (found.has(folder)) return found;
-  found.add(folder);
-  const { dependencies = {} } = JSON.parse(readFileSync(join(packages, folder, 'package.json'), 'utf8'));
+/** The directories under `packages` that the `berth` command depends on. */
+function ownPackages(directory = 'cli', found = new Set()) {
+  if (found.has(directory)) return found;
+  found.add(directory);
+  const { dependencies = {} } = JSON.parse(readFileSync(join(packages, directory, 'package.json'), 'utf8'));
   for (const name of Object.keys(dependencies))
     if (name.startsWith('@berth/')) ownPackages(name.slice('@berth/'.length), found);
   return found;
 }
 
-/** What browsers load, and what builds it: the package carries what comes of both. */
-const isOfThePage = (file) => file.startsWith('page/') || file === 'build-page.ts';
+/** The dashboard's sources and build script. The package contains only their output. */
+const isDashboardSource = (file) => file.startsWith('page/') || file === 'build-page.ts';
 
-for (const folder of ownPackages()) {
-  const source = join(packages, folder, 'src');
-  const target = join(packages, folder, 'lib');
+for (const directory of ownPackages()) {
+  const source = join(packages, directory, 'src');
+  const target = join(packages, directory, 'lib');
   rmSync(target, { recursive: true, force: true });
   for (const entry of readdirSync(source, { recursive: true, withFileTypes: true })) {
     if (!entry.isFile()) continue;
     const path = join(entry.parentPath, entry.name);
     const file = relative(source, path);
-    if (folder === 'dashboard' && isOfThePage(file)) continue;
+    if (directory === 'dashboard' && isDashboardSource(file)) continue;
     mkdirSync(dirname(join(target, file)), { recursive: true });
     if (!file.endsWith('.ts')) {
       copyFileSync(path, join(target, file));
       continue;
     }
-    // Types become spaces: lines and columns in a stack trace are those of the source.
+    // Types are replaced by spaces, so that lines and columns in stack traces match the source.
     const code = stripTypeScriptTypes(readFileSync(path, 'utf8')).replaceAll(
       /'(@berth\/[a-z-]+|\.\.?\/[^'\n]+\.ts)'/g,
-      (_, name) => `'${builtName(name, folder, file)}'`,
+      (_, name) => `'${builtName(name, directory, file)}'`,
     );
     writeFileSync(join(target, file.replace(/\.ts$/, '.js')), code);
   }
@@ -95,8 +96,8 @@ for (const folder of ownPackages()) {
 
 run(process.execPath, [join(packages, 'dashboard/src/build-page.ts')]);
 
-// Packages of others come along as they are locked and tested, and Node itself for machines like this one. npm does not see them here, so that it
-// builds, replaces and asks for nothing.
+// Bundle the locked third-party packages and the Node binary for this platform. npm does not see them at this path, so
+// it does not build, replace or download anything.
 const { packages: locked } = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8'));
 const isNeeded = ({ dev, devOptional, link, optional }) => !(dev || devOptional || link || optional);
 rmSync(join(packages, 'node_modules'), { recursive: true, force: true });

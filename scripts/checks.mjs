@@ -1,4 +1,4 @@
-// What is said of the code without running it: types, style and dead code, all at once.
+// The static checks (types, style and dead code), run in parallel.
 import { spawn } from 'node:child_process';
 import { root } from './setup.mjs';
 import { step } from './terminal.mjs';
@@ -10,14 +10,14 @@ const checks = {
   'dead code': ['knip'],
 };
 
-/** The environment in which programs of the locked packages are found, the pinned Node among them. */
+/** An environment whose PATH includes the binaries of the locked packages, such as the pinned Node. */
 export const toolEnvironment = {
   ...process.env,
   PATH: `${root}node_modules/.bin:${process.env.PATH}`,
   npm_config_loglevel: 'error',
 };
 
-/** Runs all checks, and throws with what they have found when one fails. */
+/** Runs all checks, and throws an error with the output of those that fail. */
 export async function runChecks() {
   await step(Object.keys(checks).join(', '), async () => {
     const outcomes = await Promise.all(Object.entries(checks).map(([title, command]) => outcomeOf(title, command)));

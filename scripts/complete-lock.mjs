@@ -1,10 +1,11 @@
-// Adds to package-lock.json the platform packages that the registry in use did not offer while the lock was written, e.g. a
-// mirror without builds for other systems. Without them `npm ci` refuses the lock everywhere. `npm run lock` after adding a dependency.
+// Adds the platform packages to package-lock.json that the registry did not offer when the lock file was written, such
+// as a mirror without builds for other systems. Without them, `npm ci` rejects the lock file everywhere. Run `npm run
+// lock` after adding a dependency.
 import { readFileSync, writeFileSync } from 'node:fs';
 
 const file = new URL('../package-lock.json', import.meta.url);
 const systems = ['android', 'darwin', 'freebsd', 'linux', 'netbsd', 'openbsd', 'openharmony', 'sunos', 'win32'];
-const processors = ['arm64', 'arm', 'ia32', 'ppc64', 'riscv64', 's390x', 'x64'];
+const architectures = ['arm64', 'arm', 'ia32', 'ppc64', 'riscv64', 's390x', 'x64'];
 
 const lock = JSON.parse(readFileSync(file, 'utf8'));
 const added = [];
@@ -19,7 +20,7 @@ for (const [path, locked] of Object.entries(lock.packages)) {
     const words = name.split('/').at(-1).split(/[-_]/);
     const os = systems.find((each) => words.includes(each));
     if (os === undefined) continue;
-    const cpu = processors.find((each) => words.includes(each));
+    const cpu = architectures.find((each) => words.includes(each));
     const libc = words.some((word) => word.startsWith('musl')) ? 'musl' : 'glibc';
     lock.packages[`node_modules/${name}`] = {
       version: version.replace(/^[~^]/, ''),

@@ -1,5 +1,6 @@
-// `npm run deb [FOLDER]`: a package for Debian and Ubuntu on machines like this one, with everything that `npm pack` packs, Node included, and the units of systemd.
-// `berth server install` or `berth agent install` makes a service of it.
+// `npm run deb [DIRECTORY]` builds a Debian and Ubuntu package for this architecture. It contains everything that `npm
+// pack` packs, including Node, and the systemd units. `berth server install` or `berth agent install` sets up the
+// service.
 import { spawnSync } from 'node:child_process';
 import {
   chmodSync,
@@ -33,16 +34,16 @@ Priority: optional
 Depends: libc6 (>= 2.28), libstdc++6, nftables, iproute2, conntrack, iptables, util-linux
 Recommends: docker.io | docker-ce | moby-engine, chrony | systemd-timesyncd | time-daemon
 Description: ${description}
- One program for servers, nodes and people. Make a service of it with
+ One binary for the server, the agent and the CLI. Set up a service with
  "berth server install" or "berth agent install".
 `;
 
 const whereSystemdRuns = '[ -d "$DPKG_ROOT/run/systemd/system" ] || exit 0';
 const settings = `$DPKG_ROOT${machineFolders.settings}`;
-/** Left by a removal, so that the next installation enables what was enabled, and nothing else. */
+/** A marker file written on removal, so that the next installation enables exactly the units that were enabled. */
 const wasEnabled = `${settings}/$unit.was-enabled`;
 const units = serviceRoles.map(unitName).join(' ');
-/** Containers run on while an agent is replaced; servers are upgraded one machine after the other. */
+/** Containers keep running while an agent is replaced. Servers are upgraded one machine at a time. */
 const scripts = {
   postinst: `${whereSystemdRuns}
 systemctl daemon-reload
@@ -60,7 +61,8 @@ for unit in ${units}; do
   if [ -d "${settings}" ] && systemctl is-enabled --quiet "$unit"; then touch "${wasEnabled}"; fi
 done
 systemctl disable --now ${units}`,
-  // Data stays: volumes of others may be mounted below it. "berth uninstall" removes it while there still is a berth.
+  // Data is kept, because external volumes may be mounted below it. Run "berth uninstall" before removing the package
+  // to delete it.
   postrm: `rm -rf ${home}/node_modules\n[ "$1" != purge ] || rm -rf ${machineFolders.settings}\n${whereSystemdRuns}\nsystemctl daemon-reload`,
 };
 
@@ -81,11 +83,11 @@ try {
   symlinkSync('../lib/berth/berth', join(tree, program));
   const file = join(target, `berth_${version}_${architecture}.deb`);
   mkdirSync(target, { recursive: true });
-  // Every dpkg opens gzip.
+  // Every dpkg version supports gzip.
   run('dpkg-deb', ['--root-owner-group', '-Zgzip', '--build', tree, file]);
   process.stdout.write(`${file}\n`);
 } finally {
-  // As after `npm pack`.
+  // Remove the build output, as `postpack` does.
   for (const path of [tree, ...globSync(['packages/*/lib', 'packages/node_modules'], { cwd: root })])
     rmSync(resolve(root, path), { recursive: true, force: true });
 }

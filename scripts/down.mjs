@@ -1,4 +1,4 @@
-// npm run down: removes every trace of the local cluster; with --keep-data its state stays.
+// npm run down: removes the local cluster completely. With --keep-data, its state is kept.
 import { existsSync } from 'node:fs';
 import { arePackagesCurrent, ensurePackages, node, root, runHere } from './setup.mjs';
 import { fail } from './terminal.mjs';
@@ -6,7 +6,7 @@ import { fail } from './terminal.mjs';
 const down = () => runHere(node, [`${root}packages/cli/src/main.ts`, 'dev', 'down', ...process.argv.slice(2)]);
 
 try {
-  // The packages of an earlier lock file nearly always do, and need no network.
+  // The packages of an earlier lock file almost always work, and need no network.
   process.exitCode = existsSync(node) ? await down() : 1;
   if (process.exitCode === 1 && !arePackagesCurrent()) {
     await ensurePackages();

@@ -1,4 +1,4 @@
-// Regenerates packages/wire/src/generated (or the folder given) from proto/. Needs protoc on the path.
+// Regenerates packages/wire/src/generated (or the given directory) from proto/. Needs protoc on PATH.
 import { execFileSync } from 'node:child_process';
 import { globSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

@@ -24,17 +24,17 @@ const nodePath = 'node_modules/.bin/node';
 export const node = join(root, nodePath);
 
 const isRoot = process.getuid?.() === 0;
-// An ordinary user's path often lacks the places of `nft` and `ip`.
+// The PATH of a regular user often lacks the directories of `nft` and `ip`.
 const searchPath = { ...process.env, PATH: `${process.env.PATH}:/usr/local/sbin:/usr/sbin:/sbin` };
-const answers = (command, ...args) => spawnSync(command, args, { stdio: 'ignore', env: searchPath }).status === 0;
-const has = (command) => answers('sh', '-c', `command -v ${command}`);
+const succeeds = (command, ...args) => spawnSync(command, args, { stdio: 'ignore', env: searchPath }).status === 0;
+const has = (command) => succeeds('sh', '-c', `command -v ${command}`);
 
-/** Ends with a sentence on a Node that cannot run what comes next. */
+/** Throws a clear error if this Node is too old for the setup. */
 function expectNode() {
   const major = Number(process.versions.node.split('.')[0]);
   if (major < 20)
     throw new Error(
-      `Node 20 or newer is needed to set Berth up, this is ${process.version}; it brings its own Node 24 for the rest`,
+      `Berth's setup needs Node 20 or newer, but this is ${process.version}; upgrade Node (the setup then installs its own Node 24)`,
     );
 }
 
@@ -43,7 +43,10 @@ const lockHash = () =>
   createHash('sha256')
     .update(readFileSync(join(root, 'package-lock.json')))
     .digest('hex');
-/** A registry that says nothing for so long counts as out of reach. npm itself would wait for minutes, package by package. */
+/**
+ * A registry that does not respond within this time is considered unreachable. npm itself would wait for minutes for
+ * each package.
+ */
 const registryLimitMs = 20_000;
 
 /** Whether the installed packages are those of package-lock.json. */
@@ -51,35 +54,41 @@ export function arePackagesCurrent() {
   return existsSync(node) && existsSync(stamp) && readFileSync(stamp, 'utf8') === lockHash();
 }
 
-/** Installs the packages of package-lock.json, once per lock file. Those that are installed stay when the new ones cannot be had. */
+/**
+ * Installs the packages of package-lock.json, once per lock file. The installed packages are kept if the new ones
+ * cannot be fetched.
+ */
 export async function ensurePackages() {
   expectNode();
   if (arePackagesCurrent()) return;
   await step('npm packages of package-lock.json', async () => {
-    const silence = registrySilence();
-    const source = silence === undefined ? [] : ['--offline'];
+    const failure = registryFailure();
+    const source = failure === undefined ? [] : ['--offline'];
     try {
       const replaces = existsSync(node);
-      if (replaces) await installAside(source);
+      if (replaces) await trialInstall(source);
       await installPackages(root, replaces ? [...source, '--prefer-offline'] : source);
     } catch (error) {
-      if (silence === undefined) throw error;
+      if (failure === undefined) throw error;
       const kept = existsSync(node)
         ? ' The installed packages are untouched: `./berth` and `npm run down` use them.'
         : '';
       throw new Error(
-        `the packages of package-lock.json have to be fetched, but the npm registry is out of reach (${silence}). Check the network and \`npm config get registry\`, then try again.${kept}`,
+        `the packages of package-lock.json have to be fetched, but the npm registry is out of reach (${failure}). Check the network and \`npm config get registry\`, then try again.${kept}`,
         { cause: error },
       );
     }
-    // npm leaves out optional packages that its cache lacks, without a word: the next run asks again.
-    if (silence !== undefined) return "from npm's cache";
+    // npm silently omits optional packages that its cache lacks. Without the stamp, the next run tries again.
+    if (failure !== undefined) return "from npm's cache";
     writeFileSync(stamp, lockHash());
   });
 }
 
-/** Why npm's registry cannot be reached; undefined when it answers. A refusal is an answer: not every mirror knows a ping. */
-function registrySilence() {
+/**
+ * Returns why the npm registry is unreachable, or undefined if it responds. An error response counts, because some
+ * mirrors do not support ping.
+ */
+function registryFailure() {
   const ping = ['ping', '--loglevel=error', '--color=false', '--fetch-retries=1', '--fetch-retry-mintimeout=200'];
   const { error, stderr } = spawnSync('npm', ping, {
     cwd: root,
@@ -91,28 +100,31 @@ function registrySilence() {
   return /\bcode (ENOTFOUND|EAI_\w+|ECONN\w+|E\w+UNREACH|\w+TIMED?OUT|E50[234])\b/.exec(stderr ?? '')?.[1];
 }
 
-async function installPackages(folder, flags) {
-  await run('npm', ['ci', '--no-audit', '--no-fund', '--loglevel=error', ...flags], { cwd: folder });
-  if (!existsSync(join(folder, nodePath)))
+async function installPackages(directory, flags) {
+  await run('npm', ['ci', '--no-audit', '--no-fund', '--loglevel=error', ...flags], { cwd: directory });
+  if (!existsSync(join(directory, nodePath)))
     throw new Error(
-      `npm ci brought no Node 24 for ${process.platform} on ${process.arch}: it is an optional package, for Linux on x64 and arm64`,
+      `npm ci did not install Node 24 for ${process.platform} on ${process.arch}: it is an optional package, for Linux on x64 and arm64`,
     );
 }
 
-/** `npm ci` begins by emptying node_modules. A trial in another folder shows that it will get through, and fills npm's cache. */
-async function installAside(flags) {
-  const folder = mkdtempSync(join(tmpdir(), 'berth-packages-'));
+/**
+ * `npm ci` first empties node_modules. A trial run in another directory shows that it will succeed, and fills npm's
+ * cache.
+ */
+async function trialInstall(flags) {
+  const directory = mkdtempSync(join(tmpdir(), 'berth-packages-'));
   const workspaces = readdirSync(join(root, 'packages')).map((name) => `packages/${name}/package.json`);
   try {
     for (const file of ['package.json', 'package-lock.json', '.npmrc', ...workspaces])
-      if (existsSync(join(root, file))) cpSync(join(root, file), join(folder, file));
-    await installPackages(folder, [...flags, '--ignore-scripts']);
+      if (existsSync(join(root, file))) cpSync(join(root, file), join(directory, file));
+    await installPackages(directory, [...flags, '--ignore-scripts']);
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 
-/** Names of a package in the distributions that Berth knows; `undefined` where it is part of the base system. */
+/** The package names of each tool in the supported distributions; `undefined` if it is part of the base system. */
 const packages = {
   'apt-get': {
     docker: ['docker.io'],
@@ -177,17 +189,17 @@ async function installTools(tools) {
   }
 }
 
-/** What stands before a command so that root runs it: nothing, sudo, or a privileged container of the Docker Engine. */
+/** Returns the prefix that runs a command as root: nothing, sudo, or a privileged Docker container. */
 function elevation(why) {
   if (isRoot) return [];
-  if (answers('sudo', '-n', 'true')) return ['sudo', '-n'];
-  if (answers('docker', 'info')) return [node, `${root}packages/cli/src/main.ts`, 'dev', 'as-root', '/usr/bin/env'];
-  throw new Error(`${why}: run this once as root, or install them by hand`);
+  if (succeeds('sudo', '-n', 'true')) return ['sudo', '-n'];
+  if (succeeds('docker', 'info')) return [node, `${root}packages/cli/src/main.ts`, 'dev', 'as-root', '/usr/bin/env'];
+  throw new Error(`${why}: run this once as root, or install them manually`);
 }
 
 /**
- * Installs the tools that are missing. `programs` maps a tool of the table above to the command that proves it is there, whoever
- * installed it: a distribution's package often cannot stand beside another one with the same program.
+ * Installs missing tools. `programs` maps a tool in the table above to the command that shows that it is installed. The
+ * command is checked instead of the package, because packages that provide the same program often conflict.
  */
 export async function ensureTools(programs) {
   const missing = Object.entries(programs)
@@ -197,14 +209,22 @@ export async function ensureTools(programs) {
   await step(`installing ${missing.join(', ')} from the distribution`, () => installTools(missing));
 }
 
-/** A Docker Engine that answers: the running one, or the installed one started, or the distribution's installed after asking. */
+/**
+ * Makes sure that a Docker Engine responds. Starts the installed one if necessary, or installs the distribution's after
+ * confirmation.
+ */
 export async function ensureDocker() {
-  if (answers('docker', 'info')) return;
+  if (succeeds('docker', 'info')) return;
   if (!has('dockerd')) {
-    const agreed = await confirm('No Docker Engine answers here. Berth installs the one of your distribution now.');
-    if (!agreed) throw new Error('a Docker Engine is needed: install one, or let this command do it');
+    const agreed = await confirm(
+      "No Docker Engine is available. Berth will install your distribution's Docker package.",
+    );
+    if (!agreed)
+      throw new Error(
+        'a Docker Engine is required: install one, or run this command again and confirm the installation',
+      );
     await step('installing the Docker Engine of the distribution', () => installTools(['docker', 'iptables']));
-    if (answers('docker', 'info')) return;
+    if (succeeds('docker', 'info')) return;
   }
   await step('starting the Docker Engine', startDocker);
 }
@@ -212,7 +232,7 @@ export async function ensureDocker() {
 async function startDocker() {
   if (!isRoot)
     throw new Error(
-      'the Docker Engine does not answer and only root can start it (or: is your user in the docker group?)',
+      'the Docker Engine is not responding, and only root can start it; start it as root, or check that your user is in the docker group',
     );
   if (existsSync('/run/systemd/system')) {
     spawnSync('systemctl', ['start', 'docker'], { stdio: 'ignore' });
@@ -222,7 +242,7 @@ async function startDocker() {
     spawn('dockerd', [], { detached: true, stdio: ['ignore', log, log] }).unref();
   }
   for (let attempt = 0; attempt < 300; attempt++) {
-    if (answers('docker', 'info')) return;
+    if (succeeds('docker', 'info')) return;
     await new Promise((resolve) => setTimeout(resolve, 100));
   }
   throw new Error(
@@ -242,12 +262,12 @@ function run(command, args, options = {}) {
     child.on('error', reject);
     child.on('close', (code) => {
       if (code === 0) resolve(undefined);
-      else reject(new Error(`${[command, ...args].join(' ')} ended with ${code}\n${output.slice(-4000)}`));
+      else reject(new Error(`${[command, ...args].join(' ')} exited with code ${code}\n${output.slice(-4000)}`));
     });
   });
 }
 
-/** Runs a command on this terminal and answers its exit code. */
+/** Runs a command on this terminal and returns its exit code. */
 export function runHere(command, args, options = {}) {
   return new Promise((resolve, reject) => {
     const child = spawn(command, args, { stdio: 'inherit', cwd: root, ...options });

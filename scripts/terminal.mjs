@@ -1,4 +1,4 @@
-// What the set-up scripts print. Plain JavaScript for Node >= 20, since it runs before anything is installed.
+// Terminal output of the setup scripts. Plain JavaScript for Node >= 20, since it runs before anything is installed.
 import { createInterface } from 'node:readline/promises';
 
 const colourful = process.stdout.isTTY && process.env.NO_COLOR === undefined;
@@ -8,7 +8,7 @@ const faint = (text) => paint('2', text);
 const green = (text) => paint('32', text);
 const red = (text) => paint('31', text);
 
-/** Runs one step of the set-up, saying what it is, how it ended and how long it took. */
+/** Runs one setup step and prints its title, result and duration. */
 export async function step(title, run) {
   const begin = performance.now();
   if (colourful) process.stdout.write(`${faint('…')} ${title}`);
@@ -27,10 +27,10 @@ function finish(mark, title, begin, note) {
   process.stdout.write(colourful ? `\r\u001b[2K${line}` : line);
 }
 
-/** Asks on a terminal; without one (CI, a script) goes on by itself and says so. */
+/** Asks for confirmation on a terminal. Without one (in CI or a script), prints a notice and continues. */
 export async function confirm(question) {
   if (!process.stdin.isTTY || !process.stdout.isTTY || process.env.CI) {
-    process.stdout.write(`${question} Going on without a terminal to ask.\n`);
+    process.stdout.write(`${question} Continuing without confirmation, because there is no terminal.\n`);
     return true;
   }
   const asked = createInterface({ input: process.stdin, output: process.stdout });
@@ -42,7 +42,7 @@ export async function confirm(question) {
   }
 }
 
-/** Ends the script with a sentence instead of a stack trace. */
+/** Prints an error message instead of a stack trace, and sets the exit code. */
 export function fail(error) {
   process.stderr.write(`${red('berth:')} ${error instanceof Error ? error.message : String(error)}\n`);
   process.exitCode = 1;

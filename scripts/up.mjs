@@ -4,7 +4,7 @@ import { fail } from './terminal.mjs';
 
 try {
   await ensurePackages();
-  // Who asks for the flags wants no engine started.
+  // --help must not start a Docker Engine.
   if (!process.argv.some((word) => word === '--help' || word === '-h')) {
     await ensureDocker();
     await ensureTools({ nft: 'nft', ip: 'ip', conntrack: 'conntrack', iptables: 'iptables' });

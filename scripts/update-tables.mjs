@@ -1,4 +1,5 @@
-// npm run tables: writes the tables of the documentation that say what the code says. A house test compares them.
+// npm run tables: regenerates the documentation tables that are derived from the code. A repository check verifies
+// them.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { tablesOf } from '../test/house/markdown.ts';
 import { pageTables } from '../test/house/tables/page-tables.ts';
@@ -6,12 +7,12 @@ import { root } from './setup.mjs';
 
 const line = (cells) => `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
 
-/** The page with other rows in the first table under a heading. */
+/** Replaces the rows of the first table under a heading. */
 function withRows(text, heading, rows) {
   const lines = text.split('\n');
   const from = lines.findIndex((each) => /^#+ /.test(each) && each.replace(/^#+ /, '') === heading);
   const start = lines.findIndex((each, at) => at > from && each.startsWith('|'));
-  if (from < 0 || start < 0) throw new Error(`no table stands under ${JSON.stringify(heading)}`);
+  if (from < 0 || start < 0) throw new Error(`there is no table under ${JSON.stringify(heading)}`);
   const after = lines.findIndex((each, at) => at > start && !each.startsWith('|'));
   return [...lines.slice(0, start + 2), ...rows.map(line), ...lines.slice(after < 0 ? lines.length : after)].join('\n');
 }

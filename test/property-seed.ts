@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 
-/** Tests draw the same cases in every run; PROPERTY_SEED draws others. */
+/** Property tests generate the same cases in every run. Set PROPERTY_SEED to get others. */
 export const propertySeed: number = Number(process.env['PROPERTY_SEED'] ?? 1);
 
 fc.configureGlobal({ seed: propertySeed });

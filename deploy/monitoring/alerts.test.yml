@@ -1,9 +1,9 @@
-# promtool test rules alerts.test.yml: every alert of alerts.yml fires when it should, and not for the healthy server beside.
+# Run with `promtool test rules alerts.test.yml`. Every alert in alerts.yml must fire when expected, and not for a healthy server.
 rule_files: [alerts.yml]
 evaluation_interval: 1m
 
 tests:
-  - name: what servers say of themselves
+  - name: server metrics
     interval: 1m
     input_series:
       - { series: 'berth_store_has_leader{instance="a"}', values: "0x30" }
@@ -43,12 +43,12 @@ tests:
         eval_time: 25m
         exp_alerts:
           - exp_labels: { severity: warning, job: berth-servers, instance: a }
-            exp_annotations: { summary: The server at a does not answer }
+            exp_annotations: { summary: The server at a is not responding }
       - alertname: BerthRequestsFail
         eval_time: 25m
         exp_alerts:
           - exp_labels: { severity: warning }
-            exp_annotations: { summary: 50% of the requests to the API fail }
+            exp_annotations: { summary: 50% of API requests are failing }
 
   - name: problems of the health model
     interval: 1m
@@ -64,7 +64,7 @@ tests:
           - { labels: '{alertname="BerthCriticalProblem",code="WritesFailing"}', value: 1 }
           - { labels: '{alertname="BerthProblem",code="ClockSkew"}', value: 1 }
 
-  - name: what agents say of their nodes
+  - name: agent metrics
     interval: 1m
     input_series:
       - { series: 'up{job="berth-nodes",node="n1"}', values: "0x30" }
@@ -80,7 +80,7 @@ tests:
           - { labels: '{alertname="BerthEngineDown",node="n2"}', value: 1 }
           - { labels: '{alertname="BerthContainersRestart",node="n2"}', value: 1 }
 
-  - name: a cluster that is well
+  - name: a healthy cluster
     interval: 1m
     input_series:
       - { series: 'berth_store_has_leader{instance="a"}', values: "1x30" }

@@ -1,7 +1,7 @@
 groups:
   - name: berth
     rules:
-      # The first two rules read the health model. The others work on rates, or also when no server can be scraped.
+      # The first two rules use the health model. The others use rates, or must also fire when no server can be scraped.
       - alert: BerthCriticalProblem
         expr: max by (code) (berth_health_problems{severity="Critical",code!="NoLeader"}) > 0
         for: 2m
@@ -21,39 +21,39 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: The servers have no leader, nothing can be written
-          description: A majority of the servers must run and reach each other. Containers run on. "berth status" says who is missing.
+          summary: The servers have no leader, so writes are rejected
+          description: A majority of the servers must be running and reach each other. Containers keep running. "berth status" shows which servers are missing.
       - alert: BerthServerDown
         expr: up{job="berth-servers"} == 0
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: The server at {{ $labels.instance }} does not answer
+          summary: The server at {{ $labels.instance }} is not responding
       - alert: BerthServerDistrustsItsDisk
         expr: max by (instance) (berth_raft_quarantined) == 1 or max by (instance) (berth_store_damaged_files) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: The server at {{ $labels.instance }} has lost or damaged data on its disk
-          description: Its log names the files. Started anew it is made good from the others; replace the disk if it happens again.
+          description: The server's log names the files. A restart restores the data from the other servers. Replace the disk if it happens again.
       - alert: BerthServerDiskFull
         expr: berth_raft_free_bytes < 2 * 1024 * 1024 * 1024
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: The disk of the server at {{ $labels.instance }} has {{ $value | humanize1024 }}B left, soon writes are refused
+          summary: The disk of the server at {{ $labels.instance }} has {{ $value | humanize1024 }}B left, so writes will soon be rejected
       - alert: BerthSlowDisk
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(berth_raft_sync_milliseconds_bucket[5m]))) > 100
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: A sync of the disk at {{ $labels.instance }} takes {{ $value | humanize }} ms, every write waits for it
+          summary: Disk syncs at {{ $labels.instance }} take {{ $value | humanize }} ms, which delays every write
       - alert: BerthElections
         expr: sum(increase(berth_raft_notices_total{notice=~"campaign-started.*"}[15m])) > 5
         labels: { severity: warning }
         annotations:
-          summary: The servers elect a leader again and again
-          description: A server is overloaded, or the way between servers is bad.
+          summary: Leader elections are frequent
+          description: A server is overloaded, or the network between the servers is unreliable.
       - alert: BerthNoSnapshots
         expr: increase(berth_snapshot_failures_total[1d]) > 0
         labels: { severity: warning }
@@ -64,34 +64,34 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the requests to the API fail"
+          summary: "{{ $value | humanizePercentage }} of API requests are failing"
       - alert: BerthLoopsLag
         expr: max by (loop) (berth_loop_queue_depth) > 500
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: The control loop {{ $labels.loop }} does not keep up
+          summary: The control loop {{ $labels.loop }} is falling behind
       - alert: BerthNodeLost
         expr: up{job="berth-nodes"} == 0
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: Node {{ $labels.node }} does not answer, its pods are replaced elsewhere
+          summary: Node {{ $labels.node }} is not responding, so its pods are replaced elsewhere
       - alert: BerthEngineDown
         expr: berth_agent_engine_up == 0
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: The container engine of node {{ $labels.node }} does not answer
+          summary: The container engine of node {{ $labels.node }} is not responding
       - alert: BerthPodsFitNowhere
         expr: max(berth_scheduler_pods{queue="unschedulable"}) > 0
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value }} pods fit on no node"
-          description: '"berth explain pod NAME" says why, and what would make them fit.'
+          summary: "{{ $value }} pods are unschedulable"
+          description: '"berth explain pod NAME" shows why, and what would make a pod schedulable.'
       - alert: BerthContainersRestart
         expr: sum by (node) (increase(berth_agent_container_restarts_total[15m])) > 10
         labels: { severity: warning }
         annotations:
-          summary: Containers on node {{ $labels.node }} end again and again
+          summary: Containers on node {{ $labels.node }} are restarting frequently

@@ -49,7 +49,7 @@ spec:
             - { name: data, mountPath: /prometheus }
       volumes:
         - { name: configuration, configMap: { name: prometheus } }
-        # Gone with the pod: a volume that lasts goes here.
+        # The data is lost with the pod. Use a persistent volume to keep it.
         - { name: data, emptyDir: {} }
 ---
 apiVersion: v1
@@ -69,7 +69,7 @@ spec:
         - name: grafana
           image: grafana/grafana:12.1.0
           env:
-            # Whoever reaches it may look; changing something takes an account.
+            # Anonymous users can view dashboards. Changes require an account.
             - { name: GF_AUTH_ANONYMOUS_ENABLED, value: "true" }
             - { name: GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH, value: /var/lib/grafana/dashboards/berth.json }
           ports: [{ name: http, containerPort: 3000 }]

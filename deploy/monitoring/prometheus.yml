@@ -1,4 +1,4 @@
-# Finds servers, nodes and pods by themselves, with the token of its own pod. Outside of the cluster: `api_server`, and token and CA as files, in each job.
+# Discovers servers, nodes and pods with the pod's service account token. Outside the cluster, set `api_server` and the token and CA files in each job.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
@@ -33,7 +33,7 @@ scrape_configs:
       - target_label: __address__
         replacement: kubernetes.default.svc:443
 
-  # Pods with the annotation prometheus.io/scrape: "true"; prometheus.io/port, path and scheme where they are not the usual ones.
+  # Pods with the annotation prometheus.io/scrape: "true". The annotations prometheus.io/port, path and scheme override the defaults.
   - job_name: pods
     kubernetes_sd_configs: [{ role: pod }]
     relabel_configs:

@@ -2,7 +2,10 @@ import { readFileSync } from 'node:fs';
 import { Agent, request } from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** A scheduler of one's own: places the pods that name it on the node with the most CPU left, over nothing but the API. */
+/**
+ * A custom scheduler that uses only the API. It binds the pods with its scheduler name to the node with the most free
+ * CPU.
+ */
 
 interface Node {
   readonly metadata: { readonly name: string };
@@ -20,7 +23,7 @@ interface Pod {
   readonly status?: { readonly phase?: string };
 }
 
-/** Answers the code and the parsed body of one request. */
+/** Sends one request and returns the status code and the parsed body. */
 export type Call = (method: string, path: string, body?: unknown) => Promise<{ code: number; body: unknown }>;
 
 /** Reads a kubeconfig with one cluster and one user, as `berth kubeconfig` prints it. */
@@ -49,7 +52,7 @@ export function connect(kubeconfig: string): Call {
     });
 }
 
-/** One pass over what waits; answers `namespace/name node` for each pod that was bound. */
+/** Makes one pass over the pending pods. Returns `namespace/name node` for each pod that was bound. */
 export async function schedule(call: Call, schedulerName: string): Promise<readonly string[]> {
   const nodes = await list<Node>(call, '/api/v1/nodes');
   const pods = await list<Pod>(call, '/api/v1/pods');
@@ -61,7 +64,7 @@ export async function schedule(call: Call, schedulerName: string): Promise<reado
   const bound: string[] = [];
   for (const pod of pods.filter(({ spec }) => spec.schedulerName === schedulerName && (spec.nodeName ?? '') === '')) {
     const [node, left] = [...free].reduce((best, each) => (each[1] > best[1] ? each : best), ['', 0]);
-    // Nothing is promised that is not there: the pod waits for the next pass.
+    // Do not overcommit a node: the pod waits for the next pass.
     if (node === '' || left < requested(pod)) continue;
     const { name, namespace, uid } = pod.metadata;
     const { code } = await call('POST', `/api/v1/namespaces/${namespace}/pods/${name}/binding`, {
@@ -70,9 +73,10 @@ export async function schedule(call: Call, schedulerName: string): Promise<reado
       metadata: { name, uid },
       target: { kind: 'Node', name: node },
     });
-    // Another scheduler was faster, or the pod is another one by now: what was seen is outdated, so the pass ends and looks again.
+    // Another scheduler was faster, or the pod was deleted or recreated. The listed state is outdated, so leave the
+    // rest to the next pass.
     if (code === 409 || code === 404) break;
-    if (code !== 201) throw new Error(`binding ${namespace}/${name} was answered ${code}`);
+    if (code !== 201) throw new Error(`binding ${namespace}/${name} failed with status ${code}`);
     free.set(node, left - requested(pod));
     bound.push(`${namespace}/${name} ${node}`);
   }
@@ -81,7 +85,7 @@ export async function schedule(call: Call, schedulerName: string): Promise<reado
 
 async function list<T>(call: Call, path: string): Promise<readonly T[]> {
   const { code, body } = await call('GET', path);
-  if (code !== 200) throw new Error(`GET ${path} was answered ${code}`);
+  if (code !== 200) throw new Error(`GET ${path} failed with status ${code}`);
   return (body as { readonly items: readonly T[] }).items;
 }
 

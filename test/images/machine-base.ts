@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { root, run } from '../system/support/command.ts';
 
-/** What the Dockerfile and the agent call, beside Node and a shell. */
+/** The programs that the Dockerfile and the agent need, in addition to Node and a shell. */
 const programs = ['bash', 'nft', 'ip', 'conntrack', 'iptables', 'nsenter', 'flock', 'mount', 'umount'];
 const applets = [
   'cat',
@@ -37,11 +37,11 @@ const applets = [
 const certificates = '/etc/ssl/certs/ca-certificates.crt';
 
 /**
- * Makes an image to build Berth's on where no registry can be reached: the pinned Node, npm, the node agent's tools with the libraries
- * that they are linked with, and a shell, all copied from this machine.
+ * Creates a base image for Berth's image without a registry. It holds the pinned Node, npm, the node agent's tools with
+ * their shared libraries, and a shell, all copied from this machine.
  */
 export async function makeMachineBase(name: string): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'berth-base-image-'));
+  const directory = mkdtempSync(join(tmpdir(), 'berth-base-image-'));
   try {
     const files = new Map<string, string>();
     for (const program of programs) addProgram(files, pathOf(program), `/usr/bin/${program}`);
@@ -51,16 +51,16 @@ export async function makeMachineBase(name: string): Promise<void> {
     addNpm(files);
     files.set('/bin/busybox', pathOf('busybox'));
     if (existsSync(certificates)) files.set(certificates, certificates);
-    for (const [at, source] of files) copy(source, join(folder, 'files', at));
-    for (const applet of applets) link('busybox', join(folder, 'files/bin', applet));
-    link('/usr/bin/bash', join(folder, 'files/bin/sh'));
-    link('/bin/env', join(folder, 'files/usr/bin/env'));
-    link('../lib/node_modules/npm/bin/npm-cli.js', join(folder, 'files/usr/local/bin/npm'));
-    for (const directory of ['tmp', 'root', 'var/lib', 'opt'])
-      mkdirSync(join(folder, 'files', directory), { recursive: true });
-    writeFileSync(join(folder, 'files/etc/passwd'), 'root:x:0:0:root:/root:/bin/sh\n');
-    const archive = join(folder, 'image.tar');
-    await run('tar', ['--create', '--file', archive, '--directory', join(folder, 'files'), '.']);
+    for (const [at, source] of files) copy(source, join(directory, 'files', at));
+    for (const applet of applets) link('busybox', join(directory, 'files/bin', applet));
+    link('/usr/bin/bash', join(directory, 'files/bin/sh'));
+    link('/bin/env', join(directory, 'files/usr/bin/env'));
+    link('../lib/node_modules/npm/bin/npm-cli.js', join(directory, 'files/usr/local/bin/npm'));
+    for (const path of ['tmp', 'root', 'var/lib', 'opt'])
+      mkdirSync(join(directory, 'files', path), { recursive: true });
+    writeFileSync(join(directory, 'files/etc/passwd'), 'root:x:0:0:root:/root:/bin/sh\n');
+    const archive = join(directory, 'image.tar');
+    await run('tar', ['--create', '--file', archive, '--directory', join(directory, 'files'), '.']);
     const changes = [
       'ENV PATH=/usr/local/bin:/usr/bin:/bin',
       ...(existsSync(certificates)
@@ -70,7 +70,7 @@ export async function makeMachineBase(name: string): Promise<void> {
     ];
     await run('docker', ['import', ...changes.flatMap((change) => ['--change', change]), archive, name]);
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 
@@ -78,22 +78,24 @@ function pathOf(program: string): string {
   return execFileSync('sh', ['-c', `PATH="$PATH:/usr/sbin:/sbin" command -v ${program}`], { encoding: 'utf8' }).trim();
 }
 
-/** A program where the image has it, and what the loader will look for, where it looks for it. */
+/** Adds a program at the given path, and its shared libraries at their original paths. */
 function addProgram(files: Map<string, string>, source: string, at: string): void {
   files.set(at, source);
   const listing = execFileSync('ldd', [source], { encoding: 'utf8' });
   for (const [, library = ''] of listing.matchAll(/(?:=>\s*)?(\/\S+)\s+\(0x/g)) files.set(library, library);
 }
 
-/** iptables loads its matches and targets from a folder beside its library. */
+/** iptables loads its matches and targets from a directory beside its library. */
 function addMatches(files: Map<string, string>, iptables: string): void {
   const library = /\s(\/\S+\/libxtables\.so\S*)/.exec(execFileSync('ldd', [iptables], { encoding: 'utf8' }))?.[1];
   if (library === undefined) throw new Error(`${iptables} is not linked with libxtables`);
-  const folder = join(dirname(realpathSync(library)), 'xtables');
-  for (const file of readdirSync(folder)) files.set(join(folder, file), join(folder, file));
+  const directory = join(dirname(realpathSync(library)), 'xtables');
+  for (const file of readdirSync(directory)) files.set(join(directory, file), join(directory, file));
 }
 
-/** What npm packages with native parts are linked with, as an image of Node has it: the parts of libc that Node itself no longer names. */
+/**
+ * Adds the libraries that native npm modules link with and that Node itself no longer links with, as in a Node image.
+ */
 function addNativeLibraries(files: Map<string, string>): void {
   const libc = /\s(\/\S+\/libc\.so\.6)\s/.exec(execFileSync('ldd', [pathOf('bash')], { encoding: 'utf8' }))?.[1];
   if (libc === undefined) throw new Error('bash is not linked with libc.so.6');
@@ -108,13 +110,13 @@ function addNpm(files: Map<string, string>): void {
   files.set('/usr/local/lib/node_modules/npm', npm);
 }
 
-/** The registry that this machine's npm asks, where it is set. */
+/** Passes on this machine's npm registry setting, if there is one. */
 function npmRegistry(): readonly string[] {
   const registry = process.env['npm_config_registry'];
   return registry === undefined || registry === '' ? [] : [`ENV npm_config_registry=${registry}`];
 }
 
-/** As a file of its own, whatever links lead to it. */
+/** Copies a file or directory, following symbolic links. */
 function copy(source: string, at: string): void {
   mkdirSync(dirname(at), { recursive: true });
   cpSync(source, at, { recursive: true, dereference: true });

@@ -12,7 +12,10 @@ import type { Flood } from './flooding-client.ts';
 
 const requests = 10 * defaultLimits.requestSeats;
 const meter = new URL('../../packages/control-plane/test/server/turn-meter.ts', import.meta.url).href;
-/** An agent leaves a server that is silent for 1.2 s. The scripted one does not, so the server's longest turn is measured instead. */
+/**
+ * An agent disconnects from a server that is silent for 1.2 s. The scripted agent does not, so the server's longest
+ * event loop turn is measured instead.
+ */
 const turnMsMax = 1_000;
 const configMaps = '/api/v1/namespaces/default/configmaps';
 

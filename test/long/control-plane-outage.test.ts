@@ -3,11 +3,11 @@ import type { Event, Pod } from '@berth/api';
 import { afterEach, beforeAll, expect, test } from 'vitest';
 import { untilLost, untilReadyNode } from '../system/scenarios/node-loss.ts';
 import { suiteWithCluster } from '../system/support/cluster-suite.ts';
-import { typeOnHost } from '../system/support/host-shell.ts';
+import { runOnHost } from '../system/support/host-shell.ts';
 import { spreadOver } from '../system/support/manifests.ts';
-import { nodeOf, untilReady } from '../system/support/pod-facts.ts';
-import { untilWriteAcknowledged } from '../system/support/refused-writes.ts';
-import { copyTestImages, endingOnRequest, image } from '../system/support/test-image.ts';
+import { nodeOf, untilReady } from '../system/support/pod-status.ts';
+import { untilWriteAcknowledged } from '../system/support/rejected-writes.ts';
+import { copyTestImages, exitingOnSigterm, image } from '../system/support/test-image.ts';
 import { until } from '../system/support/waiting.ts';
 
 // Only the connections to and between servers are cut. Pods keep running and reach each other, so no request to them may fail.
@@ -17,7 +17,9 @@ const withinMs = 120_000;
 const nodes = ['node-1', 'node-2', 'node-3'];
 const servers = ['server-1', 'server-2', 'server-3'];
 const replicas = { web: 3, single: 1, db: 3, client: 3 };
-/** A spread Deployment, a Deployment of one pod, the Service of one stateful pod, and the own names of two such pods. */
+/**
+ * A spread Deployment, a Deployment of one pod, the Service of one StatefulSet pod, and the DNS names of two such pods.
+ */
 const targets = ['web', 'single', 'db-first', 'db-0.db', 'db-2.db'];
 
 const cluster = suiteWithCluster(async (each) => {
@@ -64,7 +66,7 @@ async function untilSettled(
 beforeAll(async () => {
   const server = {
     readinessProbe: { httpGet: { path: '/healthz', port: 8080 }, periodSeconds: 1, timeoutSeconds: 5 },
-    // As any server behind a Service, it answers until every node knows that it is terminating.
+    // Like any server behind a Service, it keeps serving until every node knows that it is terminating.
     lifecycle: { preStop: { sleep: { seconds: 3 } } },
   };
   for (const object of [
@@ -82,14 +84,14 @@ beforeAll(async () => {
   const request =
     'if answer=$(busybox timeout 10 wget -q -O - http://$target:8080/ 2>&1); then echo ok; else echo "$(date +%T) $target: $answer"; fi';
   const requests = `while true; do for target in ${targets.join(' ')}; do ${request}; done; sleep 0.2; done`;
-  await kubectl.apply(workload('DaemonSet', 'client', { command: endingOnRequest(requests) }));
+  await kubectl.apply(workload('DaemonSet', 'client', { command: exitingOnSigterm(requests) }));
   await untilSettled();
   for (const node of nodes)
     await until({
       what: `every target answers the client on ${node}`,
       withinMs: 30_000,
-      look: async () => (await requestsOf(node)).slice(-targets.length),
-      isSo: (lines) => lines.length === targets.length && lines.every((line) => line === 'ok'),
+      poll: async () => (await requestsOf(node)).slice(-targets.length),
+      condition: (lines) => lines.length === targets.length && lines.every((line) => line === 'ok'),
     });
 });
 
@@ -97,7 +99,9 @@ afterEach(async () => {
   for (const host of [...cutHosts]) await heal(host);
 });
 
-/** Drops what a host receives from its peers, and unless the cut is one-way, what it sends to them. */
+/**
+ * Drops the packets that a host receives from its peers and, unless the cut is one-way, those that it sends to them.
+ */
 async function cut(host: string, peers: readonly string[], ways: 'both ways' | 'one way' = 'both ways'): Promise<void> {
   const addresses = cluster.plan.hosts.filter(({ name }) => peers.includes(name)).map(({ address }) => address);
   const chains = [
@@ -116,7 +120,7 @@ async function heal(host: string): Promise<void> {
 }
 
 function onHost(host: string, commands: string): Promise<string> {
-  return typeOnHost(cluster.plan, host, { commands, env: process.env });
+  return runOnHost(cluster.plan, host, { commands, env: process.env });
 }
 
 /** One line for each request that the client of a node has made. */
@@ -200,10 +204,10 @@ test('one node loses the servers for 5 seconds, ten times', async () => {
       await cut(node, servers);
       await pause(5_000);
       await heal(node);
-      const look = () => kubectl.run('logs', client?.metadata.name ?? '', '--tail=1');
-      await until({ what: `the agent of ${node} answers`, withinMs, look, isSo: () => true });
+      const poll = () => kubectl.run('logs', client?.metadata.name ?? '', '--tail=1');
+      await until({ what: `the agent of ${node} answers`, withinMs, poll, condition: () => true });
       await pause(3_000);
     }
-    expect.soft((await losses()) - lossesBefore, 'times that the node was taken for lost').toBeLessThanOrEqual(3);
+    expect.soft((await losses()) - lossesBefore, 'times that the node was marked NotReady').toBeLessThanOrEqual(3);
   });
 });

@@ -2,16 +2,19 @@ import { once } from 'node:events';
 import { connect, createSecureContext, type TLSSocket } from 'node:tls';
 import { parentPort, workerData } from 'node:worker_threads';
 
-/** A thread of its own that floods a server, so that the test's thread stays free to play a node. */
+/** A worker thread that floods a server, so that the test's thread stays free to simulate a node. */
 
 export interface Flood {
   readonly url: string;
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
-  /** Requests that are under way at any time. */
+  /** The number of requests in flight at any time. */
   readonly requests: number;
-  /** `hold`: each has a connection, and its body is never finished. `send`: they are pipelined, and each answer is followed by a new one. */
+  /**
+   * `hold`: each request has its own connection and never finishes its body. `send`: requests are pipelined, and each
+   * response triggers a new request.
+   */
   readonly mode: 'hold' | 'send';
   readonly path: string;
 }

@@ -14,11 +14,11 @@ const parts = [
 ];
 
 /**
- * Copies what packages of Berth are made of into a folder, and answers where. A build puts files beside the sources and removes them again:
- * in the checkout itself, tests that run meanwhile would load them.
+ * Copies the sources of Berth's packages into a directory and returns the copy's path. A build temporarily writes files
+ * beside the sources; in the checkout itself, concurrent tests would load them.
  */
-export function copyCheckout(folder: string): string {
-  const copy = join(folder, 'checkout');
+export function copyCheckout(directory: string): string {
+  const copy = join(directory, 'checkout');
   const filter = (path: string): boolean =>
     !/^packages\/[^/]+\/(?:lib|node_modules|test)$/.test(path.slice(root.length));
   for (const part of parts) cpSync(join(root, part), join(copy, part), { recursive: true, filter });

@@ -5,20 +5,20 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run } from '../system/support/command.ts';
 import { copyCheckout } from './checkout-copy.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'berth-deb-'));
-const root = join(folder, 'root');
+const directory = mkdtempSync(join(tmpdir(), 'berth-deb-'));
+const root = join(directory, 'root');
 let file = '';
 
 beforeAll(async () => {
-  // To compress the program of Node and unpack it again would be a third of all the work.
+  // Compressing and unpacking the Node binary would take a third of the time.
   const env = { DPKG_DEB_COMPRESSOR_LEVEL: '0' };
-  await run('npm', ['run', 'deb', '--', folder], { cwd: copyCheckout(folder), env });
-  file = join(folder, readdirSync(folder).find((name) => name.endsWith('.deb')) ?? '');
+  await run('npm', ['run', 'deb', '--', directory], { cwd: copyCheckout(directory), env });
+  file = join(directory, readdirSync(directory).find((name) => name.endsWith('.deb')) ?? '');
   await run('dpkg-deb', ['--extract', file, root]);
 });
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-test('the package says what it is and what it needs', async () => {
+test('the package declares its name and dependencies', async () => {
   const [name, depends, recommends] = await Promise.all(
     ['Package', 'Depends', 'Recommends'].map((field) => run('dpkg-deb', ['--field', file, field])),
   );
@@ -30,8 +30,8 @@ test('the package says what it is and what it needs', async () => {
 });
 
 test('a service that was enabled when the package was removed runs again after the next installation', async () => {
-  const machine = join(folder, 'machine');
-  const scripts = join(folder, 'control');
+  const machine = join(directory, 'machine');
+  const scripts = join(directory, 'control');
   for (const path of ['run/systemd/system', 'etc/berth', 'bin']) mkdirSync(join(machine, path), { recursive: true });
   const systemctl = '#!/bin/sh\n[ "$1" != is-enabled ] || exec test "$3" = berth-agent.service\necho "$@"\n';
   writeFileSync(join(machine, 'bin/systemctl'), systemctl, { mode: 0o755 });
@@ -46,13 +46,13 @@ test('a service that was enabled when the package was removed runs again after t
   expect(await install()).not.toContain('enable');
 });
 
-test('its command runs with what came along', async () => {
+test('the berth command runs with the bundled runtime', async () => {
   expect(readdirSync(join(root, 'usr/bin'))).toEqual(['berth']);
   expect(await run(join(root, 'usr/bin/berth'), ['--version'])).toMatch(/^\d+\.\d+\.\d+\n$/);
   expect(await run(join(root, 'usr/bin/berth'), ['server', '--help'])).toContain('--advertise-address HOST');
 });
 
-test('it brings the units, which start nothing before a service was made of them', () => {
+test('the package contains systemd units that do not start until they are configured', () => {
   for (const role of ['server', 'agent']) {
     const unit = readFileSync(join(root, `lib/systemd/system/berth-${role}.service`), 'utf8');
     expect(unit).toContain(`ExecStart=/usr/bin/berth ${role} $BERTH_FLAGS`);

@@ -5,27 +5,27 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { makeMachineBase } from '../images/machine-base.ts';
 import { attempt, run } from './support/command.ts';
 import { Docker } from './support/docker.ts';
-import { ask, whoAnswers } from './support/http-answers.ts';
+import { expectNoLeftovers } from './support/expect-no-leftovers.ts';
+import { distinctResponses, httpGet } from './support/http-get.ts';
 import { Kubectl, kubectlPrograms } from './support/kubectl.ts';
-import { expectNoTraces } from './support/lasting-traces.ts';
-import { tracesOfBerth } from './support/leftovers.ts';
+import { berthResources } from './support/leftovers.ts';
 import { webDeployment } from './support/manifests.ts';
-import { untilWriteAcknowledged } from './support/refused-writes.ts';
+import { untilWriteAcknowledged } from './support/rejected-writes.ts';
 import { ensureTestImages } from './support/test-image.ts';
 import { until } from './support/waiting.ts';
 
-const folder = join(tmpdir(), 'berth-compose-test');
-const agentsFolder = '/var/lib/berth-compose';
+const directory = join(tmpdir(), 'berth-compose-test');
+const agentsDirectory = '/var/lib/berth-compose';
 const baseImage = 'berth.test/machine-base:1';
 const environment = { BERTH_BASE_IMAGE: baseImage, COMPOSE_PROJECT_NAME: 'berth-compose-test' };
-const patienceMs = 90_000;
+const waitTimeoutMs = 90_000;
 
 const compose = (...args: readonly string[]): Promise<string> =>
   run('docker-compose', args, { env: environment, timeoutMs: 170_000 });
 
 const [program] = kubectlPrograms();
-const kubeconfig = join(folder, 'kubeconfig');
-const kubectl = new Kubectl({ program, kubeconfig, cacheDir: join(folder, 'kubectl-cache') });
+const kubeconfig = join(directory, 'kubeconfig');
+const kubectl = new Kubectl({ program, kubeconfig, cacheDir: join(directory, 'kubectl-cache') });
 let before: readonly string[] = [];
 
 /** As docs/compose.md says. */
@@ -36,24 +36,24 @@ async function takeDown(): Promise<void> {
 }
 
 beforeAll(async () => {
-  if (existsSync(agentsFolder)) await takeDown();
-  before = await tracesOfBerth(agentsFolder);
-  mkdirSync(folder, { recursive: true });
+  if (existsSync(agentsDirectory)) await takeDown();
+  before = await berthResources(agentsDirectory);
+  mkdirSync(directory, { recursive: true });
   await Promise.all([makeMachineBase(baseImage), ensureTestImages()]);
   await compose('up', '--detach', '--build');
 });
 
 afterAll(async () => {
-  if (existsSync(agentsFolder)) await takeDown();
+  if (existsSync(agentsDirectory)) await takeDown();
   await attempt('docker', ['image', 'rm', '--force', 'berth.dev/berth:local', baseImage]);
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 test('kubectl sees 4 Ready nodes in 2 zones, with the kubeconfig of the documented command', async () => {
   await until({
-    what: 'server-1 hands out the kubeconfig of its administrator',
-    withinMs: patienceMs,
-    look: () =>
+    what: 'server-1 prints the admin kubeconfig',
+    withinMs: waitTimeoutMs,
+    poll: () =>
       compose(
         'exec',
         '-T',
@@ -65,16 +65,16 @@ test('kubectl sees 4 Ready nodes in 2 zones, with the kubeconfig of the document
         '--server',
         'https://127.0.0.1:6443',
       ),
-    isSo(text) {
+    condition(text) {
       writeFileSync(kubeconfig, text);
       return text.includes('https://127.0.0.1:6443');
     },
   });
   const nodes = await until({
     what: '4 nodes are Ready',
-    withinMs: patienceMs,
-    look: () => kubectl.run('get', 'nodes', '--no-headers', '-L', 'topology.kubernetes.io/zone'),
-    isSo: (table) => table.match(/ Ready /g)?.length === 4,
+    withinMs: waitTimeoutMs,
+    poll: () => kubectl.run('get', 'nodes', '--no-headers', '-L', 'topology.kubernetes.io/zone'),
+    condition: (table) => table.match(/ Ready /g)?.length === 4,
   });
   const zones = nodes
     .trim()
@@ -88,7 +88,7 @@ test('kubectl sees 4 Ready nodes in 2 zones, with the kubeconfig of the document
   ]);
 });
 
-test('a Deployment runs on all nodes, and answers on a node port of each', async () => {
+test('a Deployment runs on all nodes and is reachable on each node port', async () => {
   await kubectl.apply(webDeployment({ name: 'web', replicas: 4 }));
   await kubectl.run('rollout', 'status', 'deployment', 'web', '--timeout=60s');
   await kubectl.run('expose', 'deployment', 'web', '--type=NodePort', '--port=80', '--target-port=8080');
@@ -99,27 +99,27 @@ test('a Deployment runs on all nodes, and answers on a node port of each', async
     const url = `http://10.90.1.${last}:${port}/`;
     await until({
       what: `${url} answers`,
-      withinMs: patienceMs,
-      look: () => ask(url),
-      isSo: ({ status }) => status === 200,
+      withinMs: waitTimeoutMs,
+      poll: () => httpGet(url),
+      condition: ({ status }) => status === 200,
     });
   }
-  expect((await whoAnswers(`http://10.90.1.101:${port}/`, 80)).length).toBe(4);
+  expect((await distinctResponses(`http://10.90.1.101:${port}/`, 80)).length).toBe(4);
 });
 
-test('with one server stopped changes are still made', async () => {
+test('writes succeed while one server is stopped', async () => {
   await until({
     what: 'the servers that joined are voters',
-    withinMs: patienceMs,
-    look: () => kubectl.run('get', '--raw', '/berth/v1/servers'),
-    isSo: (text) => text.match(/"role":"voter"/g)?.length === 3,
+    withinMs: waitTimeoutMs,
+    poll: () => kubectl.run('get', '--raw', '/berth/v1/servers'),
+    condition: (text) => text.match(/"role":"voter"/g)?.length === 3,
   });
   await compose('stop', 'server-2');
-  await untilWriteAcknowledged(kubectl, 'still-there', patienceMs);
+  await untilWriteAcknowledged(kubectl, 'still-there', waitTimeoutMs);
   await compose('start', 'server-2');
 });
 
-test('a server that has only just been started stops when it is asked to', async () => {
+test('a server that has just started stops on SIGTERM', async () => {
   const docker = new Docker();
   const id = (await compose('ps', '--quiet', 'server-2')).trim();
   await docker.run('restart', id);
@@ -128,10 +128,10 @@ test('a server that has only just been started stops when it is asked to', async
   expect((await docker.run('inspect', '--format', '{{.State.ExitCode}}', id)).trim()).not.toBe(killed);
 });
 
-test('taken down as documented, it leaves nothing on the machine', async () => {
+test('the documented teardown leaves nothing on the machine', async () => {
   await takeDown();
-  await expectNoTraces(agentsFolder, before);
-  expect(existsSync(agentsFolder)).toBe(false);
+  await expectNoLeftovers(agentsDirectory, before);
+  expect(existsSync(agentsDirectory)).toBe(false);
   const docker = new Docker();
   const project = `label=com.docker.compose.project=${environment.COMPOSE_PROJECT_NAME}`;
   expect(await docker.run('volume', 'ls', '--quiet', '--filter', project)).toBe('');

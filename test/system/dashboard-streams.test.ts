@@ -1,7 +1,7 @@
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openDashboardHost, token } from './support/dashboard-host.ts';
-import { accessFaults, openBrowser, watched } from './support/dashboard-page.ts';
+import { accessibilityViolations, openBrowser, openPage } from './support/dashboard-page.ts';
 
 let host: Awaited<ReturnType<typeof openDashboardHost>>;
 let browser: Browser;
@@ -14,36 +14,36 @@ afterAll(async () => {
   await host?.[Symbol.asyncDispose]();
 });
 
-/** Bold, in a colour of its own, and underlined. */
+/** Prints text that is bold, coloured and underlined. */
 const coloured = "printf '\\033[1;4;38;2;90;200;90m%s sails\\033[0m\\n' $((40 + 2))\n";
 
-/** Enters with a token and looks at the pod. */
-async function visitPod(): Promise<{ readonly page: Page; complaints(): readonly string[] }> {
-  const { complaints, page } = await watched(browser, {});
+/** Signs in with a token and opens the pod's page. */
+async function visitPod(): Promise<{ readonly page: Page; pageErrors(): readonly string[] }> {
+  const { pageErrors, page } = await openPage(browser, {});
   await page.goto(`${host.url}/dashboard/#/applications/pods/default/box`);
   await page.getByLabel('Or enter with a token').fill(token);
   await page.getByRole('button', { name: 'Enter' }).click();
   await page.getByRole('heading', { level: 1, name: 'box' }).waitFor();
-  // Nobody is known before he has entered.
-  return { page, complaints: () => complaints.filter((each) => !each.includes('401')) };
+  // Requests before the sign-in get 401.
+  return { page, pageErrors: () => pageErrors.filter((each) => !each.includes('401')) };
 }
 
-test('whoever enters with a token reads what a container writes, as text', async () => {
-  const { complaints, page } = await visitPod();
+test('a user who signs in with a token sees container logs as plain text', async () => {
+  const { pageErrors, page } = await visitPod();
   const log = page.getByRole('log', { name: 'Output of the containers' });
   await log.getByText('waiting for guests').waitFor();
   expect(await log.getByRole('listitem').allTextContents()).toEqual(['ready <b>now</b>', 'waiting for guests']);
-  expect(complaints()).toEqual([]);
+  expect(pageErrors()).toEqual([]);
 });
 
-test('a shell opens in the page, which allows no styles but its own', async () => {
-  const { complaints, page } = await visitPod();
+test('a shell opens in the page, whose content security policy allows only its own styles', async () => {
+  const { pageErrors, page } = await visitPod();
   await page.getByRole('button', { name: 'Shell' }).click();
   const shell = page.getByRole('region', { name: 'Shell in box' });
   await shell.getByRole('textbox', { name: 'Terminal input' }).pressSequentially(coloured);
   await shell.getByText('42 sails').first().waitFor();
-  expect(await accessFaults(page)).toEqual([]);
+  expect(await accessibilityViolations(page)).toEqual([]);
   await shell.getByRole('textbox', { name: 'Terminal input' }).pressSequentially('exit\n');
   await shell.getByText('The shell has ended.').waitFor();
-  expect(complaints()).toEqual([]);
+  expect(pageErrors()).toEqual([]);
 });

@@ -1,6 +1,6 @@
 import type { Browser } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, inject, test } from 'vitest';
-import { closePages, openBrowser, visit, watched } from './support/dashboard-page.ts';
+import { closePages, openBrowser, openPage, visit } from './support/dashboard-page.ts';
 import { type HollowFleet, openHollowFleet } from './support/hollow-fleet.ts';
 import { record, reportTimes } from './support/measured-times.ts';
 
@@ -21,15 +21,15 @@ afterAll(async () => {
   reportTimes(inject('timesFile'));
 });
 
-test('a thousand nodes are there at a glance, each can be found and looked at', async () => {
-  const { page } = await watched(browser, { width: 1440 });
-  const { code } = await fleet.ask<{ readonly code: string }>({ method: 'POST', path: '/berth/v1/session/links' });
+test('the overview shows a thousand nodes, and a node can be found and opened', async () => {
+  const { page } = await openPage(browser, { width: 1440 });
+  const { code } = await fleet.send<{ readonly code: string }>({ method: 'POST', path: '/berth/v1/session/links' });
   const begunMs = performance.now();
   await page.goto(`${fleet.url}/dashboard/#enter=${code}`);
   await page.getByRole('navigation', { name: 'Views' }).waitFor();
-  record({ what: 'the dashboard of 1,000 nodes shows itself' }, performance.now() - begunMs);
+  record({ what: 'the dashboard of 1,000 nodes is first rendered' }, performance.now() - begunMs);
   await page.getByRole('heading', { name: '1,000 nodes ready, 600 pods running' }).waitFor();
-  record({ what: 'and all of them' }, performance.now() - begunMs);
+  record({ what: 'the dashboard has loaded all 1,000 nodes' }, performance.now() - begunMs);
   await page.getByRole('searchbox', { name: 'Find nodes and pods' }).fill('node-777');
   const found = page.locator('a.node[data-faded="false"]');
   await expect.poll(() => found.count()).toBe(1);
@@ -37,7 +37,7 @@ test('a thousand nodes are there at a glance, each can be found and looked at', 
   await page.getByRole('complementary', { name: 'Node node-777' }).waitFor();
 });
 
-test('the time can be dragged, and the page stays with the hand', async () => {
+test('the page stays responsive while the time slider is dragged', async () => {
   const { page } = await visit(browser, fleet);
   await page.getByRole('heading', { name: '1,000 nodes ready, 600 pods running' }).waitFor();
   await page.evaluate(longestPause);
@@ -47,17 +47,17 @@ test('the time can be dragged, and the page stays with the hand', async () => {
   await page.mouse.down();
   for (let step = 1; step <= 30; step += 1) await page.mouse.move(x + width - 6 - step * 8, y + height / 2);
   await page.mouse.up();
-  // So long ago there was nothing yet, or not even a history.
+  // At that time the cluster had no nodes yet, or no history at all.
   await page.getByRole('heading', { name: /No node has joined yet|You cannot see nodes here/ }).waitFor();
   record(
-    { what: 'longest pause of the page while the time is dragged' },
+    { what: 'longest pause of the page while the time slider is dragged' },
     await page.evaluate<number>('longestPauseMs'),
   );
   await page.getByRole('button', { name: 'Back to now' }).click();
   await page.getByRole('heading', { name: '1,000 nodes ready, 600 pods running' }).waitFor();
 });
 
-/** Notes the longest time between two pictures, in the page. */
+/** Runs in the page and records the longest time between two animation frames. */
 const longestPause = `
   globalThis.longestPauseMs = 0;
   let before = performance.now();

@@ -1,6 +1,6 @@
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { accessFaults, closePages, openBrowser, visit, watched } from './support/dashboard-page.ts';
+import { accessibilityViolations, closePages, openBrowser, openPage, visit } from './support/dashboard-page.ts';
 import { type HollowFleet, openHollowFleet } from './support/hollow-fleet.ts';
 
 const strategic = { 'content-type': 'application/strategic-merge-patch+json' };
@@ -26,18 +26,18 @@ async function open(page: Page, view: string): Promise<void> {
 }
 
 const setImage = (name: string, image: string): Promise<object> =>
-  fleet.ask({
+  fleet.send({
     method: 'PATCH',
     path: `/apis/apps/v1/namespaces/default/deployments/${name}`,
     headers: strategic,
     body: { spec: { template: { spec: { containers: [{ name: 'main', image }] } } } },
   });
 
-test('the fleet shows every node where it stands, and follows what happens', async () => {
-  const { complaints, page } = await visit(browser, fleet);
+test('the node overview groups nodes by location and updates live', async () => {
+  const { pageErrors, page } = await visit(browser, fleet);
   await page.getByRole('heading', { name: '4 nodes ready, 3 pods running, 2 in trouble' }).waitFor();
   expect(await page.getByRole('region', { name: 'dc-1' }).getByRole('link').count()).toBe(2);
-  await fleet.ask({
+  await fleet.send({
     method: 'PATCH',
     path: '/api/v1/nodes/node-3',
     headers: merge,
@@ -48,23 +48,23 @@ test('the fleet shows every node where it stands, and follows what happens', asy
   await detail.getByText('of 16').waitFor();
   await page.keyboard.press('Escape');
   await detail.waitFor({ state: 'detached' });
-  expect(complaints).toEqual([]);
+  expect(pageErrors).toEqual([]);
 });
 
-test('an application shows its copies, and has as many as one asks for', async () => {
-  const { complaints, page } = await visit(browser, fleet);
+test('an application shows its replicas and can be scaled', async () => {
+  const { pageErrors, page } = await visit(browser, fleet);
   await open(page, 'Applications');
   await page.getByRole('link', { name: /^web Deployment .*3 of 3 ready/ }).click();
   await page.getByRole('spinbutton', { name: 'Copies' }).fill('5');
   await page.getByRole('button', { name: 'Scale' }).click();
   await page.getByText('Deployment in default, 5 of 5 ready').waitFor();
   expect(await page.getByRole('row').filter({ hasText: 'Running' }).count()).toBe(5);
-  // The output of pods without a machine cannot be read, and the page says so.
+  // Pods on hollow nodes have no logs, and the page reports that.
   await page.getByText(/^The output of web-\S+ cannot be read\.$/).waitFor();
-  expect(complaints.filter((each) => !each.includes('/log?'))).toEqual([]);
+  expect(pageErrors.filter((each) => !each.includes('/log?'))).toEqual([]);
 });
 
-test('a rollout shows old and new copies, what it waits for, and can be undone', async () => {
+test('a rollout shows old and new replicas and what it waits for, and can be rolled back', async () => {
   const { page } = await visit(browser, fleet);
   await setImage('web', 'example/missing:2');
   await open(page, 'Rollouts');
@@ -77,8 +77,8 @@ test('a rollout shows old and new copies, what it waits for, and can be undone',
   await page.getByText('Deployment in default, done').waitFor();
 });
 
-test('a pod that no node takes is explained, rule by rule, with what would help', async () => {
-  const { complaints, page } = await visit(browser, fleet);
+test('an unschedulable pod is explained rule by rule, with suggestions', async () => {
+  const { pageErrors, page } = await visit(browser, fleet);
   await open(page, 'Why');
   await page.getByRole('link', { name: /^PodUnschedulable deployment \S+\/huge / }).click();
   const reasons = page.getByRole('article', { name: /^Pod huge-/ });
@@ -89,13 +89,13 @@ test('a pod that no node takes is explained, rule by rule, with what would help'
     .waitFor();
   await reasons.getByRole('cell', { name: 'Insufficient cpu' }).first().waitFor();
   await page.getByText(/^server-1 leads\. server-1 answers you, at revision/).waitFor();
-  expect(complaints).toEqual([]);
+  expect(pageErrors).toEqual([]);
 });
 
-test('the timeline tells who did what, and the whole page shows the moment one chooses', async () => {
-  const { complaints, page } = await visit(browser, fleet);
+test('the timeline shows who changed what, and all views can show a past point in time', async () => {
+  const { pageErrors, page } = await visit(browser, fleet);
   await fleet.deploy('brief', { image: 'example/brief:1', replicas: 2, cpu: '100m', memory: '64Mi' });
-  await fleet.ask({ method: 'DELETE', path: '/apis/apps/v1/namespaces/default/deployments/brief' });
+  await fleet.send({ method: 'DELETE', path: '/apis/apps/v1/namespaces/default/deployments/brief' });
   await open(page, 'Timeline');
   const made = page.getByRole('listitem').filter({ hasText: /created Deployment brief/ });
   await made.getByText(/\d+ changes followed/).waitFor();
@@ -104,31 +104,36 @@ test('the timeline tells who did what, and the whole page shows the moment one c
     .filter({ hasText: /deleted Deployment brief/ })
     .waitFor();
   await made.getByRole('link', { name: /show the cluster as it was then$/ }).click();
-  // Only then do the links to other views name the moment.
+  // Links to other views include the point in time only once this button is shown.
   await page.getByRole('button', { name: 'Back to now' }).waitFor();
   await open(page, 'Applications');
   await page.getByRole('link', { name: /^brief / }).waitFor();
   await page.getByRole('button', { name: 'Back to now' }).click();
   await page.getByRole('link', { name: /^brief / }).waitFor({ state: 'detached' });
-  expect(complaints).toEqual([]);
+  expect(pageErrors).toEqual([]);
 });
 
-test('names and texts of others stay text', async () => {
-  const { complaints, page } = await visit(browser, fleet);
+test('user-supplied names and messages are rendered as text, not HTML', async () => {
+  const { pageErrors, page } = await visit(browser, fleet);
   const text = '<img src=x onerror=alert(1)>';
   const status = { conditions: [{ type: 'Ready', status: 'False', reason: 'Odd', message: text }] };
-  await fleet.ask({ method: 'PATCH', path: '/api/v1/nodes/node-4/status', headers: strategic, body: { status } });
+  await fleet.send({ method: 'PATCH', path: '/api/v1/nodes/node-4/status', headers: strategic, body: { status } });
   await open(page, 'Why');
   await page.getByText(text).waitFor();
-  expect(complaints).toEqual([]);
-  const well = { conditions: [{ type: 'Ready', status: 'True', reason: 'AgentReady', message: 'hollow' }] };
-  await fleet.ask({ method: 'PATCH', path: '/api/v1/nodes/node-4/status', headers: strategic, body: { status: well } });
+  expect(pageErrors).toEqual([]);
+  const healthy = { conditions: [{ type: 'Ready', status: 'True', reason: 'AgentReady', message: 'hollow' }] };
+  await fleet.send({
+    method: 'PATCH',
+    path: '/api/v1/nodes/node-4/status',
+    headers: strategic,
+    body: { status: healthy },
+  });
 });
 
-test('a service account enters with its token, and sees its own namespace', async () => {
+test('a service account signs in with its token and sees its own namespace', async () => {
   const path = '/api/v1/namespaces/default/serviceaccounts';
-  await fleet.ask({ method: 'POST', path, body: { metadata: { name: 'viewer' } } });
-  await fleet.ask({
+  await fleet.send({ method: 'POST', path, body: { metadata: { name: 'viewer' } } });
+  await fleet.send({
     method: 'POST',
     path: '/apis/rbac.authorization.k8s.io/v1/namespaces/default/rolebindings',
     body: {
@@ -137,12 +142,12 @@ test('a service account enters with its token, and sees its own namespace', asyn
       subjects: [{ kind: 'ServiceAccount', name: 'viewer', namespace: 'default' }],
     },
   });
-  const made = await fleet.ask<{ readonly status: { readonly token: string } }>({
+  const made = await fleet.send<{ readonly status: { readonly token: string } }>({
     method: 'POST',
     path: `${path}/viewer/token`,
     body: { apiVersion: 'authentication.k8s.io/v1', kind: 'TokenRequest', spec: {} },
   });
-  const { page } = await watched(browser, {});
+  const { page } = await openPage(browser, {});
   await page.goto(`${fleet.url}/dashboard/`);
   await page.getByLabel('Or enter with a token').fill(made.status.token);
   await page.getByRole('button', { name: 'Enter' }).click();
@@ -153,9 +158,9 @@ test('a service account enters with its token, and sees its own namespace', asyn
   await page.getByRole('heading', { name: 'You cannot see nodes here' }).waitFor();
 });
 
-test('a user with a role in one namespace lands there, and sees its explanations and its timeline', async () => {
+test('a user with a role in one namespace starts in that namespace and sees its explanations and timeline', async () => {
   const rbac = '/apis/rbac.authorization.k8s.io/v1';
-  await fleet.ask({
+  await fleet.send({
     method: 'POST',
     path: `${rbac}/namespaces/default/rolebindings`,
     body: {
@@ -164,15 +169,15 @@ test('a user with a role in one namespace lands there, and sees its explanations
       subjects: [{ kind: 'ServiceAccount', name: 'visitor', namespace: 'kube-public' }],
     },
   });
-  // Of another namespace, so that its name does not tell the page where it has a role.
+  // The account is in another namespace, so the page cannot derive the namespace of the role from the user name.
   const path = '/api/v1/namespaces/kube-public/serviceaccounts';
-  await fleet.ask({ method: 'POST', path, body: { metadata: { name: 'visitor' } } });
-  const made = await fleet.ask<{ readonly status: { readonly token: string } }>({
+  await fleet.send({ method: 'POST', path, body: { metadata: { name: 'visitor' } } });
+  const made = await fleet.send<{ readonly status: { readonly token: string } }>({
     method: 'POST',
     path: `${path}/visitor/token`,
     body: { spec: {} },
   });
-  const { page } = await watched(browser, {});
+  const { page } = await openPage(browser, {});
   await page.goto(`${fleet.url}/dashboard/`);
   await page.getByLabel('Or enter with a token').fill(made.status.token);
   await page.getByRole('button', { name: 'Enter' }).click();
@@ -187,14 +192,14 @@ test('a user with a role in one namespace lands there, and sees its explanations
   expect(await page.getByText(/RoleBinding|forbidden/).count()).toBe(0);
 });
 
-test('the page has its looks also when the browser has dropped them once', async () => {
-  const { page } = await watched(browser, {});
+test('the page reloads its stylesheet after a failed request', async () => {
+  const { page } = await openPage(browser, {});
   await page.route('**/*.css', (route) => route.abort('failed'), { times: 1 });
   await page.goto(`${fleet.url}/dashboard/`);
   await page.waitForFunction('[...document.styleSheets].some((sheet) => sheet.href !== null)');
 });
 
-test('who leaves is asked who he is', async () => {
+test('signing out returns to the sign-in form', async () => {
   const { page } = await visit(browser, fleet);
   await page.locator('summary', { hasText: 'berth-admin@server-1' }).click();
   await page.getByRole('button', { name: 'Leave' }).click();
@@ -210,11 +215,11 @@ describe.each(['light', 'dark'] as const)('on a phone, %s', (colorScheme) => {
     ['Rollouts', /rollout/],
     ['Why', /problems?$/],
     ['Timeline', /What happened/],
-  ])('%s can be used by those who cannot see it well', async (view, heading) => {
+  ])('%s has no accessibility violations and fits the screen', async (view, heading) => {
     const { page } = await visit(browser, fleet, { colorScheme, width: 360 });
     await open(page, view);
     await page.getByRole('heading', { level: 1, name: heading }).waitFor();
-    expect(await accessFaults(page)).toEqual([]);
+    expect(await accessibilityViolations(page)).toEqual([]);
     expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(360);
   });
 });

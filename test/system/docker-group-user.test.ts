@@ -4,21 +4,24 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { attempt, type CommandResult, root, run } from './support/command.ts';
 import { Docker } from './support/docker.ts';
-import { ask } from './support/http-answers.ts';
-import { expectNoTraces } from './support/lasting-traces.ts';
-import { tracesOfBerth } from './support/leftovers.ts';
+import { expectNoLeftovers } from './support/expect-no-leftovers.ts';
+import { httpGet } from './support/http-get.ts';
+import { berthResources } from './support/leftovers.ts';
 
 const user = 'berth-test-user';
-/** World-readable on the way down, which the checkout of a test run need not be. */
-const folder = join(tmpdir(), 'berth-docker-group-user');
-const home = join(folder, 'home');
-const checkout = join(folder, 'checkout');
+/** All parent directories are world-readable, which may not be true of the checkout under test. */
+const directory = join(tmpdir(), 'berth-docker-group-user');
+const home = join(directory, 'home');
+const checkout = join(directory, 'checkout');
 const devFolder = join(home, 'dev');
 
 let before: readonly string[] = [];
 let printed = '';
 
-/** Images that Berth has made, but for those of tests that ran before. By label: of two that tests import at once, one loses its name. */
+/**
+ * Images that Berth has created, except those of earlier tests. They are matched by label, because one of two images
+ * that tests import concurrently loses its tag.
+ */
 async function imagesOfBerth(): Promise<readonly string[]> {
   const labelled = async (label: string): Promise<readonly string[]> =>
     (await new Docker().run('images', '--format', '{{.Repository}} {{.ID}}', '--filter', `label=${label}`)).split('\n');
@@ -26,7 +29,7 @@ async function imagesOfBerth(): Promise<readonly string[]> {
   return (await labelled('berth.dev/image')).filter((line) => line !== '' && !ofTests.includes(line));
 }
 
-/** Runs a command in the checkout as a user of the docker group without any other right. */
+/** Runs a command in the checkout as a member of the docker group who has no other privileges. */
 function asUser(...command: readonly string[]): Promise<CommandResult> {
   const environment = [`HOME=${home}`, `BERTH_DEV_DIR=${devFolder}`, 'NO_COLOR=1', 'PATH=/usr/local/bin:/usr/bin:/bin'];
   const shell = ['sh', '-c', 'cd "$0" && exec "$@"', checkout, ...command];
@@ -42,13 +45,13 @@ async function succeeding(...command: readonly string[]): Promise<string> {
 async function removeUser(): Promise<void> {
   await attempt('umount', [checkout]);
   await attempt('userdel', [user]);
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 }
 
 beforeAll(async () => {
   if (existsSync(join(checkout, 'berth')) && existsSync(devFolder)) await asUser('./berth', 'dev', 'down');
   await removeUser();
-  before = await tracesOfBerth(devFolder);
+  before = await berthResources(devFolder);
   const dockerGroup = String(statSync('/var/run/docker.sock').gid);
   mkdirSync(checkout, { recursive: true });
   await run('useradd', ['--create-home', '--home-dir', home, '--groups', dockerGroup, user]);
@@ -61,13 +64,13 @@ afterAll(async () => {
   await removeUser();
 });
 
-test('npm run up gives a user of the docker group a cluster whose demo answers', async () => {
+test('npm run up gives a member of the docker group a cluster with a working demo', async () => {
   const url = /open +(http:\S+)$/m.exec(printed)?.[1] ?? '';
-  expect((await ask(url, 30_000)).body).toMatch(/<html/i);
+  expect((await httpGet(url, 30_000)).body).toMatch(/<html/i);
   expect(await succeeding('./berth', 'get', 'nodes')).toMatch(/^(?:node-\d +Ready .*\n){4}/m);
 });
 
-test('what he reads is his: kubeconfig, state and logs; what servers and nodes keep is not', async () => {
+test('the user owns the kubeconfig, state and logs, but not the data of servers and nodes', async () => {
   const owner = statSync(home).uid;
   for (const path of ['', 'kubeconfig', 'cluster.json', 'logs', 'logs/server-1.log'])
     expect([path, statSync(join(devFolder, path)).uid]).toEqual([path, owner]);
@@ -86,14 +89,14 @@ test('the processes run as root, outside of the container that started them', as
   expect(await new Docker().run('ps', '--all', '--format', '{{.Image}}')).not.toMatch(/elevate/);
 });
 
-test('he may kill a host and start it again', async () => {
+test('the user can kill a host and start it again', async () => {
   await succeeding('./berth', 'dev', 'kill', 'server-3');
   expect(await succeeding('./berth', 'dev', 'status')).toMatch(/^server-3 .* down/m);
   await succeeding('./berth', 'dev', 'start', 'server-3');
   expect(await succeeding('./berth', 'dev', 'status')).toMatch(/^server-3 .* running/m);
 });
 
-test('a command that fails says so, with its exit code, as it would for root', async () => {
+test('a failing command prints the same error and exit code as for root', async () => {
   const { code, stderr, stdout } = await asUser('./berth', 'dev', 'kill', 'node-9');
   expect([code, stdout, stderr]).toEqual([
     1,
@@ -102,9 +105,9 @@ test('a command that fails says so, with its exit code, as it would for root', a
   ]);
 });
 
-test('npm run down leaves nothing behind, the image of the helper included', async () => {
+test('npm run down leaves nothing behind, not even the helper image', async () => {
   expect(await succeeding('npm', 'run', 'down', '--silent')).toContain('The local cluster is gone.');
   expect(existsSync(devFolder)).toBe(false);
-  await expectNoTraces(devFolder, before);
+  await expectNoLeftovers(devFolder, before);
   expect(await imagesOfBerth()).toEqual([]);
 });

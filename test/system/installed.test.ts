@@ -5,20 +5,20 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { makeMachineBase } from '../images/machine-base.ts';
 import { copyCheckout } from '../packaging/checkout-copy.ts';
 import { attempt, run } from './support/command.ts';
-import { expectNoTraces } from './support/lasting-traces.ts';
-import { tracesOfBerth } from './support/leftovers.ts';
+import { expectNoLeftovers } from './support/expect-no-leftovers.ts';
+import { berthResources } from './support/leftovers.ts';
 
 const image = 'berth.test/machine-base:1';
 const installedImage = 'berth.test/installed:1';
 const [first, second] = ['berth-test-installed-1', 'berth-test-installed-2'];
-/** All that the containers are given of their machine. */
+/** The only host resource that the containers get. */
 const volume = ['--volume', '/var/run/docker.sock:/var/run/docker.sock'];
 const idle = ['sh', '-c', 'while sleep 1; do :; done'];
 /** Packing and installing 150 MB take long on a busy machine. */
 const timeoutMs = 600_000;
-const folder = mkdtempSync(join(tmpdir(), 'berth-installed-'));
-/** Where agents in the cluster's container make the folders of their pods among the machine's files. */
-const podFolders = '/var/lib/.berth';
+const directory = mkdtempSync(join(tmpdir(), 'berth-installed-'));
+/** The host directory in which agents in the cluster's container create pod directories. */
+const podDirectories = '/var/lib/.berth';
 let before: readonly string[] = [];
 
 const inside = (container: string, command: string): Promise<string> =>
@@ -30,31 +30,31 @@ async function removeContainers(): Promise<void> {
 
 beforeAll(async () => {
   await removeContainers();
-  before = await tracesOfBerth(podFolders);
+  before = await berthResources(podDirectories);
   await Promise.all([
-    run('npm', ['pack', '--pack-destination', folder], { cwd: copyCheckout(folder), timeoutMs }),
+    run('npm', ['pack', '--pack-destination', directory], { cwd: copyCheckout(directory), timeoutMs }),
     makeMachineBase(image),
   ]);
-  const packed = readdirSync(folder).find((name) => name.endsWith('.tgz')) ?? '';
+  const packed = readdirSync(directory).find((name) => name.endsWith('.tgz')) ?? '';
   await run('docker', ['run', '--detach', '--name', first, ...volume, image, ...idle]);
-  await run('docker', ['cp', join(folder, packed), `${first}:/berth.tgz`]);
+  await run('docker', ['cp', join(directory, packed), `${first}:/berth.tgz`]);
 }, timeoutMs);
 
 afterAll(async () => {
   await attempt('docker', ['run', '--rm', ...volume, installedImage, 'berth', 'dev', 'down']);
   await removeContainers();
   await attempt('docker', ['image', 'rm', '--force', installedImage, image]);
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
-test('a container that has Node and a Docker Engine gets the command by npm, without a registry', {
+test('npm installs berth without a registry in a container that has Node and a Docker Engine', {
   timeout: timeoutMs,
 }, async () => {
   await inside(first, 'npm install --global --offline /berth.tgz');
   expect(await inside(first, 'berth --version')).toMatch(/^\d+\.\d+\.\d+\n$/);
 });
 
-test("given the engine's socket alone, and nothing but BusyBox beside Node, it starts a cluster whose demo answers", async () => {
+test('with only the Docker socket, Node and BusyBox, berth starts a cluster with a working demo', async () => {
   await inside(first, 'for applet in sh nsenter; do ln -sf busybox "/bin/$applet"; done');
   await run('docker', ['commit', '--change', 'ENV PATH=/usr/local/bin:/bin', first, installedImage]);
   await run('docker', ['rm', '--force', first]);
@@ -68,7 +68,7 @@ test("given the engine's socket alone, and nothing but BusyBox beside Node, it s
   expect(JSON.parse(await inside(first, `node --eval "${asked}"`))).toMatchObject({ node: 'node-1' });
 });
 
-test('when that container is removed another one finds the cluster, and takes it down without a trace', {
+test('after that container is removed, another one finds the cluster and removes it completely', {
   timeout: timeoutMs,
 }, async () => {
   await run('docker', ['rm', '--force', first]);
@@ -77,6 +77,6 @@ test('when that container is removed another one finds the cluster, and takes it
   expect(await inside(second, 'berth dev status')).toMatch(/^server-1 .* running /m);
   expect(await inside(second, 'berth dev down')).toContain('The local cluster is gone.');
   await run('docker', ['rm', '--force', second]);
-  await expectNoTraces(podFolders, before);
+  await expectNoLeftovers(podDirectories, before);
   expect(await run('docker', ['volume', 'ls', '--quiet', '--filter', 'label=berth.dev/local-cluster'])).toBe('');
 });

@@ -1,12 +1,12 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { meddle } from '../meddling/meddling.ts';
+import { runChaos } from '../chaos/chaos.ts';
 import { untilEnginesAgree } from './support/agreement.ts';
 import { suiteWithCluster } from './support/cluster-suite.ts';
 import { attempt, run } from './support/command.ts';
-import { lifeOf } from './support/docker.ts';
+import { containerRuns } from './support/docker.ts';
 import { webDeployment } from './support/manifests.ts';
-import { untilReady } from './support/pod-facts.ts';
+import { untilReady } from './support/pod-status.ts';
 import { copyTestImages } from './support/test-image.ts';
 import { until } from './support/waiting.ts';
 
@@ -16,11 +16,11 @@ const cluster = suiteWithCluster(async (each) => {
   await copyTestImages(['node-1', 'node-2', 'node-3', 'node-4'].map((name) => `/run/berth-dev/${name}/docker.sock`));
 });
 
-/** Runs a program within the network of a host. */
+/** Runs a program in a host's network namespace. */
 const onHost = (name: string, ...command: readonly string[]): Promise<string> =>
   run('ip', ['netns', 'exec', `berth-${name}`, ...command]);
 
-/** Milliseconds that a round trip between two hosts takes, the shortest of five; undefined when nothing comes back. */
+/** The shortest of five round-trip times between two hosts, in milliseconds; undefined if there is no response. */
 async function roundTripMs(from: string, to: string): Promise<number | undefined> {
   const { address } = await cluster.host(to);
   const probe = `const net = require('node:net');
@@ -43,7 +43,7 @@ async function roundTripMs(from: string, to: string): Promise<number | undefined
   return Number.isFinite(best) ? best : undefined;
 }
 
-/** One that has ended and waits for its parent to notice runs no more. */
+/** A zombie process does not count as running. */
 function isRunning(pid: number | undefined): boolean {
   try {
     return !/^State:\tZ/m.test(readFileSync(`/proc/${pid}/status`, 'utf8'));
@@ -56,7 +56,7 @@ const ready = (name: string, status: 'True' | 'Unknown'): Promise<string> =>
   cluster.kubectl.run('wait', `--for=condition=Ready=${status}`, `node/${name}`, '--timeout=30s');
 
 describe('hosts', () => {
-  test('every host has a network, a process tree and, if it is a node, a Docker Engine of its own', async () => {
+  test('every host has its own network and PID namespace, and every node its own Docker Engine', async () => {
     const hosts = await cluster.hosts();
     expect(hosts.map(({ name, zone }) => [name, zone])).toEqual([
       ['server-1', 'dc-1'],
@@ -76,7 +76,7 @@ describe('hosts', () => {
     expect(engines.size).toBe(4);
   });
 
-  test('pods run on the engines of their nodes and answer across data centers', async () => {
+  test('pods run on the engines of their nodes and are reachable across data centers', async () => {
     await cluster.kubectl.apply(webDeployment({ name: 'web', replicas: 4 }));
     await cluster.kubectl.run('rollout', 'status', 'deployment', 'web', '--timeout=60s');
     await cluster.kubectl.run('expose', 'deployment', 'web', '--port=80', '--target-port=8080');
@@ -85,18 +85,18 @@ describe('hosts', () => {
       expect(await cluster.engineOf(node).runningOf({ namespace: 'default' })).toHaveLength(1);
       const seen = new Set<string>();
       await until({
-        what: `${node} reaches all copies of web`,
+        what: `${node} reaches all replicas of web`,
         withinMs,
-        async look() {
+        async poll() {
           seen.add(await onHost(node, 'curl', '--silent', '--max-time', '2', `http://${ip}/`));
           return seen.size;
         },
-        isSo: (size) => size >= 4,
+        condition: (size) => size >= 4,
       });
     }
   });
 
-  test('kill is a power cut: process, engine and containers are gone at once; start boots the host with its disk and a new network', async () => {
+  test('kill stops the process, engine and containers at once; start boots the host with its disk and a new network', async () => {
     const { pid } = await cluster.host('node-2');
     await onHost('node-2', 'ip', 'link', 'add', 'by-hand', 'type', 'bridge');
     await cluster.dev('kill', 'node-2');
@@ -110,8 +110,8 @@ describe('hosts', () => {
     expect((await cluster.attemptBerth(['dev', 'start', 'node-2'])).stderr).toBe('berth: node-2 is running\n');
   });
 
-  test('a frozen host hangs, with the same processes when it goes on', async () => {
-    // A copy that stood in for the one of node-2 may run here, and is about to go.
+  test('a frozen host does not respond, and has the same processes after it is thawed', async () => {
+    // A replacement for the pod of node-2 may still run here and is about to be deleted.
     await untilReady(cluster.kubectl, 'default', { app: 'web', count: 4, withinMs: 60_000 });
     await untilEnginesAgree(cluster, 'default', withinMs);
     const engine = cluster.engineOf('node-3');
@@ -122,33 +122,33 @@ describe('hosts', () => {
     await cluster.dev('thaw', 'node-3');
     await ready('node-3', 'True');
     expect((await cluster.host('node-3')).pid).toBe(pid);
-    expect(lifeOf(await engine.inspect(before.map(({ Id }) => Id)))).toEqual(lifeOf(before));
+    expect(containerRuns(await engine.inspect(before.map(({ Id }) => Id)))).toEqual(containerRuns(before));
   });
 
-  test('a server that is killed leaves the others at work, and comes back', async () => {
+  test('the other servers keep working when one is killed, and it catches up after a restart', async () => {
     await cluster.dev('kill', 'server-2');
     await cluster.kubectl.run('create', 'configmap', 'without-server-2', '--from-literal=a=b');
     await cluster.dev('start', 'server-2');
     const { address } = await cluster.host('server-2');
-    const ask = cluster.kubectl.with({}, '--server', `https://${address}:6443`);
+    const send = cluster.kubectl.with({}, '--server', `https://${address}:6443`);
     await until({
-      what: 'server-2 knows what was written meanwhile',
+      what: 'server-2 has the write that it missed',
       withinMs,
-      look: () => ask.run('get', 'configmap', 'without-server-2', '-o', 'name'),
-      isSo: (name) => name.trim() === 'configmap/without-server-2',
+      poll: () => send.run('get', 'configmap', 'without-server-2', '-o', 'name'),
+      condition: (name) => name.trim() === 'configmap/without-server-2',
     });
   });
 });
 
-test('engines, agents and hosts restarted as people do: every pod is as desired again, with nothing twice', async () => {
+test('after restarts of engines, agents and hosts, every pod converges to its desired state without duplicates', async () => {
   const kinds = ['engine', 'agent', 'host'] as const;
-  const goesOn = (taken: number): boolean => taken === 0;
-  await meddle({ cluster, namespace: 'meddled', seed: 229, kinds, goesOn, say: () => undefined });
-  await cluster.kubectl.run('delete', 'namespace', 'meddled', '--wait=false');
+  const shouldContinue = (taken: number): boolean => taken === 0;
+  await runChaos({ cluster, namespace: 'chaos', seed: 229, kinds, shouldContinue, log: () => undefined });
+  await cluster.kubectl.run('delete', 'namespace', 'chaos', '--wait=false');
 });
 
 describe('links between data centers', () => {
-  test('a delay holds both ways, within a data center there is none, and healing takes it away', async () => {
+  test('latency applies in both directions, not within a data center, and --heal removes it', async () => {
     await cluster.dev('link', 'dc-1', 'dc-2', '--latency', '60ms');
     expect(await roundTripMs('node-1', 'server-2')).toBeGreaterThanOrEqual(120);
     expect(await roundTripMs('node-1', 'server-1')).toBeLessThan(100);
@@ -156,7 +156,7 @@ describe('links between data centers', () => {
     expect(await roundTripMs('node-1', 'server-2')).toBeLessThan(100);
   });
 
-  test('a cut lets nothing pass, and its own side goes on', async () => {
+  test('a cut link drops all traffic between the data centers, but none within them', async () => {
     await cluster.dev('link', 'dc-1', 'dc-2', '--cut');
     expect(await roundTripMs('node-1', 'server-2')).toBeUndefined();
     expect(await roundTripMs('node-3', 'server-2')).toBeDefined();
@@ -169,13 +169,13 @@ describe('links between data centers', () => {
     [['link', 'dc-1', 'dc-1', '--cut'], 'a link joins two different data centers'],
     [['link', 'dc-1', 'dc-2'], 'say how the link is to be: --latency, --loss and --cut, or --heal'],
     [['kill', 'node-9'], 'no host is called "node-9"'],
-  ])('berth dev %s is refused with a sentence', async (args, sentence) => {
+  ])('berth dev %s is rejected with an error message', async (args, sentence) => {
     const { code, stderr } = await cluster.attemptBerth(['dev', ...args]);
     expect([code, stderr.trim()]).toEqual([1, expect.stringContaining(sentence)]);
   });
 });
 
-test('down removes every namespace, wire, process, control group and folder, also while hosts are frozen and a link is delayed', async () => {
+test('down removes every namespace, veth pair, process, cgroup and directory, even with frozen hosts and a delayed link', async () => {
   await cluster.dev('link', 'dc-1', 'dc-2', '--latency', '5ms', '--loss', '1%');
   await cluster.dev('freeze', 'node-4');
   await cluster.dev('kill', 'node-1');

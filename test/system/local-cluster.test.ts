@@ -1,6 +1,6 @@
 import { describe } from 'vitest';
 import { kubectlCommands } from './api/kubectl-commands.ts';
-import { refusals } from './api/refusals.ts';
+import { rejections } from './api/refusals.ts';
 import { addOns } from './local-cluster/add-ons.ts';
 import { berthCommand } from './local-cluster/berth-command.ts';
 import { npmRunDown } from './local-cluster/down.ts';
@@ -29,24 +29,24 @@ const cluster = suiteWithCluster(async (each) => {
   shortLivedToken = (await each.berth('token', 'create', '--role', 'agent', '--ttl', '1m')).trim();
 });
 
-/** Stories that keep to their namespaces run at the same time, each with its tests in their order. */
-function sideBySide(title: string, stories: Readonly<Record<string, () => void>>): void {
+/** Runs suites concurrently, each with its tests in order. Each suite must use only its own namespace. */
+function concurrently(title: string, suites: Readonly<Record<string, () => void>>): void {
   describe(title, () => {
-    for (const [name, story] of Object.entries(stories))
-      describe(name, { concurrent: true }, () => void describe('in turn', { concurrent: false }, story));
+    for (const [name, suite] of Object.entries(suites))
+      describe(name, { concurrent: true }, () => void describe('in order', { concurrent: false }, suite));
   });
 }
 
 describe('npm run up', () => start(cluster, () => printed));
 describe('self-healing', () => selfHealing(cluster));
 describe('scheduling', () => scheduling(cluster));
-sideBySide('applications', {
+concurrently('applications', {
   rollouts: () => rollouts(cluster),
   services: () => services(cluster),
   team: () => team(cluster),
   workloads: () => workloads(cluster),
 });
-sideBySide('containers', {
+concurrently('containers', {
   pods: () => podFeatures(cluster),
   logs: () => logs(cluster),
   'add-ons': () => addOns(cluster),
@@ -56,8 +56,8 @@ sideBySide('containers', {
 });
 describe('volumes', () => volumes(cluster));
 describe('kubectl', () => kubectlCommands(cluster));
-describe('what the API refuses', () => refusals(cluster));
-describe('removal', () => removal(cluster));
+describe('invalid API requests', () => rejections(cluster));
+describe('deletion', () => removal(cluster));
 describe('loss of nodes', () => nodeLoss(cluster));
 describe('without kubectl', () => berthCommand(cluster));
 describe('joining', () => joining(cluster, () => shortLivedToken));

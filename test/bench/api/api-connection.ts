@@ -48,7 +48,7 @@ export class ApiConnection implements Disposable {
     });
   }
 
-  /** The whole answer as text; rejects when it is a refusal. */
+  /** Returns the response body as text. Rejects for any status code except 2xx. */
   async send(method: string, path: string, sent: Sent = {}): Promise<string> {
     const parts: Buffer[] = [];
     const code = await this.#follow(method, path, sent, (part) => parts.push(part));
@@ -60,7 +60,7 @@ export class ApiConnection implements Disposable {
   /** Counts the events of a watch until the connection is closed. */
   watch(path: string, onEvents: (count: number) => void): void {
     const count = (part: Buffer): void => onEvents(part.reduce((lines, byte) => lines + (byte === 10 ? 1 : 0), 0));
-    // It ends with the connection.
+    // The watch fails when the connection is closed.
     this.#follow('GET', path, {}, count).catch(() => undefined);
   }
 

@@ -7,15 +7,15 @@ import { freePorts } from '../../../packages/control-plane/test/server/running-s
 import { ApiConnection } from './api-connection.ts';
 import { auditFlags, guard } from './guards.ts';
 
-/** A server in a process of its own, with one kind whose objects are measured. */
+/** A server in its own process, and the kind of object that is measured on it. */
 export interface BenchedServer extends AsyncDisposable {
   readonly name: string;
   readonly connection: ApiConnection;
-  /** Of its collection in the namespace `default`. */
+  /** The path of the collection in the namespace `default`. */
   readonly path: string;
   /** An object of about 1 KB. */
   object(name: string, label: string): object;
-  /** Processor time of the whole process so far. */
+  /** The CPU time of the whole process so far. */
   cpuMs(): number;
 }
 
@@ -31,11 +31,14 @@ function pod(name: string, label: string): object {
   const resources = { requests: { cpu: '10m', memory: '16Mi' } };
   const env = [{ name: 'TEXT', value: text }];
   const containers = [{ name: 'main', image: 'web:1', ports: [{ containerPort: 80 }], env, resources }];
-  // A node that does not exist yet would be refused; without one the pods just wait.
+  // A node that does not exist yet would be rejected. Without a node, the pods stay Pending.
   return { metadata: { name, labels: { app: label } }, spec: { schedulerName: 'nobody', containers } };
 }
 
-/** Berth as it is in a folder with a checkout. `isGuarded`: who asks has a role, the namespace a quota, and the server keeps an audit log. */
+/**
+ * Starts Berth from a checkout. With `isGuarded`, the client is authorized by a role, the namespace has a quota, and
+ * the server writes an audit log.
+ */
 export async function startBerth(
   name: string,
   checkout: string,
@@ -80,30 +83,33 @@ export async function startBerth(
 }
 
 /** A checkout of another commit, which shares the installed packages of this one. */
-export function checkOut(root: string, commit: string): Disposable & { readonly folder: string } {
-  const folder = mkdtempSync(join(tmpdir(), 'berth-bench-checkout-'));
+export function checkOut(root: string, commit: string): Disposable & { readonly directory: string } {
+  const directory = mkdtempSync(join(tmpdir(), 'berth-bench-checkout-'));
   const git = (...args: readonly string[]): unknown => execFileSync('git', ['-C', root, ...args], { stdio: 'pipe' });
-  git('worktree', 'add', '--detach', '--force', folder, commit);
+  git('worktree', 'add', '--detach', '--force', directory, commit);
   const installed = join(root, 'node_modules');
-  mkdirSync(join(folder, 'node_modules/@berth'), { recursive: true });
+  mkdirSync(join(directory, 'node_modules/@berth'), { recursive: true });
   for (const entry of readdirSync(installed))
     if (entry !== '@berth' && entry !== '.cache')
-      symlinkSync(join(installed, entry), join(folder, 'node_modules', entry));
-  for (const entry of readdirSync(join(folder, 'packages')))
-    symlinkSync(join(folder, 'packages', entry), join(folder, 'node_modules/@berth', entry));
+      symlinkSync(join(installed, entry), join(directory, 'node_modules', entry));
+  for (const entry of readdirSync(join(directory, 'packages')))
+    symlinkSync(join(directory, 'packages', entry), join(directory, 'node_modules/@berth', entry));
   return {
-    folder,
+    directory,
     [Symbol.dispose]() {
-      git('worktree', 'remove', '--force', folder);
+      git('worktree', 'remove', '--force', directory);
     },
   };
 }
 
 const group = 'bench.example.com';
 
-/** Kubernetes' own generic API server, started by the program `run` in a folder; its objects are custom ones of the same size. */
-export async function startReference(folder: string): Promise<BenchedServer> {
-  const program = spawn(join(folder, 'run'), ['serve'], { stdio: ['ignore', 'pipe', 'ignore'] });
+/**
+ * Starts the generic API server of Kubernetes with the program `run` in a directory. It stores custom resources of the
+ * same size as the pods.
+ */
+export async function startReference(directory: string): Promise<BenchedServer> {
+  const program = spawn(join(directory, 'run'), ['serve'], { stdio: ['ignore', 'pipe', 'ignore'] });
   const [line] = await once(program.stdout, 'data');
   const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };
   const connection = await connected(program, String(line).trim(), '/apis/apiextensions.k8s.io/v1');
@@ -136,7 +142,7 @@ async function connected(program: ChildProcess, kubeconfig: string, path: string
   return connection;
 }
 
-/** Asks until it is answered, or the program ends. */
+/** Retries until the request succeeds or the server process exits. */
 async function until(program: ChildProcess, ask: () => Promise<unknown>): Promise<void> {
   for (;;) {
     try {

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ApiConnection } from './api-connection.ts';
 
-/** Every request is written down, and what changes something with its body. */
+/** Logs every request, and the bodies of writes. */
 const auditPolicy = {
   apiVersion: 'audit.k8s.io/v1',
   kind: 'Policy',
@@ -14,13 +14,13 @@ const auditPolicy = {
 };
 
 /** Flags that make a server keep an audit log. */
-export function auditFlags(folder: string): Readonly<Record<string, string>> {
-  const path = join(folder, 'audit-policy.json');
+export function auditFlags(directory: string): Readonly<Record<string, string>> {
+  const path = join(directory, 'audit-policy.json');
   writeFileSync(path, JSON.stringify(auditPolicy));
   return { 'audit-policy': path };
 }
 
-/** Gives the namespace `default` a quota, and a connection as somebody who may only what a role allows him there. */
+/** Gives the namespace `default` a quota, and returns a connection of a user with the role `edit` there. */
 export async function guard(admin: ApiConnection, program: string, kubeconfig: string): Promise<ApiConnection> {
   await admin.send('POST', '/api/v1/namespaces/default/resourcequotas', {
     body: {

@@ -5,18 +5,21 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type BenchedServer, checkOut, startBerth, startReference } from './benched-server.ts';
 
-const usage = `npm run bench:api [-- --against COMMIT] [--reference FOLDER] [--guarded] [--pods 10000] [--watchers 1000]
+const usage = `npm run bench:api [-- --against COMMIT] [--reference DIR] [--guarded] [--pods 10000] [--watchers 1000]
 
-Requests a second, the slowest of a hundred, and processor time for each thousand. --against: beside the server of another commit; --reference:
-beside Kubernetes' generic API server, which the program "run" in that folder starts. --guarded: beside a server with an audit log, where a
-role lets one ask and a quota counts. Servers take turns in each row, so that all see the same load.
+Measures requests per second, p99 latency and CPU time per 1,000 requests. The servers alternate within each row, so that
+all run under the same machine load.
+
+  --against COMMIT  compare with the server of another commit
+  --reference DIR   compare with the generic API server of Kubernetes, started by the program "run" in DIR
+  --guarded         compare with a server that has an audit log, RBAC and a quota
 `;
 
 const root: string = new URL('../../..', import.meta.url).pathname;
 const usualReference: string = join(root, '../shared/reference');
 const labels = 100;
 const parallel = 32;
-/** Turns of each server in a row. */
+/** The number of rounds per server in each row. */
 const turns = 5;
 
 interface Sizes {
@@ -26,7 +29,7 @@ interface Sizes {
 
 interface Row {
   readonly what: string;
-  /** Requests, or events, of one turn. */
+  /** The number of requests or events in one round. */
   readonly count: number;
   readonly parallel: number;
   run(server: BenchedServer, at: number): Promise<unknown>;
@@ -102,7 +105,7 @@ async function turn(server: BenchedServer, row: Row, first: number, measured: Me
   measured.cpuMs += server.cpuMs() - cpuMs;
 }
 
-/** Watchers of one object each, who all see its changes; a tenth as many see those of another. */
+/** Measures the delivery of one object's changes to many watchers. */
 async function turnOfEvents(server: BenchedServer, watchers: number, measured: Measured): Promise<void> {
   const { connection, path } = server;
   const changes = 20;
@@ -117,7 +120,7 @@ async function turnOfEvents(server: BenchedServer, watchers: number, measured: M
   for (let at = 0; at < watchers; at += 1) connection.watch(watch, onEvents);
   const change = (at: number): Promise<unknown> =>
     connection.send('PATCH', `${path}/o-0`, { type: merge, body: { metadata: { annotations: { seen: String(at) } } } });
-  // Who has seen one change watches.
+  // A watch is established once it has received one change.
   await change(-1);
   while (seen < watchers) await new Promise((resolve) => setTimeout(resolve, 20));
   seen = 0;
@@ -139,7 +142,7 @@ function print(what: string, count: number, servers: readonly BenchedServer[], r
     return `${Math.round((count * 1000) / wallMs)} | ${slow.toFixed(1)} | ${(cpuMs / count).toFixed(3)}`;
   });
   if (what === 'create') {
-    const head = servers.map(({ name }) => `${name}: a second | p99 ms | cpu s for 1,000`);
+    const head = servers.map(({ name }) => `${name}: per second | p99 ms | CPU s per 1,000`);
     process.stdout.write(`| what | ${head.join(' | ')} |\n| --- |${' --- | --- | --- |'.repeat(servers.length)}\n`);
   }
   process.stdout.write(`| ${what} | ${cells.join(' | ')} |\n`);
@@ -147,7 +150,7 @@ function print(what: string, count: number, servers: readonly BenchedServer[], r
 
 async function measure(servers: readonly BenchedServer[], sizes: Sizes): Promise<void> {
   const fresh = (): readonly Measured[] => servers.map(() => ({ times: [], wallMs: 0, cpuMs: 0 }));
-  // Programs are slow until they have been used.
+  // Warm up the servers.
   const [create] = rowsOf(sizes);
   for (const server of servers) {
     const warm: Row = {
@@ -177,10 +180,10 @@ async function main(args: readonly string[]): Promise<number> {
   const options = { against: text, reference: text, pods: text, watchers: text, guarded: flag, help: flag } as const;
   const { values } = parseArgs({ args: [...args], options });
   const sizes = { pods: Number(values.pods ?? 10_000), watchers: Number(values.watchers ?? 1_000) };
-  const isSound = Object.values(sizes).every((count) => Number.isInteger(count) && count >= 1);
-  if (values.help === true || !isSound) {
-    process.stderr.write(isSound ? usage : `--pods and --watchers: whole numbers from 1\n\n${usage}`);
-    return isSound ? 0 : 2;
+  const isValid = Object.values(sizes).every((count) => Number.isInteger(count) && count >= 1);
+  if (values.help === true || !isValid) {
+    process.stderr.write(isValid ? usage : `--pods and --watchers must be positive integers\n\n${usage}`);
+    return isValid ? 0 : 2;
   }
   const hasUsual = values.guarded !== true && existsSync(join(usualReference, 'run'));
   const reference = values.reference ?? (hasUsual ? usualReference : undefined);
@@ -189,15 +192,15 @@ async function main(args: readonly string[]): Promise<number> {
   const commit = execFileSync('git', ['-C', root, 'rev-parse', '--short', 'HEAD'], { encoding: 'utf8' }).trim();
   const servers = [stack.use(await startBerth(`Berth ${commit}`, root))];
   if (values.against !== undefined) {
-    const { folder } = stack.use(checkOut(root, values.against));
-    servers.push(stack.use(await startBerth(`Berth ${values.against}`, folder)));
+    const { directory } = stack.use(checkOut(root, values.against));
+    servers.push(stack.use(await startBerth(`Berth ${values.against}`, directory)));
   }
   if (values.guarded === true) servers.push(stack.use(await startBerth('guarded', root, { isGuarded: true })));
   if (reference !== undefined) servers.push(stack.use(await startReference(reference)));
   await measure(servers, sizes);
-  const processor = cpus()[0]?.model ?? 'unknown processor';
+  const cpuModel = cpus()[0]?.model ?? 'unknown CPU';
   process.stdout.write(
-    `\n${availableParallelism()} x ${processor}, Node ${process.versions.node}, load ${load.toFixed(1)} at the start\n`,
+    `\n${availableParallelism()} x ${cpuModel}, Node ${process.versions.node}, load ${load.toFixed(1)} at the start\n`,
   );
   return 0;
 }

@@ -6,8 +6,8 @@ import { isMet, reportTable } from './report.ts';
 import { type Repetitions, Series } from './series.ts';
 
 /**
- * Measures the promised times, each several times, on clusters that it starts and takes down; nothing else of Berth may run on the machine.
- * 1 when the slowest of a row misses its gate.
+ * Measures each guaranteed time several times, on temporary clusters. No other Berth process may run on the machine.
+ * Returns 1 if the slowest sample of a row misses its gate.
  */
 async function main(args: readonly string[]): Promise<number> {
   const { values } = parseArgs({
@@ -20,10 +20,10 @@ async function main(args: readonly string[]): Promise<number> {
   await localClusterTimes(series, repetitions);
   await hostLosses(series, repetitions);
   const missed = series.rows.filter((row) => !isMet(row));
-  const processor = cpus()[0]?.model ?? 'unknown processor';
+  const cpuModel = cpus()[0]?.model ?? 'unknown CPU';
   process.stdout.write(`${reportTable(series.rows)}\n\n`);
   process.stdout.write(
-    `${availableParallelism()} x ${processor}, Node ${process.versions.node}, load ${load.toFixed(1)} at the start\n`,
+    `${availableParallelism()} x ${cpuModel}, Node ${process.versions.node}, load ${load.toFixed(1)} at the start\n`,
   );
   process.stdout.write(
     missed.length === 0 ? 'every gate is met\n' : `missed: ${missed.map(({ promise }) => promise.what).join('; ')}\n`,
@@ -34,7 +34,7 @@ async function main(args: readonly string[]): Promise<number> {
 function count(text: string): number {
   const value = Number(text);
   if (!Number.isInteger(value) || value < 1)
-    throw new Error(`--repetitions and --starts take a whole number from 1, got ${text}`);
+    throw new Error(`--repetitions and --starts must be positive integers, got ${text}`);
   return value;
 }
 

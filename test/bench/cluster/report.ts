@@ -1,7 +1,7 @@
 import { aligned } from '../../system/support/measured-times.ts';
 import type { Row } from './series.ts';
 
-/** "Within" is said of every time, so the slowest counts. */
+/** A guarantee applies to every sample, so the slowest one counts. */
 export function isMet({ promise, times }: Row): boolean {
   return Math.max(...times) <= promise.gateMs;
 }

@@ -12,14 +12,14 @@ export interface Row {
   readonly times: readonly number[];
 }
 
-/** Times by promise, in the order in which they were first measured. */
+/** Samples by guarantee, in the order of their first measurement. */
 export class Series {
   readonly #times = new Map<TimePromise, number[]>();
-  readonly #tell: (line: string) => void;
+  readonly #report: (line: string) => void;
 
-  /** `tell` is called for every measurement as it is made. */
-  constructor(tell: (line: string) => void) {
-    this.#tell = tell;
+  /** The callback receives one line for each measurement. */
+  constructor(report: (line: string) => void) {
+    this.#report = report;
   }
 
   get rows(): readonly Row[] {
@@ -28,6 +28,6 @@ export class Series {
 
   add(promise: TimePromise, milliseconds: number): void {
     this.#times.set(promise, [...(this.#times.get(promise) ?? []), milliseconds]);
-    this.#tell(`${promise.what}: ${Math.round(milliseconds)} ms`);
+    this.#report(`${promise.what}: ${Math.round(milliseconds)} ms`);
   }
 }

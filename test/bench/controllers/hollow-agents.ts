@@ -2,16 +2,16 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { joinCluster } from '@berth/control-plane';
 import { openHollowNode } from '../../../packages/node-agent/test/support/hollow-node.ts';
 
-/** What this thread is started with. */
+/** The input of this worker thread. */
 export interface HollowAgentsData {
-  /** Of the server's API. */
+  /** The URL of the server's API. */
   readonly url: string;
   readonly token: string;
   readonly nodes: number;
   readonly podsPerNode: number;
 }
 
-/** On a machine that is busy with a hundred of them at once. */
+/** The join timeout, which allows for a hundred concurrent joins on one machine. */
 const joinMs = 120_000;
 
 async function connect({ podsPerNode, token, url }: HollowAgentsData, at: number): Promise<void> {

@@ -12,8 +12,8 @@ import type { HollowAgentsData } from './hollow-agents.ts';
 
 const usage = `npm run bench:controllers [-- --pods 10000] [--nodes 100] [--idle 0]
 
-Makes Deployments on hollow nodes, doubles them, and rolls out another image, through one real server with its store on disk. Nodes are hollow: their
-agents speak to the server as real ones do, and say at once that a pod runs. Then everything is left alone for --idle seconds. Prints a table.
+Creates Deployments, doubles their replicas and rolls out a new image, on one real server with its store on disk. The nodes are hollow:
+their agents use the real protocol, but report pods as running at once. The cluster then idles for --idle seconds. Prints a table.
 `;
 
 const path = '/apis/apps/v1/namespaces/default/deployments';
@@ -21,19 +21,19 @@ const mergePatch = 'application/merge-patch+json';
 const podsPerDeployment = 500;
 const pollMs = 100;
 const progressMs = 5_000;
-/** Events are written a little later than what they tell of. */
+/** Events are written shortly after the changes that they report. */
 const settlingMs = 20_000;
 
 interface Row {
   readonly what: string;
-  /** Pods made, or replaced. */
+  /** The number of pods created or replaced. */
   readonly pods: number;
   readonly seconds: number;
   readonly writes: number;
   readonly cpuMs: number;
 }
 
-/** Deployments on one server, as many as it takes. */
+/** Enough Deployments on one server for the requested number of pods. */
 class Workloads {
   readonly #client: ApiClient;
   readonly #count: number;
@@ -43,7 +43,9 @@ class Workloads {
     this.#count = Math.max(1, Math.round(pods / podsPerDeployment));
   }
 
-  /** Every Deployment is sent `body`; the answer comes when all of them have `pods` pods in all, and none of an earlier template. */
+  /**
+   * Calls `send` for every Deployment, and waits until they have `pods` pods in total and none of an earlier template.
+   */
   async measure(
     what: string,
     pods: number,
@@ -70,7 +72,7 @@ class Workloads {
     return { what, pods: moved, seconds, writes: (await this.#revision()) - before, cpuMs: (system + user) / 1_000 };
   }
 
-  /** What is written while nobody wants anything, once the last replaced pod is gone and told of. */
+  /** Measures the writes of an idle cluster, after the last replaced pod is deleted and its events are written. */
   async leave(pods: number, seconds: number): Promise<Row> {
     while ((await this.#podCount()) !== pods) await new Promise((resolve) => setTimeout(resolve, 1_000));
     await new Promise((resolve) => setTimeout(resolve, settlingMs));
@@ -79,7 +81,7 @@ class Workloads {
     await new Promise((resolve) => setTimeout(resolve, seconds * 1_000));
     const { system, user } = process.cpuUsage(cpu);
     const writes = (await this.#revision()) - before;
-    return { what: 'left alone', pods, seconds, writes, cpuMs: (system + user) / 1_000 };
+    return { what: 'idle', pods, seconds, writes, cpuMs: (system + user) / 1_000 };
   }
 
   async #podCount(): Promise<number> {
@@ -91,7 +93,7 @@ class Workloads {
     const { items } = await this.#client
       .json<{ readonly items: readonly Deployment[] }>({ path })
       .catch((error: unknown) => {
-        // On a busy machine a server may be too far behind to say what is newest.
+        // On a busy machine, a server may lag too much to serve a consistent read.
         if (error instanceof ApiFailure && error.code === 503) return { items: undefined };
         throw error;
       });
@@ -124,10 +126,10 @@ function template(name: string, image: string): object {
 }
 
 async function measureAll(pods: number, nodes: number, idleSeconds: number): Promise<readonly Row[]> {
-  const folder = await mkdtemp(join(tmpdir(), 'berth-bench-'));
+  const directory = await mkdtemp(join(tmpdir(), 'berth-bench-'));
   try {
     const ports = await freePorts(3);
-    await using server = await startTestServer({ name: 'server-1', dataDir: folder, ports });
+    await using server = await startTestServer({ name: 'server-1', dataDir: directory, ports });
     await server.ready();
     using client = new ApiClient(loadKubeconfig(server.kubeconfigPath));
     const { token } = await client.json<{ readonly token: string }>({
@@ -135,11 +137,11 @@ async function measureAll(pods: number, nodes: number, idleSeconds: number): Pro
       path: '/berth/v1/tokens',
       body: { role: 'agent' },
     });
-    // Half as many again for those that are made before the old ones go.
+    // Add 50% for the surge pods of a rollout.
     const podsPerNode = Math.ceil((pods / nodes) * 1.5);
     const workerData: HollowAgentsData = { url: server.url, token, nodes, podsPerNode };
     const agents = new Worker(new URL('./hollow-agents.ts', import.meta.url), { workerData });
-    // Before the server goes, whatever happens: agents that lose it would hide the reason.
+    // Always stop the agents before the server, because their connection errors would hide the cause of a failure.
     await using _ended = { [Symbol.asyncDispose]: async () => void (await agents.terminate()) };
     await once(agents, 'message');
     const workloads = new Workloads(client, pods);
@@ -157,14 +159,16 @@ async function measureAll(pods: number, nodes: number, idleSeconds: number): Pro
           },
         }),
       ),
-      await workloads.measure('scaled to twice as many', pods, half, (name, replicas) => patch(name, { replicas })),
-      await workloads.measure('rolled out anew', pods, pods, (name) =>
+      await workloads.measure('scaled to twice the replicas', pods, half, (name, replicas) =>
+        patch(name, { replicas }),
+      ),
+      await workloads.measure('rolled out', pods, pods, (name) =>
         patch(name, { template: template(name, 'hollow:2') }),
       ),
       ...(idleSeconds === 0 ? [] : [await workloads.leave(pods, idleSeconds)]),
     ];
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 }
 
@@ -180,15 +184,7 @@ function tableOf(rows: readonly Row[]): string {
       (cpuMs / pods).toFixed(2),
     ].join(' | '),
   );
-  const head = [
-    'what',
-    'pods',
-    'seconds',
-    'pods/s',
-    'writes',
-    'writes a pod',
-    'ms of processor a pod, agents included',
-  ];
+  const head = ['what', 'pods', 'seconds', 'pods/s', 'writes', 'writes per pod', 'CPU ms per pod, including agents'];
   return [head.join(' | '), head.map(() => '---').join(' | '), ...lines].map((line) => `| ${line} |`).join('\n');
 }
 
@@ -201,21 +197,21 @@ async function main(args: readonly string[]): Promise<number> {
   } as const;
   const { values } = parseArgs({ args: [...args], options });
   const [pods, nodes, idle] = [Number(values.pods ?? 10_000), Number(values.nodes ?? 100), Number(values.idle ?? 0)];
-  const isSound =
+  const isValid =
     [pods, nodes].every((count) => Number.isInteger(count) && count >= 1) && pods / nodes <= 160 && idle >= 0;
-  if (values.help === true || !isSound) {
+  if (values.help === true || !isValid) {
     process.stderr.write(
-      isSound
+      isValid
         ? usage
-        : `--pods and --nodes: whole numbers from 1, at most 160 pods a node; --idle: seconds\n\n${usage}`,
+        : `--pods and --nodes must be positive integers, with at most 160 pods per node; --idle is in seconds\n\n${usage}`,
     );
-    return isSound ? 0 : 2;
+    return isValid ? 0 : 2;
   }
   const load = loadavg()[0] ?? 0;
   process.stdout.write(`${tableOf(await measureAll(pods, nodes, idle))}\n\n`);
-  const processor = cpus()[0]?.model ?? 'unknown processor';
+  const cpuModel = cpus()[0]?.model ?? 'unknown CPU';
   process.stdout.write(
-    `${availableParallelism()} x ${processor}, Node ${process.versions.node}, load ${load.toFixed(1)} at the start\n`,
+    `${availableParallelism()} x ${cpuModel}, Node ${process.versions.node}, load ${load.toFixed(1)} at the start\n`,
   );
   return 0;
 }

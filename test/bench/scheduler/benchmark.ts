@@ -5,7 +5,7 @@ export interface Benchmark {
   readonly what: string;
   readonly unit: string;
   readonly better: 'higher' | 'lower';
-  /** What must be reached; absent for rows that only report. */
+  /** The required value; absent for informational rows. */
   readonly gate?: number;
   readonly goal?: number;
   run(): Promise<Measured>;
@@ -13,9 +13,9 @@ export interface Benchmark {
 
 export interface Measured {
   readonly value: number;
-  /** What belongs to the figure: spread, second figure, case. */
+  /** Details of the value, such as its range, a second figure or the case. */
   readonly note?: string;
-  /** What the independent checker found wrong; empty when all is right. */
+  /** The violations that the independent checker found. */
   readonly violations: readonly string[];
 }
 

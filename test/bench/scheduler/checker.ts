@@ -8,22 +8,22 @@ export interface Placed {
 }
 
 /**
- * Checks a finished placement against the objects alone, without any code of the scheduler: nothing oversold, no device shared
- * beyond its whole, selectors, taints, pins, required affinity and anti-affinity kept. Spread is checked where `maxSkew` is given.
- * Answers at most a few violations; one is enough to fail a run.
+ * Checks a placement against the objects alone, without scheduler code: no node or device is overcommitted, and
+ * selectors, taints, pins, required affinity and anti-affinity hold. Spread is checked where `maxSkew` is given.
+ * Returns only the first few violations, since one fails the run.
  */
 export function violationsOf(nodes: readonly Node[], placed: readonly Placed[]): readonly string[] {
   const byName = new Map(nodes.map((node) => [node.metadata.name ?? '', node]));
   const violations: string[] = [];
-  const say = (text: string): void => void (violations.length < 10 && violations.push(text));
-  checkAmounts(byName, placed, say);
-  checkDevices(byName, placed, say);
-  for (const each of placed) checkNode(each, byName.get(each.node), say);
-  checkAffinity(byName, placed, say);
+  const report = (text: string): void => void (violations.length < 10 && violations.push(text));
+  checkAmounts(byName, placed, report);
+  checkDevices(byName, placed, report);
+  for (const each of placed) checkNode(each, byName.get(each.node), report);
+  checkAffinity(byName, placed, report);
   return violations;
 }
 
-type Say = (text: string) => void;
+type Report = (text: string) => void;
 type Nodes = ReadonlyMap<string, Node>;
 
 const factors: Readonly<Record<string, number>> = { m: 0.001, '': 1, Mi: 2 ** 20, Gi: 2 ** 30, Ti: 2 ** 40 };
@@ -38,7 +38,7 @@ function requested(pod: Pod, resource: string): number {
   return pod.spec.containers.reduce((sum, { resources }) => sum + amount(resources?.requests?.[resource]), 0);
 }
 
-function checkAmounts(nodes: Nodes, placed: readonly Placed[], say: Say): void {
+function checkAmounts(nodes: Nodes, placed: readonly Placed[], report: Report): void {
   const used = new Map<string, number>();
   const resources = ['cpu', 'memory', 'pods'];
   for (const { pod, node } of placed)
@@ -50,11 +50,11 @@ function checkAmounts(nodes: Nodes, placed: readonly Placed[], say: Say): void {
     const [name = '', resource = ''] = key.split(' ');
     const there = amount(nodes.get(name)?.status?.allocatable?.[resource]);
     // Cores are summed in binary fractions here.
-    if (!(sum <= there + 1e-6)) say(`${name} has ${there} ${resource}, ${sum} are asked for`);
+    if (!(sum <= there + 1e-6)) report(`${name} has ${there} ${resource}, ${sum} are requested`);
   }
 }
 
-function checkDevices(nodes: Nodes, placed: readonly Placed[], say: Say): void {
+function checkDevices(nodes: Nodes, placed: readonly Placed[], report: Report): void {
   const used = new Map<string, number>();
   for (const { pod, node, devices } of placed) {
     const whole = requested(pod, 'berth.dev/gpu');
@@ -62,40 +62,40 @@ function checkDevices(nodes: Nodes, placed: readonly Placed[], say: Say): void {
     if (whole + milli === 0) continue;
     const numbers = (JSON.parse(devices ?? '{}') as Record<string, readonly number[]>)['berth.dev/gpu'] ?? [];
     if (numbers.length !== (whole || 1))
-      say(`${pod.metadata.name} has devices ${devices}, asked for ${whole || milli}`);
+      report(`${pod.metadata.name} has devices ${devices}, requested ${whole || milli}`);
     const count = amount(nodes.get(node)?.status?.allocatable?.['berth.dev/gpu']);
     for (const number of numbers) {
       const key = `${node} ${number}`;
       const sum = (used.get(key) ?? 0) + (milli || 1000);
       used.set(key, sum);
-      if (number >= count || sum > 1000) say(`device ${number} of ${node} (it has ${count}) carries ${sum}/1000`);
+      if (number >= count || sum > 1000) report(`device ${number} of ${node} (it has ${count}) carries ${sum}/1000`);
     }
   }
 }
 
-function checkNode({ pod, node: name }: Placed, node: Node | undefined, say: Say): void {
+function checkNode({ pod, node: name }: Placed, node: Node | undefined, report: Report): void {
   if (node === undefined) {
-    say(`${pod.metadata.name} is on ${name}, which does not exist`);
+    report(`${pod.metadata.name} is on ${name}, which does not exist`);
     return;
   }
   const labels = node.metadata.labels ?? {};
   const { nodeSelector = {}, affinity, tolerations = [] } = pod.spec;
   for (const [key, value] of Object.entries(nodeSelector))
-    if (labels[key] !== value) say(`${pod.metadata.name} wants ${key}=${value}, ${name} has ${labels[key]}`);
+    if (labels[key] !== value) report(`${pod.metadata.name} requires ${key}=${value}, ${name} has ${labels[key]}`);
   const terms = affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms;
   const isMet = terms?.some(
     ({ matchExpressions = [], matchFields = [] }) =>
       matchExpressions.every(({ key, values = [] }) => values.includes(labels[key] ?? '')) &&
       matchFields.every(({ values = [] }) => values.includes(name)),
   );
-  if (isMet === false) say(`${pod.metadata.name} may not run on ${name} by its node affinity`);
+  if (isMet === false) report(`${pod.metadata.name} may not run on ${name} by its node affinity`);
   for (const taint of node.spec.taints ?? [])
     if (taint.effect !== 'PreferNoSchedule' && !tolerations.some(({ key }) => key === taint.key))
-      say(`${pod.metadata.name} does not tolerate ${taint.key} of ${name}`);
+      report(`${pod.metadata.name} does not tolerate ${taint.key} of ${name}`);
 }
 
 /** Terms of benchmark pods select by one label and name their namespaces. */
-function checkAffinity(nodes: Nodes, placed: readonly Placed[], say: Say): void {
+function checkAffinity(nodes: Nodes, placed: readonly Placed[], report: Report): void {
   const counts = new Map<string, number>();
   const keyOf = (topology: string, domain: string, namespace: string, label: string): string =>
     `${topology} ${domain} ${namespace} ${label}`;
@@ -126,9 +126,10 @@ function checkAffinity(nodes: Nodes, placed: readonly Placed[], say: Say): void 
       return sum - (namespaces.includes(pod.metadata.namespace ?? '') ? own : 0);
     };
     for (const term of podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [])
-      if (others(term) > 0) say(`${pod.metadata.name} shares ${term.topologyKey} with pods it wants away`);
+      if (others(term) > 0)
+        report(`${pod.metadata.name} shares ${term.topologyKey} with pods that its anti-affinity excludes`);
     for (const term of podAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [])
-      if (others(term) === 0 && placed.length > 1) say(`${pod.metadata.name} is alone in its ${term.topologyKey}`);
+      if (others(term) === 0 && placed.length > 1) report(`${pod.metadata.name} is alone in its ${term.topologyKey}`);
   }
 }
 

@@ -9,7 +9,7 @@ export interface Spread {
   readonly most: number;
 }
 
-/** The median of several runs, after one that is thrown away. `run` answers the figure. */
+/** The median of several runs after a warm-up. `run` returns the measured value. */
 export function medianOf(run: () => number): Spread {
   run();
   return spreadOf(Array.from({ length: runs }, run));
@@ -20,7 +20,7 @@ export function spreadOf(values: readonly number[]): Spread {
   return { median: quantile(sorted, 0.5), least: sorted[0] ?? 0, most: sorted.at(-1) ?? 0 };
 }
 
-/** Of values in rising order. */
+/** The values must be sorted in ascending order. */
 export function quantile(sorted: readonly number[], share: number): number {
   return sorted[Math.min(sorted.length - 1, Math.floor(share * sorted.length))] ?? 0;
 }
@@ -29,8 +29,8 @@ export interface Elapsed {
   /** By the wall clock. */
   readonly wallMs: number;
   /**
-   * Processor time of this thread: what the work takes on a machine that has nothing else to do. The kernel counts it in steps of some
-   * milliseconds: of use from about 20 ms on.
+   * The CPU time of this thread, which is the duration on an idle machine. The kernel counts it in steps of a few
+   * milliseconds, so it is useful from about 20 ms.
    */
   readonly threadMs: number;
 }
@@ -44,8 +44,8 @@ export function elapsed(work: () => void): Elapsed {
 }
 
 /**
- * Microseconds for a best fit over 10,000 nodes with two numbers each: how fast this machine is at what schedulers do, to compare
- * figures of different machines.
+ * Microseconds for a best-fit scan of 10,000 nodes with two resources each. It calibrates results from different
+ * machines.
  */
 export function calibrationUs(): number {
   const nodes = 10_000;
@@ -59,7 +59,7 @@ export function calibrationUs(): number {
         for (let scan = 0; scan < scans; scan += 1) found += bestFit(cpu, memory, 500 + (scan % 100), 2_048);
       }).threadMs,
   );
-  if (found < 0) throw new Error('every request of the calibration fits somewhere');
+  if (found < 0) throw new Error('every calibration request must fit on a node');
   return (median * 1000) / scans;
 }
 

@@ -6,14 +6,14 @@ import { realWorld } from '@berth/world';
 import { TestAuthority } from '../../../packages/store/test/certificates.ts';
 import type { Launcher } from '../../../packages/store/test/embedded/process-cluster.ts';
 import { freePort } from '../../../packages/store/test/free-port.ts';
-import type { MemberQuestion } from './berth-member.ts';
+import type { MemberRequest } from './berth-member.ts';
 import { BerthProcess, type Composition } from './berth-process.ts';
 import { anywhere, type Engine, type EngineSite, electionMs, heartbeatMs, size } from './engine.ts';
 
-/** What the core tells of itself comes once a second. */
-const newsMs = 1_500;
+/** The consensus core reports its metrics once a second. */
+const metricsDelayMs = 1_500;
 
-/** Members speak mutual TLS with each other, as always; clients come in without, as with etcd here. */
+/** Members always use mutual TLS with each other. Clients connect without TLS, as they do to etcd here. */
 export class BerthEngine implements Engine {
   readonly name = 'Berth';
   readonly #site: EngineSite;
@@ -57,7 +57,7 @@ export class BerthEngine implements Engine {
   }
 
   async term(): Promise<number> {
-    await pause(newsMs);
+    await pause(metricsDelayMs);
     return (await this.ask(await this.leader(), { kind: 'term' })) as number;
   }
 
@@ -98,7 +98,7 @@ export class BerthEngine implements Engine {
     await rm(member.setup.options.dataDirectory, { recursive: true });
   }
 
-  async ask(member: number, question: MemberQuestion): Promise<unknown> {
+  async ask(member: number, question: MemberRequest): Promise<unknown> {
     return await this.#at(member).ask(question);
   }
 
@@ -125,7 +125,7 @@ export class BerthEngine implements Engine {
     return member;
   }
 
-  /** Until it is a voter like the others. */
+  /** Adds a member and waits until it is a voter. */
   async #admit(): Promise<void> {
     const leader = await this.leader();
     const member = await this.#plan();

@@ -1,7 +1,7 @@
 import { type EmbeddedStoreOptions, type NewMember, openEmbeddedStore } from '@berth/store';
 import { keepCompiledCode, realWorld } from '@berth/world';
 import { type Drive, drive } from './in-process-drive.ts';
-import { openKvDoor } from './kv-door.ts';
+import { openKvServer } from './kv-server.ts';
 
 export interface MemberSetup {
   readonly options: Omit<EmbeddedStoreOptions, 'world'>;
@@ -9,28 +9,28 @@ export interface MemberSetup {
   readonly client: string;
 }
 
-export type MemberQuestion =
+export type MemberRequest =
   | { readonly kind: 'leads' }
   | { readonly kind: 'voters' }
-  /** As it was about a second ago at most, like the next. */
+  /** The term and the notices can be about one second old. */
   | { readonly kind: 'term' }
-  /** How often each kind of notice was said since the start. */
+  /** The count of each kind of notice since the start. */
   | { readonly kind: 'notices' }
   | { readonly kind: 'add'; readonly member: NewMember }
   | { readonly kind: 'remove'; readonly name: string }
   | { readonly kind: 'transfer'; readonly to: string }
-  /** Keeps the thread that answers clients and applies busy for so long. */
+  /** Blocks the thread that serves clients and applies entries for this long. */
   | { readonly kind: 'block'; readonly ms: number }
-  /** Writes from within this process; answered with the writes per second. */
+  /** Writes from within this process and returns the writes per second. */
   | { readonly kind: 'drive'; readonly drive: Drive };
 
 // The program of one member under measurement.
 const { options, client } = JSON.parse(process.argv[2] ?? '') as MemberSetup;
 const store = await openEmbeddedStore({ ...options, world: realWorld });
-await openKvDoor(store, client);
+await openKvServer(store, client);
 keepCompiledCode();
 
-async function answer(question: MemberQuestion): Promise<unknown> {
+async function answer(question: MemberRequest): Promise<unknown> {
   switch (question.kind) {
     case 'leads':
       return store.status().leadership.kind === 'leader';
@@ -62,7 +62,7 @@ function block(ms: number): void {
   for (let i = 0; performance.now() < endMs; i++) Math.sqrt(i);
 }
 
-process.on('message', async ({ id, question }: { id: number; question: MemberQuestion }) => {
+process.on('message', async ({ id, question }: { id: number; question: MemberRequest }) => {
   const reply = await answer(question).then(
     (value) => ({ id, value }),
     (error: unknown) => ({ id, error: String(error) }),

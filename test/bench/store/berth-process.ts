@@ -1,12 +1,12 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { EmbeddedStoreOptions } from '@berth/store';
-// Members find their sources compiled at a second start, as servers do.
+// Like servers, members use the compile cache from their second start on.
 import '../../../packages/store/test/compile-cache.ts';
 import type { Launcher } from '../../../packages/store/test/embedded/process-cluster.ts';
-import type { MemberQuestion, MemberSetup } from './berth-member.ts';
+import type { MemberRequest, MemberSetup } from './berth-member.ts';
 
-/** What a member consists of: the whole store, or its consensus core alone. */
+/** Whether a member runs the whole store or only its consensus core. */
 export type Composition = 'store' | 'core';
 
 const programs: Readonly<Record<Composition, string>> = {
@@ -14,7 +14,7 @@ const programs: Readonly<Record<Composition, string>> = {
   core: fileURLToPath(new URL('./core-member.ts', import.meta.url)),
 };
 
-/** A member of Berth's store in a process of its own, and the questions it answers. */
+/** A member of Berth's store in a child process, queried over IPC. */
 export class BerthProcess {
   readonly setup: MemberSetup;
   readonly launch: Launcher;
@@ -45,7 +45,7 @@ export class BerthProcess {
     await this.#reply(child, 0);
   }
 
-  async ask(question: MemberQuestion): Promise<unknown> {
+  async ask(question: MemberRequest): Promise<unknown> {
     const child = this.#child;
     if (child === undefined) return undefined;
     const id = this.#nextId++;
@@ -70,20 +70,20 @@ export class BerthProcess {
   #reply(child: ChildProcess, wanted: number): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const end = (): void => {
-        child.off('message', hear);
+        child.off('message', onMessage);
         child.off('exit', lost);
       };
       const lost = (): void => {
         end();
-        reject(new Error(`${this.name} ended`));
+        reject(new Error(`${this.name} exited`));
       };
-      const hear = ({ id, value, error }: { id: number; value?: unknown; error?: string }): void => {
+      const onMessage = ({ id, value, error }: { id: number; value?: unknown; error?: string }): void => {
         if (id !== wanted) return;
         end();
         if (error === undefined) resolve(value);
         else reject(new Error(error));
       };
-      child.on('message', hear).on('exit', lost);
+      child.on('message', onMessage).on('exit', lost);
     });
   }
 }

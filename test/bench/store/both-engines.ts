@@ -10,19 +10,19 @@ export interface BothEngines {
   readonly etcd: EtcdEngine;
 }
 
-/** Fresh clusters of both, for as long as the measurement takes. */
+/** Starts a new cluster of each engine for the duration of the measurement. */
 export async function withBoth<T>(site: EngineSite, measure: (engines: BothEngines) => Promise<T>): Promise<T> {
   await using berth = await BerthEngine.start({ ...site, folder: join(site.folder, 'berth') });
   await using etcd = await EtcdEngine.start({ ...site, folder: join(site.folder, 'etcd') });
   return await measure({ berth, etcd });
 }
 
-/** The same 100,000 keys for both to begin with. */
+/** Writes the initial 100,000 keys, which are the same for both engines. */
 export async function fill(engine: Engine, valueBytes: number): Promise<void> {
   await load(engine, { kind: 'fill', clients: 8, ratePerSecond: undefined, warmUpMs: 0, runMs: 1, valueBytes }, 1);
 }
 
-/** Measures both, in the order A B B A A B ..., so that what changes with time falls on both alike. */
+/** Measures both engines in the order A B B A A B ..., so that drift over time affects both equally. */
 export async function inPairs<T>(
   { berth, etcd }: BothEngines,
   count: number,

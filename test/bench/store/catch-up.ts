@@ -9,16 +9,16 @@ import type { Bench, Part } from './part.ts';
 
 const valueBytes = 64;
 const pacePerSecond = 200;
-/** A hundredth of fewer writes than this is not even one. */
+/** A shorter window has too few writes for a p99. */
 const windowMsMin = 2_000;
 
 interface CaughtUp {
   readonly seconds: number;
-  /** Of the leader's writes, meanwhile and before. */
+  /** The ratio of the leader's write p99 during and before the catch-up. */
   readonly slowdown: number;
 }
 
-/** A follower that was away for long, and what it costs the others to bring it back. */
+/** Measures how long a lagging follower takes to catch up, and how that slows the leader. */
 export const catchUp: Part = {
   name: 'catch-up',
   about: 'a follower that is many entries behind, and the writes of the leader meanwhile',
@@ -83,7 +83,7 @@ async function followerReturns(engine: Engine, { extent, tell }: Bench): Promise
   return { seconds, slowdown: p99Meanwhile / p99Before };
 }
 
-/** As fast as each can: it is not this that is measured. */
+/** Writes in the fastest way that each engine allows. This part is not measured. */
 async function write(engine: Engine, leader: number, count: number): Promise<void> {
   if (engine instanceof BerthEngine) {
     const drive = { outstanding: 1_000, valueBytes, until: { kind: 'writes', count } } as const;

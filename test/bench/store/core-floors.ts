@@ -5,7 +5,10 @@ import type { Row } from './row.ts';
 
 const valueBytes = 64;
 
-/** What the core must reach when nobody has to be served at its door; below these it is to blame for every other row. */
+/**
+ * The minimum throughput of the consensus core without clients. Below it, the core is the bottleneck of every other
+ * row.
+ */
 export const core: Part = {
   name: 'core',
   about: 'absolute floors of the consensus core, without state and without clients (Berth alone)',
@@ -37,7 +40,7 @@ async function runs(berth: BerthEngine, outstanding: number, { extent, tell }: B
   const { cpuMs } = await usageOf(berth.pids);
   // The warm-up is as busy as the rest.
   const commits = figures.reduce((sum, perSecond) => sum + (perSecond * (warmUpMs + runMs)) / 1000, 0);
-  const cost = `${(((cpuMs - before.cpuMs) * 1000) / commits).toFixed(0)} us of processor time each, all members`;
+  const cost = `${(((cpuMs - before.cpuMs) * 1000) / commits).toFixed(0)} us of CPU time each, all members`;
   tell(`${outstanding} outstanding: ${figures.map((figure) => figure.toFixed(0)).join(' ')}/s, ${cost}`);
   return figures;
 }

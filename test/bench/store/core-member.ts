@@ -8,12 +8,15 @@ import type { AdminOutcome } from '../../../packages/store/src/link/admin.ts';
 import type { FromCore } from '../../../packages/store/src/link/core-messages.ts';
 import { packProposals } from '../../../packages/store/src/link/proposal-packing.ts';
 import { encodeAddress } from '../../../packages/store/src/member-record.ts';
-import type { MemberQuestion, MemberSetup } from './berth-member.ts';
+import type { MemberRequest, MemberSetup } from './berth-member.ts';
 import { type Drive, RateWindow } from './in-process-drive.ts';
 
 const session = 1;
 
-/** The consensus core of one member with its log, its disk and its peers, and no state behind it: what is committed is only counted. */
+/**
+ * The consensus core of one member, with its log, disk and peers but no state machine. Committed entries are only
+ * counted.
+ */
 class CoreAlone {
   #shell: ConsensusShell | undefined;
   #role = '';
@@ -26,11 +29,11 @@ class CoreAlone {
   async start({ options }: MemberSetup): Promise<void> {
     await mkdir(options.dataDirectory, { recursive: true });
     const { core } = compileOptions({ ...options, world: realWorld });
-    const tell = (message: FromCore): void => this.#hear(message);
+    const tell = (message: FromCore): void => this.#onMessage(message);
     this.#shell = await ConsensusShell.start(realWorld, core, tell, async () => ({ kind: 'empty' }));
   }
 
-  async answer(question: MemberQuestion): Promise<unknown> {
+  async answer(question: MemberRequest): Promise<unknown> {
     switch (question.kind) {
       case 'leads':
         return this.#role === 'leader';
@@ -41,7 +44,7 @@ class CoreAlone {
       case 'drive':
         return await this.#drive(question.drive);
       default:
-        throw new Error(`the core alone does not answer "${question.kind}"`);
+        throw new Error(`a core-only member does not support "${question.kind}"`);
     }
   }
 
@@ -49,7 +52,7 @@ class CoreAlone {
     directory,
     promote = true,
     ...member
-  }: Extract<MemberQuestion, { kind: 'add' }>['member']): Promise<unknown> {
+  }: Extract<MemberRequest, { kind: 'add' }>['member']): Promise<unknown> {
     const { promise, resolve } = Promise.withResolvers<AdminOutcome>();
     const id = this.#administered.size + 1;
     this.#administered.set(id, resolve);
@@ -60,9 +63,9 @@ class CoreAlone {
     return { clusterId: this.#clusterId, groupId: outcome.groupId, memberId: outcome.member };
   }
 
-  /** What was committed in one batch is replaced by as many new proposals, together. */
+  /** Replaces each committed batch with an equal batch of new proposals. */
   async #drive({ outstanding, valueBytes, until }: Drive): Promise<number> {
-    if (until.kind !== 'time') throw new Error('the core alone is driven for a time');
+    if (until.kind !== 'time') throw new Error('a core-only member supports only timed runs');
     const payload = new Uint8Array(valueBytes);
     const propose = (count: number): void => {
       const proposals = Array.from({ length: count }, () => {
@@ -82,7 +85,7 @@ class CoreAlone {
     return await promise;
   }
 
-  #hear(message: FromCore): void {
+  #onMessage(message: FromCore): void {
     switch (message.kind) {
       case 'started':
         this.#clusterId = message.identity.clusterId;
@@ -104,7 +107,7 @@ class CoreAlone {
         return;
       case 'refused':
       case 'fatal':
-        throw new Error(`the core gave up: ${message.kind === 'fatal' ? message.reason : message.message}`);
+        throw new Error(`the core failed: ${message.kind === 'fatal' ? message.reason : message.message}`);
       default:
     }
   }
@@ -112,7 +115,7 @@ class CoreAlone {
   #applied(frames: Uint8Array): void {
     const entries = unpackFrames(frames);
     const own = entries.filter((entry) => entryOrigin(entry).session === session).length;
-    // Told afterwards, as a thread of its own would: the core is in the middle of a step.
+    // Notify asynchronously, as a separate thread would, because the core is in the middle of a step.
     queueMicrotask(() => {
       const last = entries.at(-1);
       if (last !== undefined) this.#shell?.receive({ kind: 'applied', index: last.index });
@@ -123,7 +126,7 @@ class CoreAlone {
 
 const core = new CoreAlone();
 await core.start(JSON.parse(process.argv[2] ?? '') as MemberSetup);
-process.on('message', async ({ id, question }: { id: number; question: MemberQuestion }) => {
+process.on('message', async ({ id, question }: { id: number; question: MemberRequest }) => {
   const reply = await core.answer(question).then(
     (value) => ({ id, value }),
     (error: unknown) => ({ id, error: String(error) }),

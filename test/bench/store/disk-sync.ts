@@ -5,7 +5,7 @@ import { median } from './row.ts';
 const writes = 200;
 const block = Buffer.alloc(4096, 's');
 
-/** What no engine can be quicker than: the median of appending 4 KiB to a file and syncing its data, in milliseconds. */
+/** The lower bound of any engine's write latency: the median milliseconds to append 4 KiB to a file and sync it. */
 export async function diskSyncMs(folder: string): Promise<number> {
   const path = join(folder, 'sync-latency');
   const file = await open(path, 'w');

@@ -9,7 +9,7 @@ const loadPart = 0.9;
 const pauseMs = 300;
 const pauseEveryMs = 10_000;
 
-/** Whether a leader under heavy load that stands still now and then keeps its office. */
+/** Measures whether a heavily loaded leader keeps its leadership when it pauses periodically. */
 export const elections: Part = {
   name: 'elections',
   about: `elections at ${loadPart * 100} % of saturation, the leader stopped for ${pauseMs} ms every ${pauseEveryMs / 1000} s`,
@@ -21,11 +21,11 @@ export const elections: Part = {
   },
 };
 
-/** In the same minutes, each at a part of what it reaches while the other is at work, too. */
+/** Runs all engines concurrently, each at a share of the throughput that it reaches while the others run. */
 async function ofEach(engines: readonly Engine[], bench: Bench): Promise<number[][]> {
   for (const engine of engines) await fill(engine, 256);
   const saturations = await Promise.all(engines.map((engine) => saturationOf(engine, bench)));
-  // Not all in the same moment: each has to bear what another catches up after its own.
+  // Stagger the pauses, because each engine causes a load spike when it catches up after its pause.
   const apartMs = pauseEveryMs / engines.length;
   return await Promise.all(
     engines.map(async (engine, i) => [await electionsUnderLoad(engine, saturations[i] as number, apartMs * i, bench)]),

@@ -7,33 +7,33 @@ export interface Engine extends AsyncDisposable {
   readonly endpoints: readonly string[];
   /** Process ids of the members that run. */
   readonly pids: readonly number[];
-  /** Starts a program next to a member, so that nothing slows down the way between the two. */
+  /** Starts a program in a member's network, so that there is no added latency between them. */
   place(member: number): Launcher;
   /** Position of the leader; waits for one. */
   leader(): Promise<number>;
   /** Rises with each election. */
   term(): Promise<number>;
-  /** Without any warning. */
+  /** Sends SIGKILL. */
   kill(member: number): Promise<void>;
   start(member: number): Promise<void>;
-  /** Stops a process where it stands, as a machine that swaps does, and lets it go on. */
+  /** Suspends a process, as heavy swapping would. `thaw` resumes it. */
   freeze(member: number): void;
   thaw(member: number): void;
-  /** Hands the leadership over in an orderly way. */
+  /** Transfers leadership. */
   transfer(from: number, to: number): Promise<void>;
-  /** Takes one more member in, with an empty disk. Resolves when it is a voter. */
+  /** Adds a member with an empty disk. Resolves when it is a voter. */
   join(): Promise<void>;
-  /** Sends the member that has joined away, with all it has. */
+  /** Removes the member that joined last, and deletes its data. */
   leave(): Promise<void>;
 }
 
-/** Where members keep their data and live. */
+/** The data directory and network placement of the members. */
 export interface EngineSite {
   readonly folder: string;
   dwelling?(member: number): Dwelling;
 }
 
-/** Equal for both: etcd's defaults. */
+/** Both engines use etcd's defaults. */
 export const heartbeatMs = 100;
 export const electionMs = 1000;
 export const size = 3;

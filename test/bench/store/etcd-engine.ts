@@ -9,7 +9,7 @@ import { anywhere, type Engine, type EngineSite, electionMs, heartbeatMs, size }
 
 const run = promisify(execFile);
 
-interface Seat {
+interface EtcdMember {
   readonly name: string;
   readonly endpoint: string;
   readonly peerUrl: string;
@@ -28,7 +28,7 @@ interface Status {
 export class EtcdEngine implements Engine {
   readonly name = 'etcd';
   readonly #site: EngineSite;
-  readonly #seats: Seat[] = [];
+  readonly #members: EtcdMember[] = [];
 
   private constructor(site: EngineSite) {
     this.#site = site;
@@ -37,17 +37,17 @@ export class EtcdEngine implements Engine {
   static async start(site: EngineSite): Promise<EtcdEngine> {
     const engine = new EtcdEngine(site);
     for (let i = 0; i < size; i++) await engine.#plan();
-    for (const seat of engine.#seats) engine.#launch(seat, 'new');
+    for (const etcdMember of engine.#members) engine.#launch(etcdMember, 'new');
     await engine.leader();
     return engine;
   }
 
   get endpoints(): readonly string[] {
-    return this.#seats.map(({ endpoint }) => endpoint);
+    return this.#members.map(({ endpoint }) => endpoint);
   }
 
   get pids(): readonly number[] {
-    return this.#seats.flatMap(({ child }) => child?.pid ?? []);
+    return this.#members.flatMap(({ child }) => child?.pid ?? []);
   }
 
   place(member: number): Launcher {
@@ -56,8 +56,8 @@ export class EtcdEngine implements Engine {
 
   async leader(): Promise<number> {
     for (;;) {
-      for (const [index, seat] of this.#seats.entries()) {
-        if (seat.child !== undefined && (await statusOf(seat))?.leads === true) return index;
+      for (const [index, etcdMember] of this.#members.entries()) {
+        if (etcdMember.child !== undefined && (await statusOf(etcdMember))?.leads === true) return index;
       }
       await pause(20);
     }
@@ -90,58 +90,65 @@ export class EtcdEngine implements Engine {
   }
 
   async transfer(from: number, to: number): Promise<void> {
-    const heir = await statusOf(this.#at(to));
-    await etcdctl(this.#at(from), 'move-leader', heir?.id ?? '');
+    const target = await statusOf(this.#at(to));
+    await etcdctl(this.#at(from), 'move-leader', target?.id ?? '');
   }
 
   async join(): Promise<void> {
     const leader = this.#at(await this.leader());
-    const seat = await this.#plan();
-    const told = await etcdctl(leader, 'member', 'add', seat.name, '--learner', `--peer-urls=${seat.peerUrl}`);
+    const etcdMember = await this.#plan();
+    const told = await etcdctl(
+      leader,
+      'member',
+      'add',
+      etcdMember.name,
+      '--learner',
+      `--peer-urls=${etcdMember.peerUrl}`,
+    );
     const id = /Member\s+([0-9a-f]+)\s+added/.exec(told)?.[1] ?? '';
-    this.#launch(seat, 'existing');
-    // Refused for as long as it lags.
+    this.#launch(etcdMember, 'existing');
+    // The promotion is rejected while the learner lags.
     while (!(await succeeds(etcdctl(leader, 'member', 'promote', id)))) await pause(50);
   }
 
   async leave(): Promise<void> {
-    const index = this.#seats.length - 1;
-    const seat = this.#at(index);
-    const { id = '' } = (await statusOf(seat)) ?? {};
+    const index = this.#members.length - 1;
+    const etcdMember = this.#at(index);
+    const { id = '' } = (await statusOf(etcdMember)) ?? {};
     await etcdctl(this.#at(0), 'member', 'remove', id);
     await this.kill(index);
-    this.#seats.pop();
-    await rm(seat.folder, { recursive: true });
+    this.#members.pop();
+    await rm(etcdMember.folder, { recursive: true });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.#seats.map((_, index) => this.kill(index)));
+    await Promise.all(this.#members.map((_, index) => this.kill(index)));
   }
 
-  #at(member: number): Seat {
-    return this.#seats[member] as Seat;
+  #at(member: number): EtcdMember {
+    return this.#members[member] as EtcdMember;
   }
 
-  async #plan(): Promise<Seat> {
-    const index = this.#seats.length;
+  async #plan(): Promise<EtcdMember> {
+    const index = this.#members.length;
     const { host = '127.0.0.1', launch = anywhere } = this.#site.dwelling?.(index) ?? {};
     const name = `m${index}`;
     const [endpoint, peer] = [`${host}:${await freePort()}`, `${host}:${await freePort()}`];
     const folder = join(this.#site.folder, name);
-    const seat = { name, endpoint, peerUrl: `http://${peer}`, folder, launch, child: undefined };
-    this.#seats.push(seat);
-    return seat;
+    const etcdMember = { name, endpoint, peerUrl: `http://${peer}`, folder, launch, child: undefined };
+    this.#members.push(etcdMember);
+    return etcdMember;
   }
 
-  #launch(seat: Seat, state: 'new' | 'existing'): void {
+  #launch(etcdMember: EtcdMember, state: 'new' | 'existing'): void {
     const settings = {
-      name: seat.name,
-      'data-dir': seat.folder,
-      'listen-client-urls': `http://${seat.endpoint}`,
-      'advertise-client-urls': `http://${seat.endpoint}`,
-      'listen-peer-urls': seat.peerUrl,
-      'initial-advertise-peer-urls': seat.peerUrl,
-      'initial-cluster': this.#seats.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(','),
+      name: etcdMember.name,
+      'data-dir': etcdMember.folder,
+      'listen-client-urls': `http://${etcdMember.endpoint}`,
+      'advertise-client-urls': `http://${etcdMember.endpoint}`,
+      'listen-peer-urls': etcdMember.peerUrl,
+      'initial-advertise-peer-urls': etcdMember.peerUrl,
+      'initial-cluster': this.#members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(','),
       'initial-cluster-state': state,
       'heartbeat-interval': String(heartbeatMs),
       'election-timeout': String(electionMs),
@@ -149,23 +156,23 @@ export class EtcdEngine implements Engine {
       'log-level': 'error',
     };
     const flags = Object.entries(settings).map(([name, value]) => `--${name}=${value}`);
-    // It ends with this process, however that ends.
-    const [command, ...args] = seat.launch(['setpriv', '--pdeathsig', 'KILL', 'etcd', ...flags]);
-    seat.child = spawn(command, args, { stdio: 'ignore' });
+    // The child is killed when this process exits for any reason.
+    const [command, ...args] = etcdMember.launch(['setpriv', '--pdeathsig', 'KILL', 'etcd', ...flags]);
+    etcdMember.child = spawn(command, args, { stdio: 'ignore' });
   }
 }
 
 /** `endpoint, id, version, size, leads, learner, term, ...` */
-async function statusOf(seat: Seat): Promise<Status | undefined> {
-  const line = await etcdctl(seat, 'endpoint', 'status', '-w', 'simple').catch(() => undefined);
+async function statusOf(etcdMember: EtcdMember): Promise<Status | undefined> {
+  const line = await etcdctl(etcdMember, 'endpoint', 'status', '-w', 'simple').catch(() => undefined);
   const [, id = '', , , leads, , term] = line?.split(', ') ?? [];
   return line === undefined ? undefined : { id, leads: leads === 'true', term: Number(term) };
 }
 
-async function etcdctl(seat: Seat, ...words: readonly string[]): Promise<string> {
+async function etcdctl(etcdMember: EtcdMember, ...words: readonly string[]): Promise<string> {
   const env = { ...process.env, ETCDCTL_API: '3' };
-  const options = ['--endpoints', seat.endpoint, '--dial-timeout', '500ms', '--command-timeout', '1s'];
-  const [command, ...args] = seat.launch(['etcdctl', ...options, ...words]);
+  const options = ['--endpoints', etcdMember.endpoint, '--dial-timeout', '500ms', '--command-timeout', '1s'];
+  const [command, ...args] = etcdMember.launch(['etcdctl', ...options, ...words]);
   return (await run(command, args, { env })).stdout;
 }
 

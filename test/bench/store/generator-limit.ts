@@ -10,14 +10,14 @@ import type { Bench } from './part.ts';
 const program = fileURLToPath(new URL('./idle-server.ts', import.meta.url));
 const plan = { warmUpMs: 2000, runMs: 5000, ratePerSecond: undefined, valueBytes: 256 } as const;
 
-/** A load, and the most requests per second of it that an engine answered. */
+/** A load, and the highest request rate that any engine reached under it. */
 export interface ReachedLoad extends Pick<LoadPlan, 'kind' | 'clients'> {
   readonly requestsPerSecond: number;
 }
 
 /**
- * How many times as much the generators reach with a server that does nothing, beside them on the same processors: the least of all loads. Below 2 it is
- * them that is measured.
+ * The ratio of the generators' rate against a no-op server on the same CPUs to their rate against an engine, as the
+ * minimum over all loads. Below 2, the generators are the bottleneck.
  */
 export async function generatorHeadroom(loads: readonly ReachedLoad[], tell: Bench['tell']): Promise<number> {
   const endpoint = `127.0.0.1:${await freePort()}`;

@@ -1,4 +1,4 @@
-/** Of HTTP/2 (RFC 9113, sections 4 and 6) what loads of unary gRPC calls need, and nothing that would cost time beside it. */
+/** The minimal subset of HTTP/2 (RFC 9113, sections 4 and 6) that generating unary gRPC load needs. */
 export const frameTypes = {
   data: 0,
   headers: 1,
@@ -11,9 +11,9 @@ export const frameTypes = {
 export const flags = { acknowledged: 1, endStream: 1, endHeaders: 4 } as const;
 export const settings = { headerTableSize: 1, enablePush: 2, initialWindowSize: 4 } as const;
 export const preface = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
-/** Of a payload, where nothing else was agreed upon. */
+/** The default maximum frame payload. */
 export const payloadBytesMax = 16_384;
-/** Of what may be sent before the other side asks for more, likewise. */
+/** The default flow control window. */
 export const initialWindowBytes = 65_535;
 export const windowBytesMax = 2_147_483_647;
 
@@ -27,7 +27,7 @@ export interface Frame {
   readonly payload: Buffer;
 }
 
-/** Several parts are one payload. */
+/** Builds a frame whose payload is the concatenation of the parts. */
 export function frame(type: number, flag: number, stream: number, ...parts: readonly Uint8Array[]): Buffer {
   const length = parts.reduce((sum, part) => sum + part.length, 0);
   const bytes = Buffer.allocUnsafe(headBytes + length);
@@ -53,14 +53,14 @@ export function settingsFrame(values: readonly (readonly [setting: number, value
   return frame(frameTypes.settings, 0, 0, ...parts);
 }
 
-/** The other side may send so many bytes more; stream 0: in all streams together. */
+/** A WINDOW_UPDATE frame. Stream 0 applies to the whole connection. */
 export function windowFrame(stream: number, bytes: number): Buffer {
   const more = Buffer.alloc(4);
   more.writeUInt32BE(bytes);
   return frame(frameTypes.windowUpdate, 0, stream, more);
 }
 
-/** Gives one frame after the other of what is received in pieces. */
+/** Splits received chunks into frames. */
 export class FrameReader {
   #received: Buffer = Buffer.alloc(0);
 
@@ -79,12 +79,15 @@ export class FrameReader {
   }
 }
 
-/** Of header blocks without a table (RFC 7541, section 6): a field of the static table. */
+/** Encodes a header field from the static table (RFC 7541, section 6). */
 export function indexedField(index: number): Buffer {
   return Buffer.of(0x80 | index);
 }
 
-/** A field that no table keeps; its name may be one of the first 14 of the static table. Of less than 127 bytes each. */
+/**
+ * Encodes a header field without indexing. Its name may be one of the first 14 static table entries. Name and value
+ * must each be under 127 bytes.
+ */
 export function literalField(name: string | number, value: string): Buffer {
   const known = typeof name === 'number';
   return Buffer.concat([Buffer.of(known ? name : 0), known ? Buffer.alloc(0) : text(name), text(value)]);
@@ -94,7 +97,7 @@ function text(value: string): Buffer {
   return Buffer.concat([Buffer.of(value.length), Buffer.from(value, 'latin1')]);
 }
 
-/** Before each message of gRPC: whether it is compressed, and its length. */
+/** The prefix of each gRPC message: a compression flag and the length. */
 export const prefixBytes = 5;
 
 /** A message as gRPC sends it, not compressed. */

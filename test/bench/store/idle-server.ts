@@ -17,12 +17,12 @@ import {
 
 /** `:status: 200` in the static table of headers. */
 const status200 = 8;
-/** As long as one with a value of 256 bytes. */
+/** The size of a response with a 256-byte value. */
 const message = framed(Buffer.alloc(300));
 const head = Buffer.concat([indexedField(status200), literalField('content-type', 'application/grpc')]);
 const trailer = literalField('grpc-status', '0');
 
-// The program of a server that answers each unary call at once, and always the same.
+// A server that sends the same response to every unary call immediately.
 const server = createServer({ noDelay: true }, serve);
 const [host, port] = (process.argv[2] ?? '').split(':');
 server.listen(Number(port), host, () => process.send?.('ready'));

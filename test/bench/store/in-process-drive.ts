@@ -2,12 +2,12 @@ import type { Store } from '@berth/store';
 import { fillKeys, keyNumber } from './load-plan.ts';
 import { sampleValue } from './sample-value.ts';
 
-/** Writes that are begun within the process of a member, so that no request of a client has to be read or answered. */
+/** Writes issued inside a member's process, without the cost of client requests and responses. */
 export interface Drive {
-  /** Writes under way at once. */
+  /** The number of concurrent writes. */
   readonly outstanding: number;
   readonly valueBytes: number;
-  /** When it ends: after so many writes, or after a time of which the first part does not count. */
+  /** The run stops after a number of writes, or after a warm-up and a measured period. */
   readonly until: { readonly kind: 'writes'; readonly count: number } | Window;
 }
 
@@ -28,7 +28,7 @@ export class RateWindow {
     this.#beginMs = performance.now() + warmUpMs;
   }
 
-  /** False when the time is over: then it did not count any more. */
+  /** Returns false, and counts nothing, once the period is over. */
   count(done: number): boolean {
     const sinceMs = performance.now() - this.#beginMs;
     if (sinceMs >= this.#runMs) return false;

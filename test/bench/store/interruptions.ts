@@ -5,14 +5,14 @@ import type { Bench, Part } from './part.ts';
 import { median, type Row } from './row.ts';
 import { WriteStream } from './write-stream.ts';
 
-/** Time for a member that came back to catch up, and for a cluster to calm down. */
+/** Time for a restarted member to catch up, and for the cluster to stabilize. */
 const settleMs = 1_500;
 const attemptsMax = 5;
 
-/** How long nobody can write when the leader is killed, and when it hands over. */
+/** Measures the write downtime when the leader is killed and when it transfers leadership. */
 export const interruptions: Part = {
   name: 'interruptions',
-  about: 'how long nobody can write when the leader is killed, and when it hands over',
+  about: 'write downtime when the leader is killed and when it transfers leadership',
   extent: ({ kills }) => `${kills} kills and ${transfersFor(kills)} transfers of each engine`,
   measure: (bench) =>
     withBoth(bench, async (engines) => {
@@ -27,10 +27,10 @@ function transfersFor(kills: number): number {
 
 async function interruptionRows(engines: BothEngines, { extent, tell }: Bench): Promise<Row[]> {
   const { kills } = extent;
-  // First, while all members are warm: this is planned.
+  // Measure planned transfers first, while all members are warm.
   const transfers = await inPairs(engines, transfersFor(kills), (engine) =>
-    handOver(engine).catch((error: unknown) => {
-      // The row is missed; those that were measured stand.
+    transferLeadership(engine).catch((error: unknown) => {
+      // This row fails, but the other rows remain valid.
       tell(`a planned transfer failed: ${String(error)}`);
       return Number.POSITIVE_INFINITY;
     }),
@@ -71,7 +71,7 @@ async function killLeader(engine: Engine): Promise<number> {
   return gap;
 }
 
-async function handOver(engine: Engine): Promise<number> {
+async function transferLeadership(engine: Engine): Promise<number> {
   await using stream = new WriteStream(engine.endpoints);
   await pause(settleMs);
   const leader = await engine.leader();
@@ -81,7 +81,7 @@ async function handOver(engine: Engine): Promise<number> {
   return stream.longestGapMs(beganMs);
 }
 
-/** An heir that is not quick enough on a busy machine is asked again; what that costs counts. */
+/** Retries if the target is too slow on a busy machine. The retries count towards the result. */
 async function transfer(engine: Engine, leader: number): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     try {

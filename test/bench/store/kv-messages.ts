@@ -1,8 +1,8 @@
 import { type Operation, StoreError } from '@berth/store';
 
 /**
- * The messages of etcd's KV service that loads consist of, read and written without an object for each of their parts. What
- * stands here before each part is its field number in `proto/etcd/v3/rpc.proto` and its kind, in the one byte they take below 16.
+ * Encodes and decodes the etcd KV messages of the benchmark without allocating an object per field. Each tag is the
+ * field number in `proto/etcd/v3/rpc.proto` and the wire type, which fit in one byte for numbers below 16.
  */
 const tags = {
   success: lengthTag(2),
@@ -54,7 +54,7 @@ export function putsOf(message: Buffer): Operation[] {
   return puts;
 }
 
-/** A `TxnResponse` of as many puts, as etcd gives it: with the revision of the whole, and again of each put. */
+/** A `TxnResponse` for this many puts. As in etcd, the revision appears in the header and in each put response. */
 export function txnAnswer(revision: number, succeeded: boolean, puts: number): Buffer {
   const number = varint(revision);
   const header = delimited(tags.header, Buffer.of(tags.revision, ...number));
@@ -68,7 +68,7 @@ interface Cursor {
   at: number;
 }
 
-/** Steps over a tag and a length; tells where what follows ends. */
+/** Skips a tag and a length, and returns the end offset of the field. */
 function enter(cursor: Cursor, tag: number): number {
   const { message } = cursor;
   if (message[cursor.at] !== tag)

@@ -6,7 +6,7 @@ import { sampleValue } from './sample-value.ts';
 import { UnaryClient } from './unary-client.ts';
 
 const fillOperationsMax = 100;
-/** All clients together stay far below what either engine lets be under way. */
+/** Keeps all clients together far below the in-flight limits of both engines. */
 const fillBytesMax = 512 * 1024;
 const connectionsMax = 32;
 

@@ -1,14 +1,16 @@
 export interface LoadPlan {
   readonly endpoint: string;
   readonly kind: 'write' | 'read' | 'stale-read' | 'batch' | 'fill';
-  /** Requests under way at once. */
+  /** The number of concurrent requests. */
   readonly clients: number;
   readonly warmUpMs: number;
   readonly runMs: number;
-  /** Requests begun per second, whatever became of those before; undefined: each client goes on when it was answered. */
+  /**
+   * Requests started per second (open loop). If undefined, each client waits for its previous response (closed loop).
+   */
   readonly ratePerSecond: number | undefined;
   readonly valueBytes: number;
-  /** Ends when so many were answered, whatever the time. */
+  /** Stops the run after this many responses. */
   readonly requestsMax?: number;
 }
 
@@ -17,7 +19,7 @@ export interface LoadOutcome {
   readonly requestsPerSecond: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
-  /** Also those of the warm-up. */
+  /** Includes the warm-up. */
   readonly requests: number;
   readonly failures: number;
 }

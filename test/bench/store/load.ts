@@ -8,10 +8,10 @@ import type { LoadOutcome, LoadPlan } from './load-plan.ts';
 const run = promisify(execFile);
 const program = fileURLToPath(new URL('./load-generator.ts', import.meta.url));
 
-/** Whoever answers clients. */
+/** The cluster that receives the load. */
 export type LoadTarget = Pick<Engine, 'leader' | 'endpoints' | 'place'>;
 
-/** Puts load on the leader of an engine from as many generator processes as asked for, and adds up what they saw. */
+/** Puts load on an engine's leader from several generator processes, and combines their results. */
 export async function load(
   engine: LoadTarget,
   plan: Omit<LoadPlan, 'endpoint'>,
@@ -44,7 +44,7 @@ export async function load(
 }
 
 async function generate(plan: LoadPlan, launch: Launcher): Promise<LoadOutcome> {
-  // It ends with this process, however that ends.
+  // The child is killed when this process exits for any reason.
   const generator = ['setpriv', '--pdeathsig', 'KILL', process.execPath, program, 'run', JSON.stringify(plan)];
   const [command, ...args] = launch(generator);
   const { stdout } = await run(command, args);

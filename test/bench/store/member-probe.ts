@@ -5,7 +5,7 @@ import { credentials, Metadata } from '@grpc/grpc-js';
 const deadlineMs = 500;
 const askAgainMs = 20;
 
-/** The revision that a member has applied, as it says itself; undefined when it does not answer. */
+/** The revision that a member reports as applied; undefined if it does not respond. */
 export async function appliedRevision(endpoint: string): Promise<number | undefined> {
   const client = new etcdV3.KVClient(endpoint, credentials.createInsecure());
   const none = { limit: 0, revision: 0, keysOnly: false, countOnly: true };
@@ -21,7 +21,7 @@ export async function appliedRevision(endpoint: string): Promise<number | undefi
   }
 }
 
-/** Resolves when the member has applied so much. */
+/** Resolves when the member has applied this revision. */
 export async function hasApplied(endpoint: string, revision: number): Promise<void> {
   while (((await appliedRevision(endpoint)) ?? 0) < revision) await pause(askAgainMs);
 }

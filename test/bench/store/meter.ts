@@ -1,12 +1,12 @@
 import type { LoadOutcome, LoadPlan } from './load-plan.ts';
 
-/** One request, resolved when it was answered. */
+/** Sends one request and resolves on its response. */
 export type Ask = () => Promise<void>;
 
-/** Requests that are due while so many are open have failed: a server that far behind is not waited for. */
+/** Requests that become due while this many are in flight count as failed. */
 const openMax = 20_000;
 
-/** Asks for as long as the plan says, and measures. */
+/** Sends requests for the duration of the plan and measures them. */
 export class Meter {
   readonly #beginMs: number;
   readonly #endMs: number;

@@ -4,7 +4,7 @@ import { fillKeys } from './load-plan.ts';
 import { appliedRevision, hasApplied } from './member-probe.ts';
 import type { Bench, Part } from './part.ts';
 
-/** A server that comes new to a cluster with a big state. */
+/** Measures how long a new member takes to join a cluster with a large state. */
 export const newMember: Part = {
   name: 'join',
   about: 'a new member of a cluster with a big state',

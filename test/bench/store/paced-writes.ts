@@ -8,7 +8,7 @@ interface Write {
   readonly tookMs: number;
 }
 
-/** Writes at an even pace to one member, to see how long they take while something else goes on there. */
+/** Writes to one member at a constant rate, to measure latency during other activity. */
 export class PacedWrites implements AsyncDisposable {
   readonly #client: etcdV3.KVClient;
   readonly #everyMs: number;
@@ -22,7 +22,7 @@ export class PacedWrites implements AsyncDisposable {
     this.#running = this.#run();
   }
 
-  /** Of the writes that were due in this time. Latency counts from when a write was due. */
+  /** The p99 of the writes that were due in this period. Latency counts from when a write was due. */
   p99Ms(fromMs: number, toMs: number): number {
     const took = this.#writes.filter(({ dueMs }) => dueMs >= fromMs && dueMs < toMs).map(({ tookMs }) => tookMs);
     return took.sort((a, b) => a - b)[Math.floor(took.length * 0.99)] ?? Number.NaN;

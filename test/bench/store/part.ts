@@ -1,24 +1,24 @@
 import type { Row } from './row.ts';
 
-/** How much is measured. */
+/** The durations and sizes of the measurements. */
 export interface Extent {
   readonly warmUpMs: number;
   readonly runMs: number;
   readonly pairs: number;
   readonly kills: number;
   readonly electionMinutes: number;
-  /** By which a follower is behind. */
+  /** The number of entries by which a follower lags. */
   readonly entries: number;
-  /** Of the state that a new member is given. */
+  /** The size of the state that a new member receives. */
   readonly stateMiB: number;
   readonly stalls: number;
 }
 
 export interface Bench {
   readonly extent: Extent;
-  /** Empty, on the disk that is measured. */
+  /** An empty directory on the measured disk. */
   readonly folder: string;
-  /** Progress, for whoever waits. */
+  /** Prints a progress line. */
   tell(line: string): void;
 }
 
@@ -26,7 +26,7 @@ export interface Bench {
 export interface Part {
   readonly name: string;
   readonly about: string;
-  /** What of the extent it used, for the page. */
+  /** Describes the settings that this part uses, for the results page. */
   extent(extent: Extent): string;
   measure(bench: Bench): Promise<Row[]>;
 }

@@ -1,13 +1,13 @@
 import { readFile } from 'node:fs/promises';
 
-/** What processes have used since they began, all together. */
+/** The total resource usage of some processes since they started. */
 export interface Usage {
   readonly cpuMs: number;
   readonly writtenBytes: number;
   readonly residentBytes: number;
 }
 
-/** Of Linux's clock in `/proc/PID/stat`. */
+/** The length of a clock tick in `/proc/PID/stat`. */
 const tickMs = 10;
 
 export async function usageOf(pids: readonly number[]): Promise<Usage> {

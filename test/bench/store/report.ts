@@ -7,19 +7,19 @@ export interface Circumstances {
   readonly date: string;
   readonly extent: string;
   readonly etcdVersion: string;
-  /** Processes that wanted a processor, mean of the last minute, before and after; the benchmark's own are part of the latter. */
+  /** The one-minute load average before and after. The second value includes the benchmark's own load. */
   readonly loads: readonly [number, number];
-  /** Time of a synced write of 4 KiB on the disk of both, before and after. */
+  /** The latency of a synced 4 KiB write on the measured disk, before and after. */
   readonly syncsMs: readonly [number, number];
 }
 
 const controlSpreadMax = 0.15;
 
-/** What the page says of one part. */
+/** Formats the results of one part for the page. */
 export function partReport(rows: readonly Row[], circumstances: Circumstances): string {
   const { command, date, extent, etcdVersion, loads, syncsMs } = circumstances;
-  const processor = cpus()[0]?.model ?? 'unknown processor';
-  const engines = `Node ${process.versions.node}, etcd ${etcdVersion}, ${availableParallelism()} x ${processor}`;
+  const cpuModel = cpus()[0]?.model ?? 'unknown CPU';
+  const engines = `Node ${process.versions.node}, etcd ${etcdVersion}, ${availableParallelism()} x ${cpuModel}`;
   const how = [
     `Measured on ${date} by \`${command}\`: ${extent}. ${engines}; load of the machine ${loads[0].toFixed(1)} before, ${loads[1].toFixed(1)} after; a synced write of 4 KiB took its disk ${syncsMs[0].toFixed(2)} ms before, ${syncsMs[1].toFixed(2)} ms after.`,
     controlSentence(rows),
@@ -27,7 +27,7 @@ export function partReport(rows: readonly Row[], circumstances: Circumstances): 
   return `${how.filter((sentence) => sentence !== '').join('\n')}\n\n${reportTable(rows)}`;
 }
 
-/** An engine compared with itself: what varies there is the machine. */
+/** The variation of etcd against itself shows how noisy the machine is. */
 function controlSentence(rows: readonly Row[]): string {
   const spreads = rows.flatMap((row) =>
     row.kind === 'comparison' && row.better === 'higher' && row.pairs.length > 1
@@ -38,7 +38,7 @@ function controlSentence(rows: readonly Row[]): string {
   const spread = median(spreads);
   const figures = `From run to run etcd's own throughput varied by ${(spread * 100).toFixed(0)} % (the median of its rows)`;
   if (spread <= controlSpreadMax) return `${figures}: the machine was quiet enough for these figures.`;
-  return `${figures}. Above ${controlSpreadMax * 100} % the machine is too busy with other things for a claim: these ratios are a hint, not more.`;
+  return `${figures}. Above ${controlSpreadMax * 100} % the machine is too noisy for reliable results, so these ratios are only indicative.`;
 }
 
 function spreadOf(values: readonly number[]): number {

@@ -6,13 +6,13 @@ interface Quantity {
   readonly target: number;
 }
 
-/** Measured on both engines, pair by pair; gate and target are of Berth's figure to etcd's. */
+/** Measured on both engines in pairs. Gate and target apply to the ratio of Berth to etcd. */
 export interface Comparison extends Quantity {
   readonly kind: 'comparison';
   readonly pairs: readonly Pair[];
 }
 
-/** Gate and target are of Berth's own figure; that of etcd, where there is one, stands beside it. */
+/** Gate and target apply to Berth's absolute value. etcd's value, if any, is shown for comparison. */
 export interface OwnFigure extends Quantity {
   readonly kind: 'own';
   readonly berth: readonly number[];
@@ -30,7 +30,7 @@ export function ratioOf({ berth, etcd }: Pair): number {
   return berth / etcd;
 }
 
-/** The median of the figures that are judged decides. */
+/** Compares the median with the gate. */
 export function isMet(row: Row): boolean {
   const decisive = median(row.kind === 'comparison' ? row.pairs.map(ratioOf) : row.berth);
   return row.better === 'lower' ? decisive <= row.gate : decisive >= row.gate;

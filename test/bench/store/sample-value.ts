@@ -2,10 +2,10 @@ import { randomBytes, randomUUID } from 'node:crypto';
 
 const poolBytes = 4 * 2 ** 20;
 
-/** What a cluster keeps: objects as JSON, one behind the other, each with names, addresses and identifiers of its own. */
+/** Typical cluster data: concatenated JSON objects, each with its own names, addresses and identifiers. */
 const pool = Buffer.from(Array.from({ length: poolBytes / 1024 }, sampleObject).join(''));
 
-/** A piece of that: it compresses as the values of a cluster do. */
+/** Returns a slice of the pool, which compresses like real cluster data. */
 export function sampleValue(bytes: number): Buffer {
   const at = Math.floor(Math.random() * (pool.length - bytes));
   return pool.subarray(at, at + bytes);

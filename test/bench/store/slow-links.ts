@@ -9,10 +9,10 @@ import type { Row } from './row.ts';
 const roundTripsMs = [1, 20, 100];
 const clients = 64;
 
-/** Members that are far from each other; the clients are near the leader. */
+/** Measures members with high latency between them. The clients are near the leader. */
 export const slowLinks: Part = {
   name: 'links',
-  about: `members between whom a message and its answer take ${roundTripsMs.join(', ')} ms longer`,
+  about: `members with ${roundTripsMs.join(', ')} ms of added round-trip time`,
   extent: ({ pairs, runMs, warmUpMs }) => `${pairs} pairs of ${runMs / 1000} s after ${warmUpMs / 1000} s of warm-up`,
   async measure(bench) {
     const rows: Row[] = [];

@@ -7,27 +7,27 @@ import { WriteStream } from './write-stream.ts';
 
 const stallMs = 500;
 const restMs = 900;
-const newsMs = 1_500;
-/** A client that asks now and then is enough to see. */
+const metricsDelayMs = 1_500;
+/** A low write rate is sufficient. */
 const writePauseMs = 200;
 
 interface Seen {
-  /** Whoever asked for them. */
+  /** All elections, whatever caused them. */
   readonly elections: number;
-  /** Those of them that a leader asked for. */
-  readonly handOvers: number;
+  /** The elections caused by a leadership transfer. */
+  readonly transfers: number;
   readonly campaigns: number;
 }
 
-/** What half a second of standing still may cost: nothing. */
+/** A stall of half a second must cause no election. */
 export const stalls: Part = {
   name: 'stalls',
-  about: 'elections when a process stands still for 500 ms (Berth alone)',
+  about: 'elections when a process stalls for 500 ms (Berth alone)',
   extent: (extent) => `${extent.stalls} stalls of each kind`,
   async measure(bench) {
     await using berth = await BerthEngine.start({ folder: bench.folder });
     await using _writes = new WriteStream(berth.endpoints, writePauseMs);
-    await pause(newsMs);
+    await pause(metricsDelayMs);
     return await stallRows(berth, bench);
   },
 };
@@ -44,22 +44,22 @@ async function stallRows(berth: BerthEngine, { extent, tell }: Bench): Promise<R
     for (let other = 1; other < size; other++)
       longestMs = Math.max(longestMs, await stopped(berth, (leader + other) % size));
     if (trial % 10 !== 0 && trial !== extent.stalls) continue;
-    await pause(newsMs);
+    await pause(metricsDelayMs);
     const now = await seen(berth);
     const elections = `${now.elections - before.elections} elections, ${now.campaigns - before.campaigns} campaigns`;
-    const changes = `${elections}, ${now.handOvers - before.handOvers} of them hand-overs`;
+    const changes = `${elections}, ${now.transfers - before.transfers} of them leadership transfers`;
     tell(`stalls: ${trial} of ${extent.stalls}; in the last of them ${changes}; longest ${longestMs.toFixed(0)} ms`);
     before = now;
   }
   const own = { kind: 'own', unit: '', better: 'lower', gate: 0, target: 0, etcd: [] } as const;
-  const each = `${extent.stalls} x (leader stopped, its edge blocked, each follower stopped) for ${stallMs} ms`;
+  const each = `${extent.stalls} x (leader stopped, its API thread blocked, each follower stopped) for ${stallMs} ms`;
   return [
     { ...own, what: `elections in ${each}`, berth: [before.elections - begin.elections] },
     { ...own, what: 'campaigns and attempts at one meanwhile', berth: [before.campaigns - begin.campaigns] },
   ];
 }
 
-/** How long it really stood still: on a busy machine this process wakes late, too. */
+/** Stalls a member and returns the actual duration, which is longer on a busy machine. */
 async function stopped(berth: BerthEngine, member: number): Promise<number> {
   const beganMs = performance.now();
   berth.freeze(member);
@@ -70,14 +70,14 @@ async function stopped(berth: BerthEngine, member: number): Promise<number> {
   return lastedMs;
 }
 
-/** Campaigns, and attempts at one: because nothing was heard from the leader. */
+/** Counts elections, and the campaigns and pre-votes that election timeouts caused. */
 async function seen(berth: BerthEngine): Promise<Seen> {
-  let [elections, handOvers, campaigns] = [0, 0, 0];
+  let [elections, transfers, campaigns] = [0, 0, 0];
   for (let member = 0; member < size; member++) {
     const notices = ((await berth.ask(member, { kind: 'notices' })) ?? {}) as Readonly<Record<string, number>>;
     elections += notices['election-won'] ?? 0;
-    handOvers += notices['campaign-started transfer'] ?? 0;
+    transfers += notices['campaign-started transfer'] ?? 0;
     campaigns += notices['campaign-started timeout'] ?? 0;
   }
-  return { elections, handOvers, campaigns };
+  return { elections, transfers, campaigns };
 }

@@ -16,10 +16,10 @@ const keyBytes = 15;
 const valueBytes = 256;
 const MiB = 1024 * 1024;
 
-/** Throughput and latency under load that lasts, and what that costs. */
+/** Measures throughput, latency and resource usage under sustained load. */
 export const steady: Part = {
   name: 'steady',
-  about: 'throughput and latency under load that lasts, and what that costs',
+  about: 'throughput, latency and resource usage under sustained load',
   extent: ({ pairs, runMs, warmUpMs }) => `${pairs} pairs of ${runMs / 1000} s after ${warmUpMs / 1000} s of warm-up`,
   measure: (bench) => withBoth(bench, (engines) => steadyRows(engines, bench)),
 };
@@ -91,7 +91,7 @@ async function steadyRows(engines: BothEngines, { extent, tell }: Bench): Promis
     { ...higher, what: 'stale reads, 64 clients', gate: 0.7, target: 1, pairs: pairsOf(stale, rate) },
     {
       ...lower,
-      what: 'processor time per write, all members, 64 clients',
+      what: 'CPU time per write, all members, 64 clients',
       gate: 4,
       target: 2,
       pairs: pairsOf(write64, ({ cpuMsPerWrite }) => cpuMsPerWrite),
@@ -116,7 +116,7 @@ async function steadyRows(engines: BothEngines, { extent, tell }: Bench): Promis
     },
     {
       kind: 'own',
-      what: 'generators with a server that does nothing, to the fastest of either engine, least of all loads',
+      what: 'generator headroom: rate against a no-op server / fastest engine, minimum of all loads',
       unit: '',
       better: 'higher',
       gate: 2,

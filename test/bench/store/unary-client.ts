@@ -17,12 +17,12 @@ import {
   windowFrame,
 } from './http2-frames.ts';
 
-/** Answers of so many bytes are taken before the server is told that it may send more. */
+/** The flow control window is renewed after this many response bytes. */
 const windowRenewedBytes = 2 ** 28;
 
 /**
- * Asks a gRPC server in unary calls, on one connection, and at as little cost as it can: what generators of load use, the engines beside them lack. Answers
- * are not read. A call has succeeded when it was answered with a message: servers end one that failed without.
+ * A minimal unary gRPC client on one connection. It must be cheap, because it shares CPUs with the engines. Responses
+ * are not decoded: a call has succeeded if its response has a message, since failed calls have none.
  */
 export class UnaryClient {
   readonly #socket: Socket;
@@ -45,7 +45,7 @@ export class UnaryClient {
     this.#socket.on('error', (error) => this.#lose(error));
     this.#socket.on('close', () => this.#lose(new Error(`${endpoint} has closed the connection`)));
     const wanted = [
-      // Without a table of headers none of them has to be understood.
+      // Without a dynamic header table, response headers need not be decoded.
       [settings.headerTableSize, 0],
       [settings.enablePush, 0],
       [settings.initialWindowSize, windowBytesMax],
@@ -92,7 +92,7 @@ export class UnaryClient {
     return head;
   }
 
-  /** False: the server takes the rest later. */
+  /** Returns false if flow control delays the rest of the message. */
   #sendMessage(call: Call): boolean {
     while (call.left.length > 0) {
       const bytes = Math.min(call.left.length, payloadBytesMax, this.#windowBytes, call.windowBytes);
@@ -106,7 +106,7 @@ export class UnaryClient {
     return true;
   }
 
-  /** What one round of the event loop has to send goes in one piece. */
+  /** Batches the writes of one event loop turn. */
   #send(...frames: readonly Buffer[]): void {
     if (this.#socket.writableCorked === 0) {
       this.#socket.cork();
@@ -116,13 +116,13 @@ export class UnaryClient {
   }
 
   #take(chunk: Buffer): void {
-    for (const each of this.#reader.read(chunk)) this.#hear(each);
+    for (const each of this.#reader.read(chunk)) this.#onMessage(each);
     if (this.#takenBytes < windowRenewedBytes) return;
     this.#send(windowFrame(0, this.#takenBytes));
     this.#takenBytes = 0;
   }
 
-  #hear({ type, flags: flag, stream, payload }: Frame): void {
+  #onMessage({ type, flags: flag, stream, payload }: Frame): void {
     const call = this.#calls.get(stream);
     switch (type) {
       case frameTypes.data:
@@ -141,7 +141,7 @@ export class UnaryClient {
         if ((flag & flags.acknowledged) === 0) this.#send(frame(frameTypes.ping, flags.acknowledged, 0, payload));
         return;
       case frameTypes.goAway:
-        this.#lose(new Error('the server ends the connection'));
+        this.#lose(new Error('the server closed the connection'));
         return;
       default:
     }
@@ -167,7 +167,7 @@ export class UnaryClient {
     this.#calls.delete(call.stream);
     if (call.left.length > 0) this.#waiting = this.#waiting.filter((each) => each !== call);
     if (call.answered) call.resolve();
-    else call.reject(new Error('answered without a message'));
+    else call.reject(new Error('the response has no message'));
   }
 
   #lose(error: Error): void {

@@ -3,7 +3,7 @@ import { etcdV3 } from '@berth/wire';
 import { credentials, Metadata } from '@grpc/grpc-js';
 import { sampleValue } from './sample-value.ts';
 
-/** A client gives an attempt up after this, and tries again. */
+/** The timeout after which a client retries. */
 const attemptMs = 200;
 const defaultPauseMs = 5;
 
@@ -12,7 +12,7 @@ interface Write {
   readonly doneMs: number;
 }
 
-/** One client at each member that writes without end, to see when writes are possible. */
+/** One client per member that writes continuously, to detect when writes are possible. */
 export class WriteStream implements AsyncDisposable {
   readonly #writes: Write[] = [];
   readonly #running: Promise<void>[];

@@ -3,12 +3,12 @@ import { ensureTestImages, image } from '../../system/support/test-image.ts';
 
 export interface BenchPod {
   readonly name: string;
-  /** Of its container in the engine. */
+  /** The Docker ID of the pod's container. */
   readonly containerId: string;
   readonly address: string;
 }
 
-/** Runs `work` with a pod that has one container with `command`, made for it and removed afterwards. */
+/** Runs `work` with a temporary pod whose only container runs `command`. */
 export async function withPod(
   name: string,
   command: readonly string[],

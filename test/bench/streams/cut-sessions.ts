@@ -6,9 +6,9 @@ import { type ClusterAccess, findKubeconfig, loadKubeconfig } from '../../../pac
 import { type Dice, dice } from '../../../packages/node-agent/test/support/dice.ts';
 import { root, run } from '../../system/support/command.ts';
 import type { BenchPod } from './bench-pod.ts';
-import { type Remains, remainsOf } from './remains.ts';
+import { type HeldResources, heldResourcesOf } from './held-resources.ts';
 
-/** Writes a line twice a second, and answers on port 8080. */
+/** Writes a line twice a second, and serves HTTP on port 8080. */
 export const talkingProgram: readonly string[] = [
   'sh',
   '-c',
@@ -16,18 +16,21 @@ export const talkingProgram: readonly string[] = [
 ];
 
 const waveMax = 40;
-/** A session lives for up to so long. One of four has its time counted from the beginning: most of these are cut before they stand. */
+/**
+ * The maximum lifetime of a session. For one in four it includes the setup, so most of those are cut before they are
+ * established.
+ */
 const lifeMsMax = 2_000;
 const openingMsMax = 20_000;
-/** What everything gets to tidy up after the last cut. */
+/** The time allowed for cleanup after the last cut. */
 const settlingMs = 60_000;
 
 interface Session {
   readonly path: string;
   readonly protocol?: 'websocket' | 'SPDY/3.1';
-  /** What the client sends once it stands. */
+  /** The input that the client sends once the session is established. */
   readonly input?: string;
-  /** A client that stands still: whoever sends has to wait. */
+  /** The client does not read, which causes backpressure. */
   readonly isStuck?: boolean;
 }
 
@@ -38,17 +41,17 @@ function execPath(command: string, streams = 'stdin=true&stdout=true&stderr=true
 
 const page = 'GET / HTTP/1.0\r\n\r\n';
 
-/** What people do with a pod. */
+/** Typical streaming sessions with a pod. */
 const sessions: Readonly<Record<string, Session>> = {
   'exec that waits for input': { path: execPath('cat'), protocol: 'websocket', input: 'line\n' },
   'exec that prints': { path: execPath('while :; do echo line; sleep 0.2; done'), protocol: 'websocket' },
-  'exec whose output nobody takes': { path: execPath('cat /dev/zero'), protocol: 'websocket', isStuck: true },
-  'exec that ends': { path: execPath('sleep 1; exit 3'), protocol: 'websocket' },
+  'exec whose output is not read': { path: execPath('cat /dev/zero'), protocol: 'websocket', isStuck: true },
+  'exec that ends': { path: execPath('exec that exits'), protocol: 'websocket' },
   'exec in a terminal': { path: execPath('sh', 'stdin=true&stdout=true&tty=true'), protocol: 'websocket' },
   'exec by SPDY': { path: execPath('cat'), protocol: 'SPDY/3.1', input: 'line\n' },
   attach: { path: 'attach?stdout=true&stderr=true', protocol: 'websocket' },
   'port-forward': { path: 'portforward?ports=8080', protocol: 'websocket', input: page },
-  'port-forward that asks for nothing': { path: 'portforward?ports=8080', protocol: 'websocket' },
+  'port-forward without a request': { path: 'portforward?ports=8080', protocol: 'websocket' },
   'followed logs': { path: 'log?follow=true' },
 };
 
@@ -56,37 +59,37 @@ export interface Cuts {
   readonly count: number;
   readonly seed: number;
   readonly rounds: number;
-  readonly say: (line: string) => void;
+  readonly log: (line: string) => void;
 }
 
-/** Opens sessions and cuts them at random moments, and says after each round what is left of them. */
-export async function cutSessions(pod: BenchPod, { count, rounds, say, seed }: Cuts): Promise<void> {
+/** Opens sessions, cuts them at random times, and reports the remaining resources after each round. */
+export async function cutSessions(pod: BenchPod, { count, rounds, log, seed }: Cuts): Promise<void> {
   const throwDice = dice(seed);
   const access = loadKubeconfig(findKubeconfig(undefined, ''));
   const processes = await processesOfCluster();
-  say(`seed ${seed}; sessions: ${Object.keys(sessions).join(', ')}\n`);
-  say('| sessions | stood | process | heap MB | resident MB | files | children | waits for |');
-  say('| --- | --- | --- | --- | --- | --- | --- | --- |');
-  const tell = async (cut: number, stood: number): Promise<void> => {
-    for (const { name, pid } of processes) say(row([cut, stood, name], await remainsOf(pid)));
+  log(`seed ${seed}; sessions: ${Object.keys(sessions).join(', ')}\n`);
+  log('| sessions | established | process | heap MB | resident MB | files | children | waits for |');
+  log('| --- | --- | --- | --- | --- | --- | --- | --- |');
+  const report = async (cut: number, established: number): Promise<void> => {
+    for (const { name, pid } of processes) log(row([cut, established, name], await heldResourcesOf(pid)));
     const inside = await run('docker', ['top', pod.containerId, '-eo', 'pid,args']);
-    say(`| ${cut} | ${stood} | container | | | | ${inside.trim().split('\n').length - 1} | |`);
+    log(`| ${cut} | ${established} | container | | | | ${inside.trim().split('\n').length - 1} | |`);
   };
-  await tell(0, 0);
-  let stood = 0;
+  await report(0, 0);
+  let established = 0;
   for (let round = 1; round <= rounds; round++) {
     for (let left = count; left > 0; left -= waveMax) {
       const wave = Array.from({ length: Math.min(left, waveMax) }, () => openAndCut(access, pod, throwDice));
-      stood += (await Promise.all(wave)).filter(Boolean).length;
-      // The engine begins the commands of one container one after the other, also those that nobody waits for any more.
+      established += (await Promise.all(wave)).filter(Boolean).length;
+      // The engine starts the execs of one container sequentially, including abandoned ones.
       await run('docker', ['exec', pod.containerId, 'echo'], { timeoutMs: 600_000 });
     }
     await pause(settlingMs);
-    await tell(round * count, stood);
+    await report(round * count, established);
   }
 }
 
-/** Whether the session stood before it was cut. */
+/** Returns whether the session was established before it was cut. */
 async function openAndCut(access: ClusterAccess, pod: BenchPod, throwDice: Dice): Promise<boolean> {
   const kinds = Object.values(sessions);
   const session = kinds[throwDice(kinds.length)] as Session;
@@ -147,7 +150,7 @@ function useSession({ input = '', isStuck = false, protocol }: Session, socket: 
   if (!isStuck) socket.resume();
 }
 
-function row(begin: readonly (string | number)[], remains: Remains): string {
+function row(begin: readonly (string | number)[], remains: HeldResources): string {
   const { children, files, heapMb, residentMb, resources } = remains;
   const waits = Object.entries(resources).map(([what, count]) => `${count} ${what}`);
   return `| ${[...begin, heapMb.toFixed(1), residentMb.toFixed(0), files, children, waits.join(', ')].join(' | ')} |`;

@@ -7,7 +7,7 @@ import { until } from '../../system/support/waiting.ts';
 import { median } from '../store/row.ts';
 import type { BenchPod } from './bench-pod.ts';
 
-/** The same work by way of the cluster and past it. */
+/** The same operation through the cluster and directly through the engine. */
 interface Pair {
   readonly what: string;
   readonly cluster: () => Promise<unknown>;
@@ -15,30 +15,30 @@ interface Pair {
 }
 
 const port = 8080;
-/** Shows what lies in /tmp, where the rows put their files. */
+/** Serves /tmp, where the measurements put their files. */
 export const servingProgram: readonly string[] = ['httpd', '-f', '-p', String(port), '-h', '/tmp'];
 
 export interface ThroughputOptions {
   readonly megabytes: number;
   readonly repetitions: number;
-  readonly say: (line: string) => void;
+  readonly log: (line: string) => void;
 }
 
-/** How fast bytes go into and out of a pod, beside the container engine in the same run: the two take turns. */
+/** Measures the throughput into and out of a pod, alternating between the cluster and the container engine. */
 export async function measureThroughput(pod: BenchPod, options: ThroughputOptions): Promise<void> {
-  const { megabytes, repetitions, say } = options;
-  const folder = mkdtempSync(join(tmpdir(), 'berth-bench-streams-'));
+  const { megabytes, repetitions, log } = options;
+  const directory = mkdtempSync(join(tmpdir(), 'berth-bench-streams-'));
   await using forward = new RunningCommand('kubectl', ['port-forward', pod.name, `:${port}`]);
   try {
-    const file = join(folder, 'file');
+    const file = join(directory, 'file');
     await run('sh', ['-c', `head -c ${megabytes}000000 /dev/urandom > ${file}`]);
     const localPort = await until({
       what: 'kubectl port-forward listens',
       withinMs: 30_000,
-      look: () => Number(/127\.0\.0\.1:(\d+)/.exec(forward.stdout)?.[1]),
-      isSo: (found) => found > 0,
+      poll: () => Number(/127\.0\.0\.1:(\d+)/.exec(forward.stdout)?.[1]),
+      condition: (found) => found > 0,
     });
-    say('| what | cluster MB/s | engine MB/s | ratio |\n| --- | --- | --- | --- |');
+    log('| what | cluster MB/s | engine MB/s | ratio |\n| --- | --- | --- | --- |');
     for (const pair of [...commandPairs(pod, file), forwardPair(pod, localPort)]) {
       const speeds = { cluster: [] as number[], engine: [] as number[] };
       for (let turn = 0; turn < repetitions; turn++)
@@ -48,10 +48,10 @@ export async function measureThroughput(pod: BenchPod, options: ThroughputOption
           speeds[side].push((megabytes * 1000) / (performance.now() - startedMs));
         }
       const [ours, theirs] = [median(speeds.cluster), median(speeds.engine)];
-      say(`| ${pair.what} | ${ours.toFixed(0)} | ${theirs.toFixed(0)} | ${(ours / theirs).toFixed(2)} |`);
+      log(`| ${pair.what} | ${ours.toFixed(0)} | ${theirs.toFixed(0)} | ${(ours / theirs).toFixed(2)} |`);
     }
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 
@@ -81,7 +81,7 @@ function commandPairs({ containerId, name }: BenchPod, file: string): readonly P
   ];
 }
 
-/** Beside a plain connection to the container. */
+/** Compares port-forward with a direct connection to the container. */
 function forwardPair({ address }: BenchPod, localPort: number): Pair {
   return {
     what: 'port-forward: a page is read',
@@ -90,11 +90,11 @@ function forwardPair({ address }: BenchPod, localPort: number): Pair {
   };
 }
 
-/** The file that the first row has left in the pod. */
+/** Downloads the file that the first row has left in the pod. */
 async function readPage(host: string, at: number): Promise<void> {
   const socket = connect({ host, port: at });
   socket.write('GET /in HTTP/1.0\r\n\r\n');
   let head = '';
   for await (const bytes of socket as AsyncIterable<Buffer>) if (head === '') head = bytes.toString('latin1', 0, 15);
-  if (!/^HTTP\/1\.\d 200/.test(head)) throw new Error(`the pod answered: ${head}`);
+  if (!/^HTTP\/1\.\d 200/.test(head)) throw new Error(`unexpected response from the pod: ${head}`);
 }

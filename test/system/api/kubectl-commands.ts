@@ -5,7 +5,7 @@ import { kubectlVersions } from './kubectl-versions.ts';
 import { readingCommands } from './reading-commands.ts';
 import { writingCommands } from './writing-commands.ts';
 
-/** What people do with kubectl, in every release of it that this machine has. */
+/** Common kubectl commands, run with every kubectl version on this machine. */
 export function kubectlCommands(cluster: Cluster): void {
   const versions = kubectlVersions(cluster.kubectl);
 

@@ -3,7 +3,7 @@ import { type Kubectl, kubectlPrograms } from '../support/kubectl.ts';
 /** One version of kubectl with a namespace of its own. */
 export interface Version {
   readonly version: string;
-  /** `v1-33`: for names of objects. */
+  /** For example `v1-33`; used in object names. */
   readonly slug: string;
   readonly kubectl: Kubectl;
 }
@@ -15,7 +15,7 @@ export function kubectlVersions(kubectl: Kubectl): readonly Version[] {
   });
 }
 
-/** Runs one step with every version at once; tells which of them failed, and how. */
+/** Runs one step with all versions concurrently, and reports which of them failed and why. */
 export function withEach(versions: readonly Version[], step: (version: Version) => Promise<void>): () => Promise<void> {
   return async () => {
     const outcomes = await Promise.allSettled(versions.map((version) => step(version)));
@@ -26,8 +26,8 @@ export function withEach(versions: readonly Version[], step: (version: Version) 
   };
 }
 
-/** The same one version after the other, for steps that would get in each other's way. */
-export function withEachInTurn(
+/** Runs one step with each version in sequence, for steps that would interfere with each other. */
+export function withEachSequentially(
   versions: readonly Version[],
   step: (version: Version) => Promise<void>,
 ): () => Promise<void> {

@@ -3,7 +3,7 @@ import { singlePod } from '../support/manifests.ts';
 import { until } from '../support/waiting.ts';
 import { type Version, withEach } from './kubectl-versions.ts';
 
-/** Commands of kubectl that change nothing. Needs the Deployment `web` with two pods in each version's namespace. */
+/** Read-only kubectl commands. Needs the Deployment `web` with two pods in each version's namespace. */
 export function readingCommands(versions: readonly Version[]): void {
   const each = (step: (version: Version) => Promise<void>): (() => Promise<void>) => withEach(versions, step);
 
@@ -68,15 +68,25 @@ export function readingCommands(versions: readonly Version[]): void {
     each(async ({ kubectl }) => {
       await kubectl.run('create', 'configmap', 'watched', '--from-literal=a=1');
       await using watching = kubectl.start('get', 'configmaps', 'watched', '--watch', '--no-headers');
-      const look = () => watching.stdout;
-      await until({ what: 'the watch has begun', withinMs: 15_000, look, isSo: (seen) => /^watched +1 /m.test(seen) });
+      const poll = () => watching.stdout;
+      await until({
+        what: 'the watch has started',
+        withinMs: 15_000,
+        poll,
+        condition: (seen) => /^watched +1 /m.test(seen),
+      });
       await kubectl.run('patch', 'configmap', 'watched', '--type=merge', '--patch', '{"data":{"b":"2"}}');
-      await until({ what: 'the change arrives', withinMs: 15_000, look, isSo: (seen) => /^watched +2 /m.test(seen) });
+      await until({
+        what: 'the change arrives',
+        withinMs: 15_000,
+        poll,
+        condition: (seen) => /^watched +2 /m.test(seen),
+      });
     }),
   );
 
   test(
-    'describe of every kind there is',
+    'describe of each kind',
     each(async ({ kubectl, slug }) => {
       expect(await kubectl.run('describe', 'deployment', 'web')).toMatch(
         /Replicas: +2 desired \| 2 updated \| 2 total \| 2 available \| 0 unavailable/,
@@ -91,11 +101,11 @@ export function readingCommands(versions: readonly Version[]): void {
   );
 
   test(
-    'explain reads the documentation out of the schema',
+    'explain prints the documentation from the schema',
     each(async ({ kubectl }) => {
-      const said = await kubectl.run('explain', 'deployment.spec.strategy.rollingUpdate');
-      expect(said).toMatch(/KIND: +Deployment/);
-      expect(said).toContain('maxSurge');
+      const output = await kubectl.run('explain', 'deployment.spec.strategy.rollingUpdate');
+      expect(output).toMatch(/KIND: +Deployment/);
+      expect(output).toContain('maxSurge');
       expect(await kubectl.run('explain', 'pods', '--recursive')).toContain('readinessProbe');
     }),
   );
@@ -121,8 +131,8 @@ export function readingCommands(versions: readonly Version[]): void {
       await until({
         what: 'brief has started',
         withinMs: 30_000,
-        look: () => kubectl.run('get', 'pod', 'brief', '-o', 'jsonpath={.status.phase}'),
-        isSo: (phase) => phase === 'Running' || phase === 'Succeeded',
+        poll: () => kubectl.run('get', 'pod', 'brief', '-o', 'jsonpath={.status.phase}'),
+        condition: (phase) => phase === 'Running' || phase === 'Succeeded',
       });
       expect(await kubectl.run('logs', '--follow', 'brief')).toBe('first\nlast\n');
     }),
@@ -138,7 +148,7 @@ export function readingCommands(versions: readonly Version[]): void {
       await kubectl.run('delete', 'pod', 'brief', '--wait=false');
       await kubectl.run('wait', 'pod/brief', '--for=delete', '--timeout=30s');
       expect(
-        await kubectl.refused('wait', 'deployment/web', '--for=condition=Progressing=False', '--timeout=1s'),
+        await kubectl.rejected('wait', 'deployment/web', '--for=condition=Progressing=False', '--timeout=1s'),
       ).toContain('timed out');
     }),
   );

@@ -9,7 +9,7 @@ import {
 } from '../support/api-client.ts';
 import type { Cluster, Host } from '../support/cluster.ts';
 import { webDeployment } from '../support/manifests.ts';
-import { storyNamespace } from '../support/namespace.ts';
+import { suiteNamespace } from '../support/namespace.ts';
 import { until } from '../support/waiting.ts';
 
 const namespace = 'refusals';
@@ -18,7 +18,7 @@ const deployments = `/apis/apps/v1/namespaces/${namespace}/deployments`;
 const strict = '?fieldValidation=Strict';
 const yaml = { 'content-type': 'application/yaml' };
 
-interface Refusal extends ApiRequest {
+interface InvalidRequest extends ApiRequest {
   readonly what: string;
   readonly code: number;
   readonly reason: string;
@@ -50,7 +50,7 @@ function deploymentWith(container: object, spec: object = {}): object {
 }
 const container = 'spec.template.spec.containers[0]';
 
-const refusedBodies: readonly Refusal[] = [
+const invalidRequests: readonly InvalidRequest[] = [
   {
     what: 'malformed YAML',
     path: configMaps,
@@ -69,7 +69,7 @@ const refusedBodies: readonly Refusal[] = [
     message: /json|position|unexpected/i,
   },
   {
-    what: 'no object at all',
+    what: 'a body that is not an object',
     path: configMaps,
     body: '[]',
     code: 400,
@@ -86,7 +86,7 @@ const refusedBodies: readonly Refusal[] = [
     message: /unknown field "spec\.replcas"/,
   },
   {
-    what: 'a field twice',
+    what: 'a duplicate field',
     path: configMaps + strict,
     body: '{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"a","name":"b"}}',
     code: 400,
@@ -94,7 +94,7 @@ const refusedBodies: readonly Refusal[] = [
     message: /duplicate field "metadata\.name"/,
   },
   {
-    what: 'a text where a number belongs',
+    what: 'a string instead of a number',
     path: deployments,
     body: deploymentWith({}, { replicas: 'two' }),
     code: 400,
@@ -102,7 +102,7 @@ const refusedBodies: readonly Refusal[] = [
     message: /spec\.replicas/,
   },
   {
-    what: 'an object where a list belongs',
+    what: 'an object instead of a list',
     path: deployments,
     body: deploymentWith({ env: { name: 'A' } }),
     code: 400,
@@ -127,7 +127,7 @@ const refusedBodies: readonly Refusal[] = [
     fields: [`${container}.resources.requests`],
   },
   {
-    what: 'three faults at once, all of them named',
+    what: 'three errors at once, all reported',
     path: deployments,
     body: deploymentWith({ image: '', imagePullPolicy: 'Sometimes', ports: [{ containerPort: 70_000 }] }),
     code: 422,
@@ -145,7 +145,7 @@ const refusedBodies: readonly Refusal[] = [
     fields: ['spec.template.metadata.labels'],
   },
   {
-    what: 'a name with capitals',
+    what: 'a name with uppercase letters',
     path: configMaps,
     body: map('Not-Allowed'),
     code: 422,
@@ -163,7 +163,7 @@ const refusedBodies: readonly Refusal[] = [
     fields: ['metadata.name'],
   },
   {
-    what: 'another kind than that of the path',
+    what: 'a kind that does not match the path',
     path: configMaps,
     body: { ...map('x'), kind: 'Secret' },
     code: 400,
@@ -171,7 +171,7 @@ const refusedBodies: readonly Refusal[] = [
     message: /Secret/,
   },
   {
-    what: 'another namespace than that of the path',
+    what: 'a namespace that does not match the path',
     path: configMaps,
     body: { ...map('x'), metadata: { name: 'x', namespace: 'default' } },
     code: 400,
@@ -187,7 +187,7 @@ const refusedBodies: readonly Refusal[] = [
     message: /namespaces "nowhere" not found/,
   },
   {
-    what: 'a body of another media type',
+    what: 'an unsupported media type',
     path: configMaps,
     headers: { 'content-type': 'text/csv' },
     body: 'a,b',
@@ -229,7 +229,7 @@ const refusedBodies: readonly Refusal[] = [
     message: /object has been modified/,
   },
   {
-    what: 'a change of what may not change',
+    what: 'a change of an immutable field',
     method: 'PATCH',
     path: '/api/v1/namespaces/default/services/kubernetes',
     headers: { 'content-type': 'application/merge-patch+json' },
@@ -274,15 +274,15 @@ const refusedBodies: readonly Refusal[] = [
   },
 ];
 
-export function refusals(cluster: Cluster): void {
-  const kubectl = storyNamespace(cluster, namespace);
+export function rejections(cluster: Cluster): void {
+  const kubectl = suiteNamespace(cluster, namespace);
   let admin: Credentials;
   let server = '';
   let processes: readonly Host[] = [];
   let client: ApiClient;
   /** Everything that these requests could have stored. */
   const stored = async (): Promise<unknown> => {
-    const lists = await Promise.all([configMaps, deployments].map((path) => client.ask({ path })));
+    const lists = await Promise.all([configMaps, deployments].map((path) => client.send({ path })));
     return lists.map(({ body }) => (body as { items: unknown }).items);
   };
 
@@ -293,7 +293,12 @@ export function refusals(cluster: Cluster): void {
     processes = await cluster.hosts();
     await kubectl.run('create', 'configmap', 'present');
     const names = (): Promise<string> => kubectl.run('get', 'configmaps', '-o', 'name');
-    await until({ what: 'the namespace is complete', withinMs: 10_000, look: names, isSo: (seen) => seen === present });
+    await until({
+      what: 'the namespace has its default objects',
+      withinMs: 10_000,
+      poll: names,
+      condition: (seen) => seen === present,
+    });
   });
   afterAll(async () => {
     // The server is unharmed: the same processes, ready, with the same objects.
@@ -303,32 +308,35 @@ export function refusals(cluster: Cluster): void {
     client[Symbol.dispose]();
   });
 
-  test.each(refusedBodies)('$what: $code $reason', async ({ what: _what, code, reason, message, fields, ...asked }) => {
-    const before = await stored();
-    const refused = await client.ask({ method: 'POST', ...asked });
-    const status = refused.body as StatusView;
-    expect(refused.code, JSON.stringify(status)).toBe(code);
-    expect(status).toMatchObject({ kind: 'Status', apiVersion: 'v1', status: 'Failure', code, reason });
-    expect(status.message).toMatch(message);
-    if (fields !== undefined)
-      expect(status.details?.causes?.map(({ field }) => field ?? '').sort()).toEqual([...fields].sort());
-    expect(await stored()).toEqual(before);
-  });
+  test.each(invalidRequests)(
+    '$what: $code $reason',
+    async ({ what: _what, code, reason, message, fields, ...asked }) => {
+      const before = await stored();
+      const rejected = await client.send({ method: 'POST', ...asked });
+      const status = rejected.body as StatusView;
+      expect(rejected.code, JSON.stringify(status)).toBe(code);
+      expect(status).toMatchObject({ kind: 'Status', apiVersion: 'v1', status: 'Failure', code, reason });
+      expect(status.message).toMatch(message);
+      if (fields !== undefined)
+        expect(status.details?.causes?.map(({ field }) => field ?? '').sort()).toEqual([...fields].sort());
+      expect(await stored()).toEqual(before);
+    },
+  );
 
   test.each([
-    { what: 'nobody (no certificate, no token)', headers: {} },
-    { what: 'a token that nobody gave out', headers: { authorization: 'Bearer let-me-in' } },
+    { what: 'no certificate and no token', headers: {} },
+    { what: 'an unknown token', headers: { authorization: 'Bearer let-me-in' } },
     { what: 'a password', headers: { authorization: `Basic ${btoa('admin:admin')}` } },
   ])('$what: 401 Unauthorized, for reading and for writing', async ({ headers }) => {
     using nobody = new ApiClient(server, { ca: admin.ca });
     for (const asked of [{ path: configMaps }, { method: 'POST', path: configMaps, body: map('stolen') }]) {
-      const refused = await nobody.ask({ ...asked, headers });
-      expect(refused.body).toMatchObject({ kind: 'Status', status: 'Failure', code: 401, reason: 'Unauthorized' });
-      expect(refused.code).toBe(401);
+      const rejected = await nobody.send({ ...asked, headers });
+      expect(rejected.body).toMatchObject({ kind: 'Status', status: 'Failure', code: 401, reason: 'Unauthorized' });
+      expect(rejected.code).toBe(401);
     }
   });
 
-  test('kubectl shows refusals as sentences with the field path', async () => {
+  test('kubectl prints validation errors with the field path', async () => {
     const typo = JSON.stringify(deploymentWith({ imagee: 'x' }));
     const unknown = await kubectl.attempt(['apply', '-f', '-'], typo);
     expect(unknown.stderr).toContain(`strict decoding error: unknown field "${container}.imagee"`);
@@ -341,10 +349,10 @@ export function refusals(cluster: Cluster): void {
     );
   });
 
-  test('a certificate of another authority does not even complete the TLS handshake, or is nobody', async () => {
+  test('a client without valid credentials is unauthorized', async () => {
     const stranger = await cluster.kubectl
       .with({}, '--token', 'wrong', '--kubeconfig', '/dev/null', '--server', server, '--insecure-skip-tls-verify')
-      .refused('get', 'pods');
+      .rejected('get', 'pods');
     expect(stranger).toMatch(/Unauthorized|must be logged in/);
   });
 }

@@ -5,16 +5,16 @@ import { expect, test } from 'vitest';
 import { webDeployment } from '../support/manifests.ts';
 import { image, newerImage } from '../support/test-image.ts';
 import { until } from '../support/waiting.ts';
-import { type Version, withEach, withEachInTurn } from './kubectl-versions.ts';
+import { type Version, withEach, withEachSequentially } from './kubectl-versions.ts';
 
 const timeout = '--timeout=60s';
 
-/** Commands of kubectl that change something. Needs the Deployment `web` with two pods in each version's namespace. */
+/** kubectl commands that modify objects. Needs the Deployment `web` with two pods in each version's namespace. */
 export function writingCommands(versions: readonly Version[]): void {
   const each = (step: (version: Version) => Promise<void>): (() => Promise<void>) => withEach(versions, step);
 
   test(
-    'create of every kind that has a form of its own (typed bodies: protobuf from 1.32 on)',
+    'create with each kind-specific subcommand (protobuf bodies from 1.32 on)',
     each(async ({ kubectl, slug }) => {
       await kubectl.run('create', 'namespace', `${slug}-more`);
       await kubectl.run('create', 'configmap', 'typed', '--from-literal=key=value');
@@ -40,7 +40,7 @@ export function writingCommands(versions: readonly Version[]): void {
       expect(
         await kubectl.run('get', 'deployment', 'typed', '-o', 'jsonpath={.spec.template.spec.containers[0].image}'),
       ).toBe(image);
-      expect(await kubectl.refused('create', 'configmap', 'typed')).toContain('configmaps "typed" already exists');
+      expect(await kubectl.rejected('create', 'configmap', 'typed')).toContain('configmaps "typed" already exists');
       await kubectl.run('delete', 'namespace', `${slug}-more`, '--wait=false');
     }),
   );
@@ -90,7 +90,7 @@ export function writingCommands(versions: readonly Version[]): void {
   );
 
   test(
-    'what a get wrote can be replaced',
+    'the output of get can be passed to replace',
     each(async ({ kubectl }) => {
       const object = await kubectl.json<{ data: Record<string, string> }>('get', 'configmap', 'one');
       await kubectl.feed(JSON.stringify({ ...object, data: { made: 'anew' } }), 'replace');
@@ -101,14 +101,14 @@ export function writingCommands(versions: readonly Version[]): void {
   test(
     'edit',
     each(async ({ kubectl }) => {
-      const folder = mkdtempSync(join(tmpdir(), 'berth-edit-'));
-      const editor = join(folder, 'editor');
+      const directory = mkdtempSync(join(tmpdir(), 'berth-edit-'));
+      const editor = join(directory, 'editor');
       writeFileSync(editor, '#!/bin/sh\nsed -i "s/made: anew/made: in an editor/" "$1"\n');
       chmodSync(editor, 0o755);
       try {
         expect(await kubectl.with({ editor }).run('edit', 'configmap', 'one')).toContain('configmap/one edited');
       } finally {
-        rmSync(folder, { recursive: true });
+        rmSync(directory, { recursive: true });
       }
       expect(await kubectl.run('get', 'configmap', 'one', '-o', 'jsonpath={.data.made}')).toBe('in an editor');
     }),
@@ -160,7 +160,7 @@ export function writingCommands(versions: readonly Version[]): void {
       expect(await kubectl.run('get', 'configmaps', '-l', 'tier in (backend)', '-o', 'name')).toBe(
         'configmap/one\nconfigmap/two\n',
       );
-      expect(await kubectl.refused('label', 'configmap', 'one', 'tier=other')).toContain('--overwrite');
+      expect(await kubectl.rejected('label', 'configmap', 'one', 'tier=other')).toContain('--overwrite');
       await kubectl.run('label', 'configmap', 'one', 'tier-');
       await kubectl.run('annotate', 'configmap', 'one', 'why=because');
       expect(
@@ -225,15 +225,15 @@ export function writingCommands(versions: readonly Version[]): void {
       await until({
         what: 'the service has the pod as its endpoint',
         withinMs: 30_000,
-        look: () => kubectl.run('describe', 'service', 'single'),
-        isSo: (said) => /Endpoints: +10\.244\.\d+\.\d+:8080/.test(said),
+        poll: () => kubectl.run('describe', 'service', 'single'),
+        condition: (output) => /Endpoints: +10\.244\.\d+\.\d+:8080/.test(output),
       });
     }),
   );
 
   test(
     'taint',
-    withEachInTurn(versions, async ({ kubectl, slug }) => {
+    withEachSequentially(versions, async ({ kubectl, slug }) => {
       const taints = (): Promise<string> =>
         kubectl.run('get', 'node', 'node-1', '-o', 'jsonpath={.spec.taints[*].key}');
       await kubectl.run('taint', 'nodes', 'node-1', `${slug}=there:PreferNoSchedule`);
@@ -245,7 +245,7 @@ export function writingCommands(versions: readonly Version[]): void {
 
   test(
     'cordon, drain, uncordon',
-    withEachInTurn(versions, async ({ kubectl, slug }) => {
+    withEachSequentially(versions, async ({ kubectl, slug }) => {
       const node = await kubectl.run('get', 'pod', 'single', '-o', 'jsonpath={.spec.nodeName}');
       await kubectl.run('cordon', node);
       expect(await kubectl.run('get', 'node', node, '--no-headers')).toMatch(/Ready,SchedulingDisabled/);
@@ -256,7 +256,7 @@ export function writingCommands(versions: readonly Version[]): void {
         '--ignore-daemonsets',
         '--delete-emptydir-data',
         '--grace-period=2',
-        // Of one version alone: a drain looks into all namespaces.
+        // Select only this version's pod, because a drain covers all namespaces.
         `--pod-selector=of=${slug}`,
         timeout,
       );

@@ -2,19 +2,19 @@ import { beforeAll, expect, test } from 'vitest';
 import { loseNodes, podsOn, readyCondition, untilLost, untilReadyNode } from '../scenarios/node-loss.ts';
 import { untilEnginesAgree, untilServersAgree } from '../support/agreement.ts';
 import type { Cluster } from '../support/cluster.ts';
-import { lifeOf } from '../support/docker.ts';
+import { containerRuns } from '../support/docker.ts';
 import { spreadOver, webDeployment } from '../support/manifests.ts';
 import { record } from '../support/measured-times.ts';
-import { storyNamespace } from '../support/namespace.ts';
-import { isActive, isReady, nodeOf, untilPods, untilReady } from '../support/pod-facts.ts';
-import { patience, promises } from '../support/promises.ts';
-import { untilWriteAcknowledged } from '../support/refused-writes.ts';
+import { suiteNamespace } from '../support/namespace.ts';
+import { isActive, isReady, nodeOf, untilPods, untilReady } from '../support/pod-status.ts';
+import { promises, testTimeoutMs } from '../support/promises.ts';
+import { untilWriteAcknowledged } from '../support/rejected-writes.ts';
 
 const namespace = 'host-loss';
 const withinMs = 60_000;
 
 export function hostLoss(cluster: Cluster): void {
-  const kubectl = storyNamespace(cluster, namespace);
+  const kubectl = suiteNamespace(cluster, namespace);
   const app = 'web';
   const untilOneState = async (): Promise<void> => {
     await untilReady(kubectl, namespace, { app, count: 6, withinMs });
@@ -30,7 +30,7 @@ export function hostLoss(cluster: Cluster): void {
   test('power cut: its pods run elsewhere, the node is NotReady with a reason', async () => {
     const lost = await podsOn(kubectl, app, 'node-2');
     expect(lost).toHaveLength(2);
-    const loss = { cluster, kubectl, namespace, app, count: 6, limitMs: patience(promises.hostLost) };
+    const loss = { cluster, kubectl, namespace, app, count: 6, limitMs: testTimeoutMs(promises.hostLost) };
     record(promises.hostLost, await loseNodes(loss, ['node-2']));
     const node = await untilLost(cluster.kubectl, 'node-2', withinMs);
     expect(readyCondition(node)).toMatchObject({
@@ -41,15 +41,15 @@ export function hostLoss(cluster: Cluster): void {
     expect(await kubectl.run('get', 'pod', lost[0]?.metadata.name ?? '', '--no-headers')).toMatch(/ Unknown /);
   });
 
-  test('power on again: the node is Ready, six pods run, none twice', async () => {
+  test('power restored: the node is Ready, and six pods run without duplicates', async () => {
     await cluster.start('node-2');
     await untilReadyNode(cluster.kubectl, 'node-2', withinMs);
     await untilOneState();
   });
 
-  test('a host that hangs is taken for lost; when it goes on, its containers are kept and the surplus goes', async () => {
+  test('a frozen host is marked unreachable; after it resumes, its containers are kept and surplus pods are deleted', async () => {
     const engine = cluster.engineOf('node-1');
-    const before = lifeOf(await engine.runningOf({ namespace }));
+    const before = containerRuns(await engine.runningOf({ namespace }));
     expect(before.length).toBeGreaterThan(0);
     await cluster.dev('freeze', 'node-1');
     await untilLost(cluster.kubectl, 'node-1', withinMs);
@@ -57,15 +57,15 @@ export function hostLoss(cluster: Cluster): void {
       app,
       what: 'six pods are Ready on other nodes than node-1',
       withinMs,
-      isSo: (pods) => pods.filter((pod) => isReady(pod) && isActive(pod) && nodeOf(pod) !== 'node-1').length === 6,
+      condition: (pods) => pods.filter((pod) => isReady(pod) && isActive(pod) && nodeOf(pod) !== 'node-1').length === 6,
     });
     await cluster.dev('thaw', 'node-1');
     await untilReadyNode(cluster.kubectl, 'node-1', withinMs);
     await untilOneState();
-    expect(lifeOf(await engine.runningOf({ namespace }))).toEqual(before);
+    expect(containerRuns(await engine.runningOf({ namespace }))).toEqual(before);
   });
 
-  test("the leader's host hangs: another server leads; when it goes on, it follows", async () => {
+  test("when the leader's host freezes, another server is elected, and the old leader resumes as a follower", async () => {
     const leader = await cluster.leader();
     await cluster.dev('freeze', leader);
     const begin = performance.now();

@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ApiClient, adminCredentials, serverUrls } from '../support/api-client.ts';
 import type { Cluster } from '../support/cluster.ts';
-import { whoAnswers } from '../support/http-answers.ts';
+import { distinctResponses } from '../support/http-get.ts';
 import { spreadOver, webDeployment } from '../support/manifests.ts';
 import { record } from '../support/measured-times.ts';
-import { storyNamespace } from '../support/namespace.ts';
-import { nodesReadySince } from '../support/node-facts.ts';
-import { untilReady } from '../support/pod-facts.ts';
+import { suiteNamespace } from '../support/namespace.ts';
+import { nodesReadySince } from '../support/node-status.ts';
+import { untilReady } from '../support/pod-status.ts';
 import { newerImage } from '../support/test-image.ts';
 import { elapsed, until } from '../support/waiting.ts';
 
@@ -19,9 +19,12 @@ const pairs = [
 ] as const;
 const oneWayMs = 40;
 
-/** 40 ms each way and one packet in a hundred lost, between any two data centers: everything works, nobody is taken for dead. */
+/**
+ * With 40 ms of one-way latency and 1% packet loss between data centers, everything works and no member is considered
+ * failed.
+ */
 export function slowLinks(cluster: Cluster): void {
-  const kubectl = storyNamespace(cluster, namespace);
+  const kubectl = suiteNamespace(cluster, namespace);
   const app = 'web';
   let leader = '';
   let readyBefore = '';
@@ -35,7 +38,7 @@ export function slowLinks(cluster: Cluster): void {
     for (const pair of pairs) await cluster.dev('link', ...pair, '--heal');
   });
 
-  test('a write needs one way there and back, and is acknowledged', async () => {
+  test('a write is acknowledged and takes at least one round trip', async () => {
     const servers = await cluster.servers();
     const leads = servers.items.findIndex(({ name }) => name === servers.leader);
     using client = new ApiClient((await serverUrls(cluster))[leads] ?? '', await adminCredentials(cluster));
@@ -43,14 +46,14 @@ export function slowLinks(cluster: Cluster): void {
     for (let count = 0; count < 10; count++) {
       const body = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: `slow-${count}` } };
       const path = `/api/v1/namespaces/${namespace}/configmaps`;
-      times.push(await elapsed(async () => expect((await client.ask({ method: 'POST', path, body })).code).toBe(201)));
+      times.push(await elapsed(async () => expect((await client.send({ method: 'POST', path, body })).code).toBe(201)));
     }
-    expect(Math.min(...times), 'the links are slow indeed').toBeGreaterThanOrEqual(2 * oneWayMs);
+    expect(Math.min(...times), 'the latency is in effect').toBeGreaterThanOrEqual(2 * oneWayMs);
     times.sort((a, b) => a - b);
     record({ what: 'write over links of 40 ms and 1 % loss (median)' }, times[5] ?? Number.NaN);
   });
 
-  test('a Deployment starts in all data centers, rolls over and is scaled', async () => {
+  test('a Deployment starts in all data centers, is updated and is scaled', async () => {
     const topologySpreadConstraints = [spreadOver('topology.kubernetes.io/zone', app)];
     await kubectl.apply(webDeployment({ name: app, replicas: 3, spec: { topologySpreadConstraints } }));
     const pods = await untilReady(kubectl, namespace, { app, count: 3, withinMs });
@@ -61,7 +64,7 @@ export function slowLinks(cluster: Cluster): void {
     await untilReady(kubectl, namespace, { app, count: 6, withinMs });
   });
 
-  test('a service is answered from every data center by the pods of all of them', async () => {
+  test('a Service reaches the pods of all data centers from each data center', async () => {
     await kubectl.run('expose', 'deployment', 'web', '--type=NodePort', '--port=80', '--target-port=http');
     const port = await kubectl.run('get', 'service', 'web', '-o', 'jsonpath={.spec.ports[0].nodePort}');
     const pods = await untilReady(kubectl, namespace, { app, count: 6, withinMs });
@@ -71,21 +74,21 @@ export function slowLinks(cluster: Cluster): void {
       await until({
         what: `all pods answer at the node port of ${name}`,
         withinMs,
-        async look() {
-          for (const page of await whoAnswers(`http://${address}:${port}/`, 10)) seen.add(page);
+        async poll() {
+          for (const page of await distinctResponses(`http://${address}:${port}/`, 10)) seen.add(page);
           return [...seen].sort();
         },
-        isSo: (answered) => String(answered) === String(pages),
+        condition: (answered) => String(answered) === String(pages),
       }).finally(() => seen.clear());
   });
 
   test('logs are read from the nodes of all data centers', async () => {
-    const said = await kubectl.run('logs', '--selector', `app=${app}`, '--prefix');
-    expect(said.trimEnd().split('\n')).toHaveLength(6);
-    expect(said.match(/serving version 2$/gm)).toHaveLength(6);
+    const output = await kubectl.run('logs', '--selector', `app=${app}`, '--prefix');
+    expect(output.trimEnd().split('\n')).toHaveLength(6);
+    expect(output.match(/serving version 2$/gm)).toHaveLength(6);
   });
 
-  test('meanwhile the leader stays, and no node is taken for lost', async () => {
+  test('the leader does not change, and no node becomes NotReady', async () => {
     expect(await cluster.leader()).toBe(leader);
     expect(await nodesReadySince(cluster.kubectl)).toBe(readyBefore);
   });

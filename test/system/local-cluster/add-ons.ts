@@ -6,8 +6,8 @@ import type { ConfigMap, Node, Pod } from '@berth/api';
 import { beforeAll, expect, test } from 'vitest';
 import type { Cluster } from '../support/cluster.ts';
 import { singlePod } from '../support/manifests.ts';
-import { storyNamespace } from '../support/namespace.ts';
-import { endingOnRequest } from '../support/test-image.ts';
+import { suiteNamespace } from '../support/namespace.ts';
+import { exitingOnSigterm } from '../support/test-image.ts';
 import { until } from '../support/waiting.ts';
 
 const namespace = 'add-ons';
@@ -16,13 +16,13 @@ const cpuSeries = /^container_cpu_usage_seconds_total\{container="main",.*namesp
 
 /** What log shippers, Prometheus and nginx expect of a node. */
 export function addOns(cluster: Cluster): void {
-  const kubectl = storyNamespace(cluster, namespace);
+  const kubectl = suiteNamespace(cluster, namespace);
   const inPod = (script: string): Promise<string> => kubectl.run('exec', 'reader', '--', 'sh', '-c', script);
   let nodeName: string;
 
   beforeAll(async () => {
     const container = {
-      command: [...endingOnRequest('echo started; sleep 3600 & wait')],
+      command: [...exitingOnSigterm('echo started; sleep 3600 & wait')],
       volumeMounts: [{ name: 'logs', mountPath: '/var/log', readOnly: true }],
     };
     await kubectl.apply(
@@ -33,8 +33,8 @@ export function addOns(cluster: Cluster): void {
   });
 
   test('a pod that mounts /var/log reads container output in the CRI format', async () => {
-    const look = () => inPod(`cat /var/log/containers/reader_${namespace}_main-*.log || true`);
-    const seen = await until({ what: 'the log file has a line', withinMs, look, isSo: (lines) => lines !== '' });
+    const poll = () => inPod(`cat /var/log/containers/reader_${namespace}_main-*.log || true`);
+    const seen = await until({ what: 'the log file has a line', withinMs, poll, condition: (lines) => lines !== '' });
     expect(seen).toMatch(/^\d{4}-\d\d-\d\dT[\d:]{8}\.\d{9}Z stdout F started\n$/);
   });
 
@@ -52,8 +52,8 @@ export function addOns(cluster: Cluster): void {
     await until({
       what: 'the pod has a CPU series',
       withinMs,
-      look: () => page('metrics/cadvisor'),
-      isSo: (seen) => cpuSeries.test(seen),
+      poll: () => page('metrics/cadvisor'),
+      condition: (seen) => cpuSeries.test(seen),
     });
     expect(await page('stats/summary?only_cpu_and_memory=true')).toContain(
       `"name":"reader","namespace":"${namespace}"`,
@@ -65,13 +65,13 @@ export function addOns(cluster: Cluster): void {
     const { status } = await until({
       what: 'the node reports its kubelet port',
       withinMs,
-      look: () => kubectl.json<Node>('get', 'node', nodeName),
-      isSo: (node) => node.status?.daemonEndpoints?.kubeletEndpoint?.Port === 10_250,
+      poll: () => kubectl.json<Node>('get', 'node', nodeName),
+      condition: (node) => node.status?.daemonEndpoints?.kubeletEndpoint?.Port === 10_250,
     });
     const host = status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
     const ca = (await kubectl.json<ConfigMap>('get', 'configmap', 'kube-root-ca.crt')).data?.['ca.crt'];
     const token = (await kubectl.run('create', 'token', 'default')).trim();
-    const ask = async (
+    const send = async (
       path: string,
       headers: Readonly<Record<string, string>> = { authorization: `Bearer ${token}` },
     ) => {
@@ -89,8 +89,8 @@ export function addOns(cluster: Cluster): void {
       `--serviceaccount=${namespace}:default`,
     );
     try {
-      expect((await ask('/metrics/cadvisor')).body).toMatch(cpuSeries);
-      expect([(await ask('/pods')).code, (await ask('/metrics', {})).code]).toEqual([403, 401]);
+      expect((await send('/metrics/cadvisor')).body).toMatch(cpuSeries);
+      expect([(await send('/pods')).code, (await send('/metrics', {})).code]).toEqual([403, 401]);
     } finally {
       await kubectl.run('delete', 'clusterrole,clusterrolebinding', namespace);
     }

@@ -1,16 +1,16 @@
 import { expect, test } from 'vitest';
 import type { Cluster } from '../support/cluster.ts';
 import { singlePod } from '../support/manifests.ts';
-import { storyNamespace } from '../support/namespace.ts';
-import { endingOnRequest } from '../support/test-image.ts';
+import { suiteNamespace } from '../support/namespace.ts';
+import { exitingOnSigterm } from '../support/test-image.ts';
 import { until } from '../support/waiting.ts';
 
 const namespace = 'logs';
 const withinMs = 20_000;
 
 /**
- * Writes a line at one signal and ends at another: the test sets the pace.
- * Signals, since a command in the container that made it end could be killed with it.
+ * Writes a line on USR1 and exits on USR2, so that the test controls the pace. Signals are used because an exec that
+ * makes the container exit could be killed with it.
  */
 const scribe = [
   "trap 'n=$((n+1)); echo line $n' USR1",
@@ -21,15 +21,20 @@ const scribe = [
 ].join('; ');
 
 export function logs(cluster: Cluster): void {
-  const kubectl = storyNamespace(cluster, namespace);
+  const kubectl = suiteNamespace(cluster, namespace);
 
-  test('logs --follow shows every line as it is written and ends with the container', async () => {
-    await kubectl.apply(singlePod('scribe', { command: [...endingOnRequest(scribe)] }, { restartPolicy: 'Never' }));
+  test('logs --follow shows every line as it is written and exits with the container', async () => {
+    await kubectl.apply(singlePod('scribe', { command: [...exitingOnSigterm(scribe)] }, { restartPolicy: 'Never' }));
     await kubectl.run('wait', 'pod/scribe', '--for=condition=Ready', '--timeout=30s');
     const signal = await signalsTo(cluster, 'scribe');
     await using following = kubectl.start('logs', '--follow', 'scribe');
     const arrival = (line: string): Promise<string> =>
-      until({ what: `"${line}" arrives`, withinMs, look: () => following.stdout, isSo: (seen) => seen.includes(line) });
+      until({
+        what: `"${line}" arrives`,
+        withinMs,
+        poll: () => following.stdout,
+        condition: (seen) => seen.includes(line),
+      });
     await arrival('ready');
     for (const line of ['line 1', 'line 2', 'line 3']) {
       await signal('USR1');
@@ -40,7 +45,7 @@ export function logs(cluster: Cluster): void {
     expect(following.stdout).toBe('ready\nline 1\nline 2\nline 3\nthe end\n');
   });
 
-  test('--tail, --timestamps, --since and a limit in bytes choose among the lines of a pod that has ended', async () => {
+  test('--tail, --timestamps, --since and --limit-bytes select lines of a terminated pod', async () => {
     await kubectl.run('wait', 'pod/scribe', '--for=jsonpath={.status.phase}=Succeeded', '--timeout=30s');
     expect(await kubectl.run('logs', 'scribe', '--tail=2')).toBe('line 3\nthe end\n');
     expect(await kubectl.run('logs', 'scribe', '--timestamps', '--tail=1')).toMatch(
@@ -57,29 +62,31 @@ export function logs(cluster: Cluster): void {
     await kubectl.apply(
       singlePod(
         'again',
-        { command: [...endingOnRequest(once)], ...volume },
+        { command: [...exitingOnSigterm(once)], ...volume },
         { volumes: [{ name: 'work', emptyDir: {} }] },
       ),
     );
     await until({
       what: 'the second run writes',
       withinMs,
-      look: () => kubectl.run('logs', 'again'),
-      isSo: (seen) => seen === 'second run\n',
+      poll: () => kubectl.run('logs', 'again'),
+      condition: (seen) => seen === 'second run\n',
     });
     expect(await kubectl.run('logs', 'again', '--previous')).toBe('first run\n');
   });
 
-  test('what cannot be shown is refused in a sentence', async () => {
-    expect(await kubectl.refused('logs', 'nobody')).toContain('pods "nobody" not found');
-    expect(await kubectl.refused('logs', 'again', '-c', 'other')).toMatch(/container other is not valid for pod again/);
-    expect(await kubectl.refused('logs', 'scribe', '--previous')).toMatch(
+  test('a request for logs that do not exist fails with an error message', async () => {
+    expect(await kubectl.rejected('logs', 'nobody')).toContain('pods "nobody" not found');
+    expect(await kubectl.rejected('logs', 'again', '-c', 'other')).toMatch(
+      /container other is not valid for pod again/,
+    );
+    expect(await kubectl.rejected('logs', 'scribe', '--previous')).toMatch(
       /previous terminated container "main" in pod "scribe" not found/,
     );
   });
 }
 
-/** Sends signals to the only container of a pod, from the side of the engine. */
+/** Sends signals to a pod's only container through the Docker Engine. */
 async function signalsTo(cluster: Cluster, pod: string): Promise<(signal: string) => Promise<string>> {
   const kubectl = cluster.kubectl.in(namespace);
   const id = await kubectl.run('get', 'pod', pod, '-o', 'jsonpath={.status.containerStatuses[0].containerID}');

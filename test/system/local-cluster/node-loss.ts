@@ -1,24 +1,24 @@
 import { expect, test } from 'vitest';
 import { loseNodes, podsOn, readyCondition, untilLost, untilReadyNode } from '../scenarios/node-loss.ts';
 import type { Cluster } from '../support/cluster.ts';
-import { Docker, lifeOf } from '../support/docker.ts';
+import { containerRuns, Docker } from '../support/docker.ts';
 import { spreadOver, webDeployment } from '../support/manifests.ts';
 import { record } from '../support/measured-times.ts';
-import { storyNamespace } from '../support/namespace.ts';
-import { containerIds, isActive, isReady, nodeOf, untilPods, untilReady } from '../support/pod-facts.ts';
-import { patience, promises } from '../support/promises.ts';
+import { suiteNamespace } from '../support/namespace.ts';
+import { containerIds, isActive, isReady, nodeOf, untilPods, untilReady } from '../support/pod-status.ts';
+import { promises, testTimeoutMs } from '../support/promises.ts';
 import { until } from '../support/waiting.ts';
 
 const namespace = 'node-loss';
 const victim = 'node-2';
 
 export function nodeLoss(cluster: Cluster): void {
-  const kubectl = storyNamespace(cluster, namespace);
+  const kubectl = suiteNamespace(cluster, namespace);
   const docker = new Docker();
   const app = 'web';
   const untilSixReady = () => untilReady(kubectl, namespace, { app, count: 6, withinMs: 60_000 });
 
-  test('an agent that is killed and at once started again restarts no container, and nobody replaces a pod', async () => {
+  test('when an agent is killed and restarted at once, no container is restarted and no pod is replaced', async () => {
     const spread = {
       topologySpreadConstraints: [
         spreadOver('topology.kubernetes.io/zone', app),
@@ -27,29 +27,29 @@ export function nodeLoss(cluster: Cluster): void {
     };
     await kubectl.apply(webDeployment({ name: app, replicas: 6, spec: spread }));
     const pods = await untilSixReady();
-    const before = lifeOf(await docker.runningOf({ namespace }));
+    const before = containerRuns(await docker.runningOf({ namespace }));
     await cluster.killProcess(victim);
     await cluster.start(victim);
-    // The node is still Ready for a moment without any agent; a log comes only from one that is back.
+    // The node stays Ready for a moment without an agent, but only a reconnected agent serves logs.
     const own = pods.find((pod) => nodeOf(pod) === victim)?.metadata.name ?? '';
     await until({
       what: `the new agent of ${victim} answers`,
       withinMs: 30_000,
-      look: () => kubectl.run('logs', own),
-      isSo: (log) => log.includes('serving'),
+      poll: () => kubectl.run('logs', own),
+      condition: (log) => log.includes('serving'),
     });
     await untilReadyNode(cluster.kubectl, victim, 20_000);
     expect(containerIds(await untilSixReady())).toEqual(containerIds(pods));
-    // An agent that was slow to start has been taken for lost: what was made in place of its pods goes again.
+    // If the agent was slow to start, its pods have been replaced. The replacements are deleted again.
     await until({
-      what: 'the same runs of the same containers go on, and no others',
+      what: 'exactly the same containers run, without restarts',
       withinMs: 30_000,
-      look: async () => lifeOf(await docker.runningOf({ namespace })),
-      isSo: (lives) => String(lives) === String(before),
+      poll: async () => containerRuns(await docker.runningOf({ namespace })),
+      condition: (runs) => String(runs) === String(before),
     });
   });
 
-  test('an agent that stays away: its pods are replaced elsewhere, the node is NotReady with a reason', async () => {
+  test('when an agent stays down, its pods are replaced elsewhere and the node is NotReady with a reason', async () => {
     const lost = await podsOn(kubectl, app, victim);
     expect(lost.length).toBeGreaterThan(0);
     await cluster.killProcess(victim);
@@ -62,7 +62,7 @@ export function nodeLoss(cluster: Cluster): void {
       app,
       what: `six pods are Ready on other nodes than ${victim}`,
       withinMs: 30_000,
-      isSo: (pods) => pods.filter((pod) => isReady(pod) && isActive(pod) && nodeOf(pod) !== victim).length === 6,
+      condition: (pods) => pods.filter((pod) => isReady(pod) && isActive(pod) && nodeOf(pod) !== victim).length === 6,
     });
     expect(await kubectl.run('get', 'pod', lost[0]?.metadata.name ?? '', '--no-headers')).toMatch(/ Unknown /);
     expect(await cluster.kubectl.run('get', 'node', victim, '--no-headers')).toMatch(/ NotReady /);
@@ -70,16 +70,16 @@ export function nodeLoss(cluster: Cluster): void {
     expect(untouched.map(({ Id }) => Id)).toEqual(containerIds(lost.slice(0, 1)));
   });
 
-  test('when it comes back after that, it keeps its containers and the surplus goes', async () => {
+  test('when the agent returns, it keeps its containers and surplus pods are deleted', async () => {
     const lost = await podsOn(kubectl, app, victim);
-    const before = lifeOf(await docker.runningOf({ namespace })).filter((life) =>
-      containerIds(lost).some((id) => life.startsWith(id.slice(0, 12))),
+    const before = containerRuns(await docker.runningOf({ namespace })).filter((run) =>
+      containerIds(lost).some((id) => run.startsWith(id.slice(0, 12))),
     );
     await cluster.start(victim);
     await untilReadyNode(cluster.kubectl, victim, 20_000);
     const pods = await untilSixReady();
     expect(containerIds(pods)).toEqual(expect.arrayContaining([...containerIds(lost)]));
-    const after = lifeOf(await docker.runningOf({ namespace }));
+    const after = containerRuns(await docker.runningOf({ namespace }));
     expect(after).toEqual(expect.arrayContaining([...before]));
     expect(after).toHaveLength(6);
     expect((await cluster.kubectl.run('get', 'node', victim, '-o', 'jsonpath={.spec.taints}')).trim()).toBe('');
@@ -87,7 +87,7 @@ export function nodeLoss(cluster: Cluster): void {
 
   test('agents and containers of a whole data center killed: all pods run in the other one', async () => {
     const names = (await cluster.nodes()).filter(({ zone }) => zone === 'dc-2').map(({ name }) => name);
-    const loss = { cluster, kubectl, namespace, app, count: 6, limitMs: patience(promises.nodeLost) };
+    const loss = { cluster, kubectl, namespace, app, count: 6, limitMs: testTimeoutMs(promises.nodeLost) };
     record(promises.nodeLost, await loseNodes(loss, names));
     const serving = (await kubectl.json<{ items: Parameters<typeof nodeOf>[0][] }>('get', 'pods')).items.filter((pod) =>
       isReady(pod),
@@ -100,7 +100,7 @@ export function nodeLoss(cluster: Cluster): void {
     expect(await docker.runningOf({ namespace })).toHaveLength(6);
   });
 
-  test('power on again: both nodes are Ready and six pods run, no more', async () => {
+  test('power restored: both nodes are Ready and exactly six pods run', async () => {
     for (const name of ['node-3', 'node-4']) {
       await cluster.start(name);
       await untilReadyNode(cluster.kubectl, name, 30_000);

@@ -5,8 +5,8 @@ import type { Container, Pod } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Cluster } from '../support/cluster.ts';
 import { singlePod } from '../support/manifests.ts';
-import { storyNamespace } from '../support/namespace.ts';
-import { endingOnRequest } from '../support/test-image.ts';
+import { suiteNamespace } from '../support/namespace.ts';
+import { exitingOnSigterm } from '../support/test-image.ts';
 import { until } from '../support/waiting.ts';
 
 const namespace = 'pods';
@@ -20,7 +20,10 @@ const settings = {
 };
 const keys = { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'keys' }, stringData: { password: 'swordfish' } };
 
-/** What the rich pod's container says of itself before it goes on copying a file that may change. */
+/**
+ * The script of the pod `rich`. It prints its arguments, environment and files, then keeps copying a file that may
+ * change.
+ */
 const report = `
 echo "args: $0 $1"
 echo "literal: $LITERAL; composed: $COMPOSED; from a map: $GREETING; all of a map: $COLOUR; secret: $PASSWORD"
@@ -32,7 +35,7 @@ trap 'exit 0' TERM
 while :; do cat /config/greeting > /work/seen; sleep 0.1; done
 `;
 
-function richPod(hostFolder: string): object {
+function richPod(hostDirectory: string): object {
   const fieldOf = (fieldPath: string) => ({ fieldRef: { fieldPath } });
   const main: Partial<Container> = {
     command: ['sh', '-c', report, 'zero'],
@@ -69,25 +72,25 @@ function richPod(hostFolder: string): object {
       { name: 'work', emptyDir: {} },
       { name: 'config', configMap: { name: 'settings' } },
       { name: 'secret', secret: { secretName: 'keys' } },
-      { name: 'host', hostPath: { path: hostFolder, type: 'Directory' } },
+      { name: 'host', hostPath: { path: hostDirectory, type: 'Directory' } },
     ],
   });
 }
 
-/** Two programs that see each other on the loopback device, and nothing of other pods. */
+/** Two containers that reach each other, and no other pod, on the loopback interface. */
 const pair = singlePod('pair', {});
 const asking = 'until wget -q -O - http://127.0.0.1:8080/ 2> /dev/null; do sleep 0.2; done; sleep 3600 & wait';
 
 export function podFeatures(cluster: Cluster): void {
-  const kubectl = storyNamespace(cluster, namespace);
-  const hostFolder = mkdtempSync(join(tmpdir(), 'berth-host-path-'));
+  const kubectl = suiteNamespace(cluster, namespace);
+  const hostDirectory = mkdtempSync(join(tmpdir(), 'berth-host-path-'));
   const podOf = (name: string): Promise<Pod> => kubectl.json<Pod>('get', 'pod', name);
   const untilPhase = (name: string, phase: string): Promise<Pod> =>
     until({
       what: `${name} is ${phase}`,
       withinMs,
-      look: () => podOf(name),
-      isSo: ({ status }) => status?.phase === phase,
+      poll: () => podOf(name),
+      condition: ({ status }) => status?.phase === phase,
     });
   const exec = async (pod: string, ...command: readonly string[]): Promise<string> => {
     const { spec, status } = await podOf(pod);
@@ -97,20 +100,20 @@ export function podFeatures(cluster: Cluster): void {
 
   beforeAll(async () => {
     await kubectl.apply(settings, keys);
-    await kubectl.apply(richPod(hostFolder));
+    await kubectl.apply(richPod(hostDirectory));
     await kubectl.run('wait', 'pod/rich', '--for=condition=Ready', '--timeout=30s');
   });
-  afterAll(() => rmSync(hostFolder, { recursive: true, force: true }));
+  afterAll(() => rmSync(hostDirectory, { recursive: true, force: true }));
 
   test('a container gets its arguments, environment and volumes', async () => {
     const { spec, status } = await podOf('rich');
-    const said = await until({
+    const output = await until({
       what: 'the container has reported',
       withinMs,
-      look: () => kubectl.run('logs', 'rich'),
-      isSo: (seen) => /^files:.*\n.*\n/m.test(seen),
+      poll: () => kubectl.run('logs', 'rich'),
+      condition: (seen) => /^files:.*\n.*\n/m.test(seen),
     });
-    expect(said.trimEnd().split('\n')).toEqual([
+    expect(output.trimEnd().split('\n')).toEqual([
       'args: zero one',
       'literal: plain; composed: very plain; from a map: hello; all of a map: blue; secret: swordfish',
       `pod: rich on ${spec.nodeName} with ${status?.podIP}; memory limit: ${32 << 20}`,
@@ -118,10 +121,10 @@ export function podFeatures(cluster: Cluster): void {
       'files: hello swordfish COLOUR',
       'greeting',
     ]);
-    expect(readFileSync(join(hostFolder, 'file'), 'utf8')).toBe('from the pod\n');
+    expect(readFileSync(join(hostDirectory, 'file'), 'utf8')).toBe('from the pod\n');
   });
 
-  test('limits become limits of the kernel, requests its shares', async () => {
+  test('limits become cgroup limits, and requests become CPU shares', async () => {
     const engine = cluster.engineOf((await podOf('rich')).spec.nodeName ?? '');
     const [view] = await engine.runningOf({ namespace, pod: 'rich' });
     expect(view?.HostConfig).toMatchObject({ Memory: 32 << 20, CpuShares: 51, CpuQuota: 25_000, CpuPeriod: 100_000 });
@@ -139,8 +142,8 @@ export function podFeatures(cluster: Cluster): void {
     await until({
       what: 'the file has the new content',
       withinMs,
-      look: () => exec('rich', 'cat', '/work/seen'),
-      isSo: (seen) => seen === 'good evening',
+      poll: () => exec('rich', 'cat', '/work/seen'),
+      condition: (seen) => seen === 'good evening',
     });
   });
 
@@ -149,19 +152,19 @@ export function podFeatures(cluster: Cluster): void {
     const second: Container = {
       ...(spec.containers[0] as Container),
       name: 'asker',
-      command: [...endingOnRequest(asking)],
+      command: [...exitingOnSigterm(asking)],
     };
     await kubectl.apply({ ...pair, spec: { ...spec, containers: [...spec.containers, second] } });
     await kubectl.run('wait', 'pod/pair', '--for=condition=Ready', '--timeout=30s');
     await until({
       what: 'the second container reads the page of the first',
       withinMs,
-      look: () => kubectl.run('logs', 'pair', '-c', 'asker'),
-      isSo: (seen) => seen === 'pair version 1\n',
+      poll: () => kubectl.run('logs', 'pair', '-c', 'asker'),
+      condition: (seen) => seen === 'pair version 1\n',
     });
   });
 
-  test('restart policies: Never ends for good, OnFailure tries again until it works', async () => {
+  test('restart policies: Never does not restart, and OnFailure restarts until the container succeeds', async () => {
     const volume = { volumeMounts: [{ name: 'work', mountPath: '/work' }] };
     const second = 'test -e /work/ran && exit 0; touch /work/ran; exit 1';
     await kubectl.apply(
@@ -186,73 +189,73 @@ export function podFeatures(cluster: Cluster): void {
     );
   });
 
-  test('a container that keeps failing is restarted with a back-off, and the status says so', async () => {
+  test('a container that keeps failing is restarted with a back-off, which its status reports', async () => {
     await kubectl.apply(singlePod('crashing', { command: ['sh', '-c', 'exit 1'] }));
     await until({
       what: 'kubectl shows CrashLoopBackOff',
       withinMs,
-      look: () => kubectl.run('get', 'pod', 'crashing', '--no-headers'),
-      isSo: (seen) => /CrashLoopBackOff +[1-9]/.test(seen),
+      poll: () => kubectl.run('get', 'pod', 'crashing', '--no-headers'),
+      condition: (seen) => /CrashLoopBackOff +[1-9]/.test(seen),
     });
   });
 
-  test('a container that takes more memory than its limit is killed for it', async () => {
-    // The engine listens for the kernel's word on memory only once it has started the program.
+  test('a container that exceeds its memory limit is OOM-killed', async () => {
+    // The engine subscribes to the kernel's OOM notifications only after it has started the process.
     const script = 'until test -e /host/eat; do sleep 0.1; done; exec dd if=/dev/zero of=/dev/null bs=96M count=1';
     const greedy = {
       command: ['sh', '-c', script],
       resources: { limits: { memory: '24Mi' } },
       volumeMounts: [{ name: 'host', mountPath: '/host' }],
     };
-    const volumes = [{ name: 'host', hostPath: { path: hostFolder, type: 'Directory' } }];
+    const volumes = [{ name: 'host', hostPath: { path: hostDirectory, type: 'Directory' } }];
     await kubectl.apply(singlePod('greedy', greedy, { restartPolicy: 'Never', volumes }));
     await untilPhase('greedy', 'Running');
-    writeFileSync(join(hostFolder, 'eat'), '');
+    writeFileSync(join(hostDirectory, 'eat'), '');
     const { status } = await untilPhase('greedy', 'Failed');
     expect(status?.containerStatuses?.[0]?.state?.terminated).toMatchObject({ reason: 'OOMKilled', exitCode: 137 });
   });
 
-  test('an image that is not there is named in the status', async () => {
+  test('the status names a missing image', async () => {
     await kubectl.apply(singlePod('no-image', { image: 'berth.test/nowhere:1' }));
     await until({
       what: 'kubectl shows the reason',
       withinMs,
-      look: () => kubectl.run('get', 'pod', 'no-image', '--no-headers'),
-      isSo: (seen) => seen.includes('ErrImageNeverPull'),
+      poll: () => kubectl.run('get', 'pod', 'no-image', '--no-headers'),
+      condition: (seen) => seen.includes('ErrImageNeverPull'),
     });
     expect(await kubectl.run('describe', 'pod', 'no-image')).toContain('berth.test/nowhere:1');
   });
 
   test('a failing liveness probe restarts the container', async () => {
-    // On a busy machine an answer may be late, and a start slow: only the missing file is to fail a probe.
+    // On a busy machine responses and starts can be slow. Only the missing file must fail a probe.
     const often = { periodSeconds: 1, timeoutSeconds: 10 };
     const livenessProbe = { httpGet: { path: '/healthz', port: 8080 }, ...often, failureThreshold: 1 };
     const startupProbe = { tcpSocket: { port: 8080 }, ...often, failureThreshold: 30 };
     const volumeMounts = [{ name: 'pages', mountPath: '/tmp/www' }];
-    const volumes = [{ name: 'pages', hostPath: { path: hostFolder, type: 'Directory' } }];
+    const volumes = [{ name: 'pages', hostPath: { path: hostDirectory, type: 'Directory' } }];
     await kubectl.apply(singlePod('alive', { livenessProbe, startupProbe, volumeMounts }, { volumes }));
     await kubectl.run('wait', 'pod/alive', '--for=condition=Ready', '--timeout=30s');
-    // From outside: a command in the container could be killed by the restart that it causes.
-    rmSync(join(hostFolder, 'healthz'));
+    // Remove the file from outside, because an exec could be killed by the restart that it causes.
+    rmSync(join(hostDirectory, 'healthz'));
     await until({
       what: 'one restart is counted',
       withinMs,
-      look: () => podOf('alive'),
-      isSo: ({ status }) => status?.containerStatuses?.[0]?.restartCount === 1,
+      poll: () => podOf('alive'),
+      condition: ({ status }) => status?.containerStatuses?.[0]?.restartCount === 1,
     });
     await kubectl.run('wait', 'pod/alive', '--for=condition=Ready', '--timeout=30s');
     const unhealthy = 'involvedObject.name=alive,reason=Unhealthy';
     await until({
       what: 'an event names the probe',
       withinMs,
-      look: () => kubectl.run('get', 'events', '--field-selector', unhealthy, '-o', 'jsonpath={.items[*].message}'),
-      isSo: (said) => said.includes('Liveness probe failed'),
+      poll: () => kubectl.run('get', 'events', '--field-selector', unhealthy, '-o', 'jsonpath={.items[*].message}'),
+      condition: (output) => output.includes('Liveness probe failed'),
     });
   });
 
-  test('a container is asked to stop, may say goodbye, and is killed when its grace is over', async () => {
+  test('a container gets SIGTERM, can shut down gracefully, and is killed after its grace period', async () => {
     await kubectl.apply(
-      // It ends when it is asked to, however late a busy machine gets round to that.
+      // This pod exits on SIGTERM. The long grace period allows for a busy machine.
       singlePod('polite', {}, { terminationGracePeriodSeconds: 30 }),
       singlePod(
         'stubborn',
@@ -265,8 +268,8 @@ export function podFeatures(cluster: Cluster): void {
     await until({
       what: 'the log is followed',
       withinMs,
-      look: () => goodbye.stdout,
-      isSo: (seen) => seen.includes('serving'),
+      poll: () => goodbye.stdout,
+      condition: (seen) => seen.includes('serving'),
     });
     await kubectl.run('delete', 'pod', 'polite', 'stubborn', '--timeout=20s');
     await goodbye.ended();

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { Cluster } from '../support/cluster.ts';
 import { Docker } from '../support/docker.ts';
 import { webDeployment } from '../support/manifests.ts';
-import { untilReady } from '../support/pod-facts.ts';
+import { untilReady } from '../support/pod-status.ts';
 import { until } from '../support/waiting.ts';
 
 const namespace = 'removal';
@@ -14,7 +14,7 @@ export function removal(cluster: Cluster): void {
   const names = (resources: string): Promise<string> =>
     kubectl.run('get', resources, '-o', 'name', '--ignore-not-found');
 
-  test('deleting a Deployment deletes what it owns; orphaning leaves it', async () => {
+  test('deleting a Deployment deletes its dependents, and --cascade=orphan keeps them', async () => {
     await cluster.kubectl.run('create', 'namespace', namespace);
     await kubectl.apply(
       webDeployment({ name: 'owner', replicas: 1 }),
@@ -43,7 +43,7 @@ export function removal(cluster: Cluster): void {
       (await names('replicasets')).trim().split('/')[1] ?? '',
     );
     await cluster.kubectl.run('delete', 'namespace', namespace, '--timeout=60s');
-    expect(await cluster.kubectl.refused('get', 'namespace', namespace)).toContain('NotFound');
+    expect(await cluster.kubectl.rejected('get', 'namespace', namespace)).toContain('NotFound');
     expect(
       await names(
         'pods,replicasets,deployments,services,endpoints,endpointslices,configmaps,secrets,serviceaccounts,events',
@@ -52,8 +52,8 @@ export function removal(cluster: Cluster): void {
     await until({
       what: 'no container of the namespace is left',
       withinMs,
-      look: () => docker.withLabels({ 'berth.dev/namespace': namespace }),
-      isSo: (left) => left.length === 0,
+      poll: () => docker.withLabels({ 'berth.dev/namespace': namespace }),
+      condition: (left) => left.length === 0,
     });
   });
 
@@ -62,8 +62,8 @@ export function removal(cluster: Cluster): void {
     await until({
       what: 'the new namespace has its defaults, and nothing else',
       withinMs,
-      look: () => names('configmaps,serviceaccounts,pods,secrets'),
-      isSo: (seen) => seen === 'configmap/kube-root-ca.crt\nserviceaccount/default\n',
+      poll: () => names('configmaps,serviceaccounts,pods,secrets'),
+      condition: (seen) => seen === 'configmap/kube-root-ca.crt\nserviceaccount/default\n',
     });
     await cluster.kubectl.run('delete', 'namespace', namespace, '--wait=false');
   });

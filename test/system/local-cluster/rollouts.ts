@@ -3,15 +3,15 @@ import { expect, test } from 'vitest';
 import type { Cluster } from '../support/cluster.ts';
 import { Docker } from '../support/docker.ts';
 import { webDeployment } from '../support/manifests.ts';
-import { storyNamespace } from '../support/namespace.ts';
-import { untilReady } from '../support/pod-facts.ts';
+import { suiteNamespace } from '../support/namespace.ts';
+import { untilReady } from '../support/pod-status.ts';
 import { image, newerImage } from '../support/test-image.ts';
 
 const namespace = 'rollouts';
 const withinMs = 60_000;
 
 export function rollouts(cluster: Cluster): void {
-  const kubectl = storyNamespace(cluster, namespace);
+  const kubectl = suiteNamespace(cluster, namespace);
   const docker = new Docker();
 
   const replicaSets = async (): Promise<readonly (readonly [image: string, replicas: number])[]> => {
@@ -25,7 +25,7 @@ export function rollouts(cluster: Cluster): void {
   const counts = async (): Promise<Deployment['status']> =>
     (await kubectl.json<Deployment>('get', 'deployment', 'web')).status;
 
-  test('kubectl apply makes a Deployment of 6: six pods, six containers', async () => {
+  test('kubectl apply creates a Deployment of 6 replicas: six pods, six containers', async () => {
     expect(await kubectl.apply(webDeployment({ name: 'web', replicas: 6 }))).toContain('deployment.apps/web created');
     await kubectl.run('rollout', 'status', 'deployment/web', '--timeout=60s');
     await untilReady(kubectl, namespace, { app: 'web', count: 6, withinMs });
@@ -34,7 +34,7 @@ export function rollouts(cluster: Cluster): void {
     expect(await kubectl.run('get', 'deployment', 'web', '--no-headers')).toMatch(/^web +6\/6 +6 +6 /);
   });
 
-  test('kubectl scale makes it 12, spread over all nodes', async () => {
+  test('kubectl scale increases it to 12 replicas, spread over all nodes', async () => {
     await kubectl.run('scale', 'deployment/web', '--replicas=12');
     await kubectl.run('rollout', 'status', 'deployment/web', '--timeout=60s');
     const pods = await untilReady(kubectl, namespace, { app: 'web', count: 12, withinMs });
@@ -42,7 +42,7 @@ export function rollouts(cluster: Cluster): void {
     expect(await docker.runningOf({ namespace })).toHaveLength(12);
   });
 
-  test('set image rolls over to the new image and keeps the old ReplicaSet', async () => {
+  test('set image rolls out the new image and keeps the old ReplicaSet', async () => {
     await kubectl.run('set', 'image', 'deployment/web', `web=${newerImage}`);
     expect(await kubectl.run('rollout', 'status', 'deployment/web', '--timeout=90s')).toContain(
       'successfully rolled out',
@@ -58,7 +58,7 @@ export function rollouts(cluster: Cluster): void {
     expect(await kubectl.run('rollout', 'history', 'deployment/web')).toMatch(/^1 .*\n2 /m);
   });
 
-  test('rollout undo takes the old ReplicaSet up again', async () => {
+  test('rollout undo scales the old ReplicaSet up again', async () => {
     expect(await kubectl.run('rollout', 'undo', 'deployment/web')).toContain('rolled back');
     await kubectl.run('rollout', 'status', 'deployment/web', '--timeout=90s');
     expect(await replicaSets()).toEqual([

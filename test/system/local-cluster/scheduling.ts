@@ -2,24 +2,24 @@ import type { Pod } from '@berth/api';
 import { expect, test } from 'vitest';
 import type { Cluster } from '../support/cluster.ts';
 import { singlePod } from '../support/manifests.ts';
-import { storyNamespace } from '../support/namespace.ts';
-import { isReady, nodeOf, untilPods } from '../support/pod-facts.ts';
-import { endingOnRequest } from '../support/test-image.ts';
+import { suiteNamespace } from '../support/namespace.ts';
+import { isReady, nodeOf, untilPods } from '../support/pod-status.ts';
+import { exitingOnSigterm } from '../support/test-image.ts';
 import { until } from '../support/waiting.ts';
 
 const namespace = 'scheduling';
 const withinMs = 20_000;
-const idle = { command: endingOnRequest('sleep 3600 & wait') as string[] };
+const idle = { command: exitingOnSigterm('sleep 3600 & wait') as string[] };
 
 export function scheduling(cluster: Cluster): void {
-  const kubectl = storyNamespace(cluster, namespace);
+  const kubectl = suiteNamespace(cluster, namespace);
 
-  /** The sentence with which the scheduler says why a pod stays Pending. */
-  const untilRefused = (pod: string, wanted: RegExp): Promise<string> =>
+  /** Waits for the scheduler's message that explains why a pod stays Pending. */
+  const untilUnschedulable = (pod: string, wanted: RegExp): Promise<string> =>
     until({
       what: `an event says why ${pod} is not scheduled`,
       withinMs,
-      look: () =>
+      poll: () =>
         kubectl.run(
           'get',
           'events',
@@ -28,12 +28,12 @@ export function scheduling(cluster: Cluster): void {
           '-o',
           'jsonpath={.items[*].message}',
         ),
-      isSo: (said) => wanted.test(said),
+      condition: (output) => wanted.test(output),
     });
 
-  test('a pod that asks for 64 CPUs stays Pending with a sentence that counts the nodes per reason', async () => {
+  test('a pod that requests 64 CPUs stays Pending with a message that counts the nodes per reason', async () => {
     await kubectl.apply(singlePod('huge', { ...idle, resources: { requests: { cpu: '64' } } }));
-    await untilRefused('huge', /^0\/4 nodes are available: 4 Insufficient cpu\./);
+    await untilUnschedulable('huge', /^0\/4 nodes are available: 4 Insufficient cpu\./);
     const described = await kubectl.run('describe', 'pod', 'huge');
     expect(described).toMatch(/^Status: +Pending$/m);
     expect(described).toMatch(/PodScheduled +False/);
@@ -45,16 +45,16 @@ export function scheduling(cluster: Cluster): void {
     });
   });
 
-  test('different reasons of different nodes are counted apart; once one is lifted, the pod runs', async () => {
+  test('each reason is counted separately, and the pod runs once a node becomes feasible', async () => {
     const selected = { nodeSelector: { 'topology.kubernetes.io/zone': 'dc-1' } };
     await cluster.kubectl.run('cordon', 'node-1');
     await cluster.kubectl.run('taint', 'node', 'node-2', 'reserved=yes:NoSchedule');
     try {
       await kubectl.apply(singlePod('choosy', idle, selected));
-      const said = await untilRefused('choosy', /^0\/4 nodes are available: /);
-      expect(said).toContain('1 node(s) were unschedulable');
-      expect(said).toContain('1 node(s) had untolerated taint {reserved: yes}');
-      expect(said).toContain("2 node(s) didn't match Pod's node affinity/selector");
+      const output = await untilUnschedulable('choosy', /^0\/4 nodes are available: /);
+      expect(output).toContain('1 node(s) were unschedulable');
+      expect(output).toContain('1 node(s) had untolerated taint {reserved: yes}');
+      expect(output).toContain("2 node(s) didn't match Pod's node affinity/selector");
     } finally {
       await cluster.kubectl.run('taint', 'node', 'node-2', 'reserved-');
     }
@@ -62,13 +62,13 @@ export function scheduling(cluster: Cluster): void {
       app: 'choosy',
       what: 'choosy is Ready',
       withinMs,
-      isSo: (pods) => pods.every(isReady),
+      condition: (pods) => pods.every(isReady),
     });
     await cluster.kubectl.run('uncordon', 'node-1');
     expect(pod === undefined ? '' : nodeOf(pod)).toBe('node-2');
   });
 
-  test('a port of the node is given to one pod of each node; the fifth waits until one is free', async () => {
+  test('a host port is assigned to one pod per node, and the fifth pod waits until a port is free', async () => {
     const ports = [{ containerPort: 8080, hostPort: 31_999 }];
     const names = [1, 2, 3, 4, 5].map((number) => `port-${number}`);
     const labelled = names.map((name) => ({
@@ -80,17 +80,17 @@ export function scheduling(cluster: Cluster): void {
       app: 'port',
       what: 'four of five pods are Ready',
       withinMs,
-      isSo: (all) => all.filter(isReady).length === 4,
+      condition: (all) => all.filter(isReady).length === 4,
     });
     const waiting = pods.find((pod) => !isReady(pod))?.metadata.name ?? '';
     expect(new Set(pods.filter(isReady).map(nodeOf)).size).toBe(4);
-    await untilRefused(waiting, /4 node\(s\) didn't have free ports for the requested pod ports/);
+    await untilUnschedulable(waiting, /4 node\(s\) didn't have free ports for the requested pod ports/);
     await kubectl.run('delete', 'pod', names.find((name) => name !== waiting) ?? '', '--wait=false');
     await untilPods(kubectl, namespace, {
       app: 'port',
       what: `${waiting} has the free port`,
       withinMs,
-      isSo: (all) => all.some((pod) => pod.metadata.name === waiting && isReady(pod)),
+      condition: (all) => all.some((pod) => pod.metadata.name === waiting && isReady(pod)),
     });
   });
 }

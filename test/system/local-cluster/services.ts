@@ -1,15 +1,15 @@
 import type { Pod, Service } from '@berth/api';
 import { beforeAll, expect, test } from 'vitest';
 import type { Cluster } from '../support/cluster.ts';
-import { ask, whoAnswers } from '../support/http-answers.ts';
+import { distinctResponses, httpGet } from '../support/http-get.ts';
 import { webDeployment } from '../support/manifests.ts';
-import { storyNamespace } from '../support/namespace.ts';
-import { untilReady } from '../support/pod-facts.ts';
+import { suiteNamespace } from '../support/namespace.ts';
+import { untilReady } from '../support/pod-status.ts';
 import { until } from '../support/waiting.ts';
 
 const namespace = 'services';
 const withinMs = 30_000;
-/** The demo's image: Node resolves names the way every program with a C library does. */
+/** The demo image. Node resolves names through the C library, like most programs. */
 const clientImage = 'berth.dev/hello:1';
 
 const selector = { app: 'web' };
@@ -27,7 +27,7 @@ const headless = {
   spec: { clusterIP: 'None', selector, ports },
 };
 
-/** Runs in a pod: every name's addresses, then what the service answers under its name. */
+/** Runs in a pod. Prints the addresses of each name and the response of the Service. */
 const lookUp = `
 const { lookup } = require('node:dns').promises;
 const addresses = (name) => lookup(name, { all: true, family: 4 }).then((all) => all.map((each) => each.address).sort(), (error) => [error.code]);
@@ -45,7 +45,7 @@ interface LookedUp {
 }
 
 export function services(cluster: Cluster): void {
-  const kubectl = storyNamespace(cluster, namespace);
+  const kubectl = suiteNamespace(cluster, namespace);
   let pods: readonly Pod[] = [];
   let service: Service;
   const pages = (): readonly string[] => pods.map(({ metadata }) => `${metadata.name} version 1`).sort();
@@ -57,25 +57,25 @@ export function services(cluster: Cluster): void {
     service = await kubectl.json<Service>('get', 'service', 'web');
   });
 
-  /** Asks often enough that each of three pods answers, but for a chance of one in ten million. */
-  const answersOf = (url: string): Promise<readonly string[]> =>
+  /** Sends enough requests that the chance of missing one of three pods is about one in ten million. */
+  const untilAllPodsRespond = (url: string): Promise<readonly string[]> =>
     until({
       what: `all pods answer behind ${url}`,
       withinMs,
-      look: () => whoAnswers(url, 40),
-      isSo: (seen) => String(seen) === String(pages()),
+      poll: () => distinctResponses(url, 40),
+      condition: (seen) => String(seen) === String(pages()),
     });
 
-  test('the cluster IP is answered by every pod in turn', async () => {
-    await answersOf(`http://${spec().clusterIP}/`);
+  test('the cluster IP balances requests over all pods', async () => {
+    await untilAllPodsRespond(`http://${spec().clusterIP}/`);
   });
 
-  test("the node port is answered at every node's address", async () => {
+  test("the node port is reachable at every node's address", async () => {
     const nodePort = spec().ports?.[0]?.nodePort;
-    for (const { address } of await cluster.nodes()) await answersOf(`http://${address}:${nodePort}/`);
+    for (const { address } of await cluster.nodes()) await untilAllPodsRespond(`http://${address}:${nodePort}/`);
   });
 
-  test("a load balancer gets the nodes' addresses and answers there at the service's own port", async () => {
+  test("a LoadBalancer Service gets the nodes' addresses and is reachable there on its own port", async () => {
     const nodes = await cluster.nodes();
     const metadata = { name: 'balanced' };
     const balanced = { type: 'LoadBalancer', selector, ports: [{ port: 8088, targetPort: 'http' }] };
@@ -83,16 +83,16 @@ export function services(cluster: Cluster): void {
     const { status } = await until({
       what: 'the service has addresses',
       withinMs,
-      look: () => kubectl.json<Service>('get', 'service', 'balanced'),
-      isSo: ({ status: seen }) => (seen?.loadBalancer?.ingress ?? []).length > 0,
+      poll: () => kubectl.json<Service>('get', 'service', 'balanced'),
+      condition: ({ status: seen }) => (seen?.loadBalancer?.ingress ?? []).length > 0,
     });
     const ips = (status?.loadBalancer?.ingress ?? []).map(({ ip }) => ip);
     expect(ips).toEqual(nodes.map(({ address }) => address).sort());
-    for (const ip of ips) await answersOf(`http://${ip}:8088/`);
+    for (const ip of ips) await untilAllPodsRespond(`http://${ip}:8088/`);
     await kubectl.run('delete', 'service', 'balanced');
   });
 
-  test('names resolve in pods: short, with the namespace, in full; headless ones to the pods; from other namespaces too', async () => {
+  test('short, namespaced, fully qualified and headless names resolve in pods, also from other namespaces', async () => {
     const addresses = pods.map(({ status }) => status?.podIP ?? '').sort();
     const ip = [spec().clusterIP];
     const local = await lookedUp(kubectl.in(namespace), 'client', [
@@ -133,42 +133,42 @@ export function services(cluster: Cluster): void {
     const engine = cluster.engineOf(first?.spec.nodeName ?? '');
     await engine.run('exec', id, 'rm', '/tmp/www/healthz');
     await until({
-      what: 'the pod that is not ready answers no more',
+      what: 'the unready pod gets no more requests',
       withinMs,
-      look: () => whoAnswers(url, 40),
-      isSo: (seen) => !seen.includes(page) && seen.length === 2,
+      poll: () => distinctResponses(url, 40),
+      condition: (seen) => !seen.includes(page) && seen.length === 2,
     });
     await engine.run('exec', id, 'touch', '/tmp/www/healthz');
-    await answersOf(url);
+    await untilAllPodsRespond(url);
   });
 
   test('the endpoints follow a change of scale, in Endpoints and EndpointSlices', async () => {
     await kubectl.run('scale', 'deployment/web', '--replicas=1');
     [...pods] = await untilReady(kubectl, namespace, { app: 'web', count: 1, withinMs });
-    await answersOf(`http://${spec().clusterIP}/`);
+    await untilAllPodsRespond(`http://${spec().clusterIP}/`);
     const ip = pods[0]?.status?.podIP;
     expect(await kubectl.run('get', 'endpoints', 'web', '--no-headers')).toContain(`${ip}:8080`);
     const addresses = 'jsonpath={.items[*].endpoints[*].addresses[*]}';
     await until({
       what: `the slices name ${ip} alone`,
       withinMs,
-      look: () => kubectl.run('get', 'endpointslices', '-l', 'kubernetes.io/service-name=web', '-o', addresses),
-      isSo: (seen) => seen === ip,
+      poll: () => kubectl.run('get', 'endpointslices', '-l', 'kubernetes.io/service-name=web', '-o', addresses),
+      condition: (seen) => seen === ip,
     });
   });
 
-  test('a deleted service answers no more', async () => {
+  test('a deleted Service is no longer reachable', async () => {
     await kubectl.run('delete', 'service', 'web');
     const url = `http://${spec().clusterIP}/`;
     await until({
-      what: `${url} is dead`,
+      what: `${url} is unreachable`,
       withinMs,
-      look: () =>
-        ask(url, 500).then(
+      poll: () =>
+        httpGet(url, 500).then(
           () => 'it answers',
           () => 'dead',
         ),
-      isSo: (seen) => seen === 'dead',
+      condition: (seen) => seen === 'dead',
     });
   });
 }
@@ -189,7 +189,7 @@ async function lookedUp(kubectl: Cluster['kubectl'], name: string, names: readon
     ...names,
   );
   await kubectl.run('wait', `pod/${name}`, '--for=jsonpath={.status.phase}=Succeeded', '--timeout=30s');
-  const said = JSON.parse(await kubectl.run('logs', name)) as LookedUp;
+  const output = JSON.parse(await kubectl.run('logs', name)) as LookedUp;
   await kubectl.run('delete', 'pod', name, '--wait=false');
-  return said;
+  return output;
 }

@@ -5,7 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Cluster } from '../support/cluster.ts';
 import { run } from '../support/command.ts';
-import { ask } from '../support/http-answers.ts';
+import { httpGet } from '../support/http-get.ts';
 import { image, newerImage } from '../support/test-image.ts';
 import { until } from '../support/waiting.ts';
 
@@ -13,7 +13,7 @@ const port = 18_080;
 const url = `http://localhost:${port}/`;
 const requestGapMs = 10;
 
-/** A file as people have it. */
+/** A typical Compose file. */
 function composeFile(webImage: string): string {
   return `
 services:
@@ -40,7 +40,7 @@ secrets: {password: {file: password.txt}}
 `;
 }
 
-/** Without a health check a new copy would get requests as soon as it runs, which may be before it listens. */
+/** Without a health check, a new replica would get requests as soon as it runs, possibly before it listens. */
 const smallerFile = `
 services:
   web:
@@ -50,19 +50,19 @@ services:
     healthcheck: {test: "wget -q -O - http://127.0.0.1:8080/healthz", start_period: 30s, start_interval: 1s}
 `;
 
-/** Compose files become running applications: `berth stack`. */
+/** Tests of `berth stack`, which deploys Compose files. */
 export function stacks(cluster: Cluster): void {
-  let folder = '';
+  let directory = '';
   beforeAll(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'berth-stack-'));
-    await writeFile(join(folder, 'password.txt'), 'swordfish');
-    await writeFile(join(folder, '.env'), 'WHO=somebody');
+    directory = await mkdtemp(join(tmpdir(), 'berth-stack-'));
+    await writeFile(join(directory, 'password.txt'), 'swordfish');
+    await writeFile(join(directory, '.env'), 'WHO=somebody');
   });
   afterAll(async () => {
     await cluster.attemptBerth(['stack', 'rm', 'blog', '--volumes']);
-    await rm(folder, { recursive: true });
+    await rm(directory, { recursive: true });
   });
-  const file = (): string => join(folder, 'compose.yaml');
+  const file = (): string => join(directory, 'compose.yaml');
   const deploy = async (content: string) => {
     await writeFile(file(), content);
     return cluster.attemptBerth(['stack', 'deploy', '-c', file(), 'blog']);
@@ -71,7 +71,7 @@ export function stacks(cluster: Cluster): void {
   const inWeb = (script: string): Promise<string> =>
     cluster.kubectl.run('exec', '-n', 'blog', 'deployment/web', '--', 'sh', '-c', script);
 
-  test('deploy returns when everything is ready, and the port of the file answers', async () => {
+  test('deploy returns when everything is ready, and the published port responds', async () => {
     const { code, stderr, stdout } = await deploy(composeFile(image));
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
     expect(stdout).toMatch(/✓ setup: done[\s\S]*✓ web: 2\/2 ready[\s\S]*web answers at /);
@@ -79,33 +79,33 @@ export function stacks(cluster: Cluster): void {
     expect(await cluster.berth('stack', 'logs', 'blog', 'setup')).toMatch(/^setup-\S+ \| somebody was here\n$/);
   });
 
-  test('services find each other by the names of the file, and have their secrets and limits', async () => {
+  test('services resolve each other by their Compose names, and have their secrets and limits', async () => {
     expect(await inWeb('wget -q -O - http://my_db:5432')).toMatch(/^my-db-\S+ version 1\n$/);
     expect(await inWeb('cat /run/secrets/password; ulimit -n')).toBe('swordfish4321\n');
   });
 
-  test('an update leaves no gap, and what is no longer in the file goes; its volume stays', async () => {
+  test('an update causes no downtime and deletes removed services, but keeps their volumes', async () => {
     await cluster.kubectl.run('exec', '-n', 'blog', 'deployment/my-db', '--', 'touch', '/data/mine');
     let isOver = false;
     const update = deploy(smallerFile).finally(() => {
       isOver = true;
     });
-    for (; !isOver; await pause(requestGapMs)) expect((await ask(url, 10_000)).status).toBe(200);
+    for (; !isOver; await pause(requestGapMs)) expect((await httpGet(url, 10_000)).status).toBe(200);
     const { code, stdout } = await update;
     expect(code).toBe(0);
     expect(stdout).toContain('deployment.apps/my-db deleted: it is no longer in the file');
-    // The last old copy may still be on its way out.
+    // The last old replica may still be terminating.
     await until({
       what: 'the new version answers',
       withinMs: 30_000,
-      look: answer,
-      isSo: (page) => /version 2/.test(page),
+      poll: answer,
+      condition: (page) => /version 2/.test(page),
     });
     await deploy(composeFile(newerImage));
     expect(await cluster.kubectl.run('exec', '-n', 'blog', 'deployment/my-db', '--', 'ls', '/data')).toBe('mine\n');
   });
 
-  test('rm keeps the volumes, and deletes them when asked', async () => {
+  test('rm keeps the volumes unless --volumes is given', async () => {
     expect(await cluster.berth('stack', 'rm', 'blog')).toContain('volumes stay, with their data: data');
     expect(await cluster.kubectl.run('get', 'pods,services', '-n', 'blog', '-o', 'name')).toBe('');
     expect(await cluster.berth('stack', 'rm', 'blog', '--volumes')).toContain('namespace/blog deleted');

@@ -5,12 +5,15 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { Cluster } from '../support/cluster.ts';
 import { attempt, root, run } from '../support/command.ts';
-import { ask } from '../support/http-answers.ts';
+import { httpGet } from '../support/http-get.ts';
 import { record } from '../support/measured-times.ts';
-import { patience, promises } from '../support/promises.ts';
+import { promises, testTimeoutMs } from '../support/promises.ts';
 import { until } from '../support/waiting.ts';
 
-/** `npm run up` would install packages first, and that is not what these tests are to measure, nor to do below other tests' feet. */
+/**
+ * `npm run up` would install outdated packages first. That would distort the measurement and replace files that other
+ * tests are using.
+ */
 function expectInstalledPackages(): void {
   const stamp = join(root, 'node_modules/.berth-lock');
   const wanted = createHash('sha256')
@@ -20,14 +23,14 @@ function expectInstalledPackages(): void {
     throw new Error('the installed packages are not those of package-lock.json; `npm test` installs them');
 }
 
-/** What `npm run up` prints; a free port, so that another cluster's does not matter. */
+/** Returns the output of `npm run up`. It uses a free port, to avoid a conflict with another cluster. */
 export async function npmRunUp(cluster: Cluster): Promise<string> {
   expectInstalledPackages();
   return run('npm', ['run', 'up', '--silent', '--', '--port', '0'], { env: cluster.environment });
 }
 
 export function start(cluster: Cluster, printed: () => string): void {
-  test('npm run up shows its progress, where the demo is, the kubeconfig, and what to try next', () => {
+  test('npm run up prints its progress, the demo URL, the kubeconfig and suggested next steps', () => {
     const output = printed();
     expect(output.match(/^✓ .+ \d+\.\d s$/gm)?.length).toBeGreaterThanOrEqual(5);
     expect(output).toMatch(/open +http:\/\/\S+\/$/m);
@@ -35,26 +38,26 @@ export function start(cluster: Cluster, printed: () => string): void {
     expect(output).toContain('Try next:');
   });
 
-  test('the demo answers within the promised time of the start, which is printed', async () => {
+  test('the demo responds within the guaranteed time, and the startup time is printed', async () => {
     const tookSeconds = Number(/from start to answering demo in ([\d.]+) s/.exec(printed())?.[1]);
     record(promises.demoAnswers, tookSeconds * 1000);
-    expect(tookSeconds * 1000).toBeLessThan(patience(promises.demoAnswers));
-    const answer = await ask(demoUrl(printed()), 20_000);
+    expect(tookSeconds * 1000).toBeLessThan(testTimeoutMs(promises.demoAnswers));
+    const answer = await httpGet(demoUrl(printed()), 20_000);
     expect(answer.status).toBe(200);
     expect(answer.body).toMatch(/<html/i);
   });
 
-  test('every copy of the demo takes its turn, on every node', async () => {
+  test('demo replicas on every node receive requests', async () => {
     const nodes = new Set<string>();
     await until({
-      what: 'copies of the demo on all four nodes answer',
+      what: 'demo replicas on all four nodes respond',
       withinMs: 20_000,
-      async look() {
-        const { body } = await ask(`${demoUrl(printed())}whoami`);
+      async poll() {
+        const { body } = await httpGet(`${demoUrl(printed())}whoami`);
         nodes.add((JSON.parse(body) as { node: string }).node);
         return [...nodes].sort();
       },
-      isSo: (seen) => seen.length === 4,
+      condition: (seen) => seen.length === 4,
     });
   });
 
@@ -75,10 +78,10 @@ export function start(cluster: Cluster, printed: () => string): void {
   test('three servers in both data centers form one control plane with one leader', async () => {
     // A server that has joined is ready before it is promoted.
     const { items, leader } = await until({
-      what: 'all servers vote',
+      what: 'all servers are voters',
       withinMs: 20_000,
-      look: () => cluster.servers(),
-      isSo: (list) => list.items.every(({ role }) => role === 'voter'),
+      poll: () => cluster.servers(),
+      condition: (list) => list.items.every(({ role }) => role === 'voter'),
     });
     expect(items.map(({ name, role }) => [name, role])).toEqual([
       ['server-1', 'voter'],
@@ -90,7 +93,7 @@ export function start(cluster: Cluster, printed: () => string): void {
     expect(new Set(zones)).toEqual(new Set(['dc-1', 'dc-2']));
   });
 
-  test('a second npm run up finds the cluster and says so', async () => {
+  test('a second npm run up reports that the cluster is running', async () => {
     const before = await cluster.hosts();
     const output = await npmRunUp(cluster);
     expect(output).toContain('running already');
@@ -98,7 +101,7 @@ export function start(cluster: Cluster, printed: () => string): void {
     expect(await cluster.hosts()).toEqual(before);
   });
 
-  test('every server tells that it lives and is ready, and has metrics', async () => {
+  test('every server serves /livez, /readyz and /metrics', async () => {
     const { items } = await cluster.servers();
     for (const { apiAddress } of items) {
       const server = cluster.kubectl.with({}, '--server', `https://${apiAddress}`);
@@ -108,7 +111,7 @@ export function start(cluster: Cluster, printed: () => string): void {
     }
   });
 
-  test('nothing of Berth speaks plain text: every listener on a host address wants TLS', async () => {
+  test('every Berth listener on a host address requires TLS', async () => {
     const pids = (await cluster.hosts()).map(({ pid }) => pid);
     const sockets = execFileSync('ss', ['--tcp', '--listening', '--numeric', '--processes', '--no-header'], {
       encoding: 'utf8',

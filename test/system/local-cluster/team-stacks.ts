@@ -30,11 +30,11 @@ services:
 
 /** A user with the role `edit` in one namespace uses stacks and local images. */
 export function teamStacks(cluster: Cluster): void {
-  let folder = '';
+  let directory = '';
   const asTeam = (command: string) =>
     attempt('bash', ['-o', 'pipefail', '-c', command], {
-      cwd: folder,
-      env: { KUBECONFIG: join(folder, 'kubeconfig'), NO_COLOR: '1', PATH: `${root}:${process.env['PATH']}` },
+      cwd: directory,
+      env: { KUBECONFIG: join(directory, 'kubeconfig'), NO_COLOR: '1', PATH: `${root}:${process.env['PATH']}` },
     });
   let commands: readonly string[] = [];
   const runDocumented = async (some: readonly string[]): Promise<void> => {
@@ -42,11 +42,11 @@ export function teamStacks(cluster: Cluster): void {
   };
 
   beforeAll(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'berth-team-stack-'));
-    for (const [name, content] of Object.entries(files)) await writeFile(join(folder, name), content);
+    directory = await mkdtemp(join(tmpdir(), 'berth-team-stack-'));
+    for (const [name, content] of Object.entries(files)) await writeFile(join(directory, name), content);
     await cluster.kubectl.run('create', 'namespace', 'team');
     await cluster.kubectl.run('create', 'rolebinding', 'dev', '-n', 'team', '--clusterrole=edit', '--user=dev');
-    await writeFile(join(folder, 'kubeconfig'), await cluster.berth('user', 'add', 'dev'));
+    await writeFile(join(directory, 'kubeconfig'), await cluster.berth('user', 'add', 'dev'));
     commands =
       /^## Commands\n[^#]*?```sh\n([^`]+)\n```/m
         .exec(await readFile(join(root, 'docs/stacks.md'), 'utf8'))?.[1]
@@ -59,7 +59,7 @@ export function teamStacks(cluster: Cluster): void {
       'rmi',
       ...names.filter((name) => /^berth\.local\/team[/:]/.test(name) || name.startsWith(built)),
     ]);
-    await rm(folder, { recursive: true });
+    await rm(directory, { recursive: true });
   });
 
   test('a stack is built and deployed, with the user, VOLUME and HEALTHCHECK of its image and a name with a dot', async () => {
@@ -76,15 +76,15 @@ export function teamStacks(cluster: Cluster): void {
     await runDocumented(commands.slice(2));
   });
 
-  test('an image is loaded under a name of the namespace only, whatever its archive says', async () => {
+  test('an image is loaded only under a name of the namespace, regardless of the name in its archive', async () => {
     expect((await asTeam(`berth image load ${image} -n team`)).stdout).toContain(`berth.local/team/${image} is on`);
     const [node] = await cluster.nodes();
     const send = (namespace: string, name: string) => {
       const path = `/apis/images.berth.dev/v1/namespaces/${namespace}/nodeimages/${node?.name}/load?name=${name}`;
-      return cluster.kubectl.attempt(['create', '--as=dev', '--raw', path, '-f', join(folder, 'image.tar')]);
+      return cluster.kubectl.attempt(['create', '--as=dev', '--raw', path, '-f', join(directory, 'image.tar')]);
     };
     await run('docker', ['tag', image, `${built}:inside`]);
-    await run('docker', ['save', '--output', join(folder, 'image.tar'), `${built}:inside`]);
+    await run('docker', ['save', '--output', join(directory, 'image.tar'), `${built}:inside`]);
     await run('docker', ['rmi', `${built}:inside`]);
     expect((await send('default', 'berth.local/default/raw:1')).stderr).toContain('Forbidden');
     expect((await send('team', 'berth.local/default/raw:1')).stderr).toContain('must be berth.local/team/NAME:TAG');

@@ -41,13 +41,13 @@ export function team(cluster: Cluster): void {
     await expect(run('berth', ['get', 'pods', '-n', 'default'], { env: asJane })).rejects.toThrow('forbidden');
   });
 
-  test('so does port-forward', async () => {
+  test('port-forward works with the role edit', async () => {
     await using forwarding = new RunningCommand('berth', ['port-forward', 'service/web', ':80'], { env: asJane });
     const port = await until({
       what: 'the port is forwarded',
       withinMs: 30_000,
-      look: async () => /127\.0\.0\.1:(\d+)/.exec(forwarding.stdout)?.[1],
-      isSo: (found) => found !== undefined,
+      poll: async () => /127\.0\.0\.1:(\d+)/.exec(forwarding.stdout)?.[1],
+      condition: (found) => found !== undefined,
     });
     expect(await (await fetch(`http://127.0.0.1:${port}/`)).text()).toContain('version 1');
   });

@@ -2,15 +2,15 @@ import type { Deployment, Pod } from '@berth/api';
 import { expect, test } from 'vitest';
 import type { Cluster } from '../support/cluster.ts';
 import { webDeployment } from '../support/manifests.ts';
-import { storyNamespace } from '../support/namespace.ts';
-import { untilReady } from '../support/pod-facts.ts';
+import { suiteNamespace } from '../support/namespace.ts';
+import { untilReady } from '../support/pod-status.ts';
 import { image } from '../support/test-image.ts';
 import { until } from '../support/waiting.ts';
 
 const namespace = 'workloads';
 const withinMs = 30_000;
 
-/** What StatefulSets and DaemonSets share with the Deployment of web containers. */
+/** The selector and template of the web Deployment, for use in StatefulSets and DaemonSets. */
 function webTemplate(name: string): Pick<Deployment['spec'], 'selector' | 'template'> {
   const { selector, template } = (webDeployment({ name, replicas: 1 }) as Deployment).spec;
   return { selector, template };
@@ -22,11 +22,11 @@ const sum = {
 };
 
 export function workloads(cluster: Cluster): void {
-  const kubectl = storyNamespace(cluster, namespace);
+  const kubectl = suiteNamespace(cluster, namespace);
   const podsOf = async (app: string): Promise<readonly Pod[]> =>
     (await kubectl.json<{ items: Pod[] }>('get', 'pods', '-l', `app=${app}`)).items;
 
-  test('a Job is complete when as many pods as it wants have ended well', async () => {
+  test('a Job is complete when the requested number of pods has succeeded', async () => {
     const spec = { completions: 3, parallelism: 2, template: { spec: sum } };
     await kubectl.apply({ apiVersion: 'batch/v1', kind: 'Job', metadata: { name: 'sum' }, spec });
     await kubectl.run('wait', 'job/sum', '--for=condition=Complete', '--timeout=60s');
@@ -34,14 +34,14 @@ export function workloads(cluster: Cluster): void {
     expect(await kubectl.run('logs', '-l', 'job-name=sum')).toBe('42\n42\n42\n');
   });
 
-  test('a CronJob is the pattern for a Job made by hand', async () => {
+  test('a Job can be created manually from a CronJob', async () => {
     const spec = { schedule: '0 3 * * *', jobTemplate: { spec: { template: { spec: sum } } } };
     await kubectl.apply({ apiVersion: 'batch/v1', kind: 'CronJob', metadata: { name: 'nightly' }, spec });
     await kubectl.run('create', 'job', 'now', '--from=cronjob/nightly');
     await kubectl.run('wait', 'job/now', '--for=condition=Complete', '--timeout=60s');
   });
 
-  test('the pods of a StatefulSet come in order and find each other by names that last', async () => {
+  test('the pods of a StatefulSet start in order and have stable DNS names', async () => {
     const service = { clusterIP: 'None', selector: { app: 'db' }, ports: [{ port: 80 }] };
     const spec = { replicas: 2, serviceName: 'db', ...webTemplate('db') };
     await kubectl.apply(
@@ -55,10 +55,10 @@ export function workloads(cluster: Cluster): void {
     const lookUp = ['exec', 'db-0', '--', 'nslookup', `db-1.db.${namespace}.svc.cluster.local`];
     const address = await addressOf('db-1');
     await until({
-      what: 'db-1 has a name',
+      what: 'db-1 has a DNS record',
       withinMs,
-      look: async () => (await kubectl.attempt(lookUp)).stdout,
-      isSo: (answer) => answer.includes(address),
+      poll: async () => (await kubectl.attempt(lookUp)).stdout,
+      condition: (answer) => answer.includes(address),
     });
     await kubectl.run('delete', 'pod', 'db-1');
     // The status of the set may still be that of before the deletion.
@@ -67,13 +67,13 @@ export function workloads(cluster: Cluster): void {
     expect((await podsOf('db')).map(({ metadata }) => metadata.name)).toEqual(['db-0', 'db-1']);
   });
 
-  test('a PodDisruptionBudget keeps a pod from eviction', async () => {
+  test('a PodDisruptionBudget blocks an eviction', async () => {
     await kubectl.run('create', 'pdb', 'db', '--selector=app=db', '--min-available=2');
     await until({
       what: 'the budget has counted its pods',
       withinMs,
-      look: () => kubectl.run('get', 'pdb', 'db', '-o', 'jsonpath={.status.currentHealthy}'),
-      isSo: (healthy) => healthy === '2',
+      poll: () => kubectl.run('get', 'pdb', 'db', '-o', 'jsonpath={.status.currentHealthy}'),
+      condition: (healthy) => healthy === '2',
     });
     const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name: 'db-0', namespace } };
     const path = `/api/v1/namespaces/${namespace}/pods/db-0/eviction`;

@@ -1,10 +1,10 @@
 import type { Pod } from '@berth/api';
 import type { Docker } from '../support/docker.ts';
 import type { Kubectl } from '../support/kubectl.ts';
-import { isActive, isReady, restartsOf, untilPods } from '../support/pod-facts.ts';
+import { isActive, isReady, restartsOf, untilPods } from '../support/pod-status.ts';
 
-/** Where a scenario plays: an app's pods, all Ready. */
-export interface Place {
+/** The application that a scenario acts on. All its pods are Ready. */
+export interface ScenarioTarget {
   readonly kubectl: Kubectl;
   readonly docker: Docker;
   readonly namespace: string;
@@ -12,17 +12,17 @@ export interface Place {
 }
 
 /** `docker kill`; milliseconds until the pod is Ready with a running container again. */
-export function killContainer(place: Place, pod: Pod, limitMs: number): Promise<number> {
+export function killContainer(place: ScenarioTarget, pod: Pod, limitMs: number): Promise<number> {
   return untilRestarted(place, pod, limitMs, ['kill']);
 }
 
 /** `docker rm -f`; milliseconds until the pod is Ready with a running container again. */
-export function loseContainer(place: Place, pod: Pod, limitMs: number): Promise<number> {
+export function loseContainer(place: ScenarioTarget, pod: Pod, limitMs: number): Promise<number> {
   return untilRestarted(place, pod, limitMs, ['rm', '--force']);
 }
 
 async function untilRestarted(
-  { kubectl, docker, namespace, app }: Place,
+  { kubectl, docker, namespace, app }: ScenarioTarget,
   pod: Pod,
   limitMs: number,
   command: readonly string[],
@@ -35,7 +35,7 @@ async function untilRestarted(
     app,
     what: `${name} was restarted and is Ready`,
     withinMs: limitMs,
-    isSo: (pods) =>
+    condition: (pods) =>
       pods.some((each) => each.metadata.uid === uid && restartsOf(each) > restartsOf(pod) && isReady(each)),
   });
   await docker.run(...command, container.Id);
@@ -44,7 +44,11 @@ async function untilRestarted(
 }
 
 /** `kubectl delete pod`; milliseconds until as many pods as before are Ready without it. */
-export async function replacePod({ kubectl, namespace, app }: Place, pod: Pod, limitMs: number): Promise<number> {
+export async function replacePod(
+  { kubectl, namespace, app }: ScenarioTarget,
+  pod: Pod,
+  limitMs: number,
+): Promise<number> {
   const { name = '', uid } = pod.metadata;
   const { items } = await kubectl.json<{ items: Pod[] }>('get', 'pods', '--selector', `app=${app}`);
   const wanted = items.filter(isActive).length;
@@ -53,7 +57,7 @@ export async function replacePod({ kubectl, namespace, app }: Place, pod: Pod, l
     app,
     what: `${wanted} pods are Ready without ${name}`,
     withinMs: limitMs,
-    isSo: (pods) =>
+    condition: (pods) =>
       pods.filter((each) => each.metadata.uid !== uid && isActive(each) && isReady(each)).length === wanted,
   });
   await kubectl.run('delete', 'pod', name, '--wait=false');

@@ -28,20 +28,20 @@ export async function loseLeader({ cluster, credentials, namespace, limitMs }: L
   const { pid } = await cluster.host(leader);
   if (pid === undefined) throw new Error(`${leader} does not run`);
   await using stream = new WriteStream({ servers, credentials, namespace, clientsPerServer: 2 });
-  const look = () => stream.acknowledged.length;
+  const poll = () => stream.acknowledged.length;
   await until({
     what: `${writesBefore} writes are acknowledged`,
     withinMs: 20_000,
-    look,
-    isSo: (seen) => seen >= writesBefore,
+    poll,
+    condition: (seen) => seen >= writesBefore,
   });
   const killedAtMs = performance.now();
   process.kill(pid, 'SIGKILL');
   await until({
     what: `${writesAfter} writes that were sent after ${leader} was killed are acknowledged`,
     withinMs: limitMs + 20_000,
-    look: () => stream.sentAfter(killedAtMs).length,
-    isSo: (seen) => seen >= writesAfter,
+    poll: () => stream.sentAfter(killedAtMs).length,
+    condition: (seen) => seen >= writesAfter,
   });
   await stream.stop();
   const next = Math.min(...stream.sentAfter(killedAtMs).map(({ acknowledgedAtMs }) => acknowledgedAtMs));

@@ -2,7 +2,7 @@ import type { Node, Pod } from '@berth/api';
 import type { Cluster } from '../support/cluster.ts';
 import type { Kubectl } from '../support/kubectl.ts';
 import { untilObjects } from '../support/object-watch.ts';
-import { isActive, isReady, nodeOf, untilPods } from '../support/pod-facts.ts';
+import { isActive, isReady, nodeOf, untilPods } from '../support/pod-status.ts';
 
 export interface NodeLoss {
   readonly cluster: Cluster;
@@ -14,7 +14,7 @@ export interface NodeLoss {
   readonly limitMs: number;
 }
 
-/** Cuts the power of nodes (agent and containers); milliseconds until all pods are Ready on others. */
+/** Powers nodes off (agent and containers). Returns the milliseconds until all pods are Ready on other nodes. */
 export async function loseNodes(
   { cluster, kubectl, namespace, app, count, limitMs }: NodeLoss,
   names: readonly string[],
@@ -24,7 +24,8 @@ export async function loseNodes(
     app,
     what: `${count} pods of ${app} are Ready on other nodes than ${names.join(', ')}`,
     withinMs: limitMs,
-    isSo: (pods) => pods.filter((pod) => isActive(pod) && isReady(pod) && !names.includes(nodeOf(pod))).length >= count,
+    condition: (pods) =>
+      pods.filter((pod) => isActive(pod) && isReady(pod) && !names.includes(nodeOf(pod))).length >= count,
   });
   await Promise.all([elsewhere, ...names.map((name) => cluster.dev('kill', name))]);
   return performance.now() - begin;
@@ -34,17 +35,17 @@ export function readyCondition(node: Node): NonNullable<NonNullable<Node['status
   return node.status?.conditions?.find(({ type }) => type === 'Ready');
 }
 
-/** Waits until a node is Ready and free of the taints of its loss. */
+/** Waits until a node is Ready and has no unreachable taints. */
 export function untilReadyNode(kubectl: Kubectl, name: string, withinMs: number): Promise<Node> {
-  const isSo = (node: Node): boolean => readyCondition(node)?.status === 'True' && lossTaints(node).length === 0;
-  return untilNode(kubectl, { name, what: `${name} is Ready and not tainted`, withinMs, isSo });
+  const condition = (node: Node): boolean => readyCondition(node)?.status === 'True' && lossTaints(node).length === 0;
+  return untilNode(kubectl, { name, what: `${name} is Ready and not tainted`, withinMs, condition });
 }
 
-/** Waits until a node counts as lost: Ready=Unknown, and tainted so that nothing starts or stays there. */
+/** Waits until a node has Ready=Unknown and the unreachable taints NoSchedule and NoExecute. */
 export function untilLost(kubectl: Kubectl, name: string, withinMs: number): Promise<Node> {
-  const isSo = (node: Node): boolean =>
+  const condition = (node: Node): boolean =>
     readyCondition(node)?.status === 'Unknown' && String(lossTaints(node).sort()) === 'NoExecute,NoSchedule';
-  return untilNode(kubectl, { name, what: `${name} is Unknown and tainted unreachable`, withinMs, isSo });
+  return untilNode(kubectl, { name, what: `${name} is Unknown and tainted unreachable`, withinMs, condition });
 }
 
 function lossTaints({ spec }: Node): string[] {
@@ -56,19 +57,19 @@ interface AwaitedNode {
   readonly name: string;
   readonly what: string;
   readonly withinMs: number;
-  isSo(node: Node): boolean;
+  condition(node: Node): boolean;
 }
 
-async function untilNode(kubectl: Kubectl, { name, what, withinMs, isSo }: AwaitedNode): Promise<Node> {
+async function untilNode(kubectl: Kubectl, { name, what, withinMs, condition }: AwaitedNode): Promise<Node> {
   const ofName = (nodes: readonly Node[]): Node[] => nodes.filter(({ metadata }) => metadata.name === name);
   const nodes = await untilObjects<Node>(kubectl, {
     resource: 'nodes',
     what,
     withinMs,
-    isSo: (all) => ofName(all).some(isSo),
+    condition: (all) => ofName(all).some(condition),
   });
   const [node] = ofName(nodes);
-  if (node === undefined) throw new Error(`no node is called ${name}`);
+  if (node === undefined) throw new Error(`node ${name} not found`);
   return node;
 }
 

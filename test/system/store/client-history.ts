@@ -9,13 +9,13 @@ const keys = 6;
 let runs = 0;
 const maxSteps = 3_000_000;
 
-/** Clients that read, write and delete a few keys through all members, and remember what they were told. */
+/** Clients that read, write and delete a few keys through all members, and record the responses. */
 export class Clients {
   readonly #members: readonly MemberProcess[];
   readonly #history = new History();
   readonly #running: Promise<void>[];
   readonly #written: number[];
-  /** Keys of its own: a history begins with nothing. */
+  /** Each instance has its own keys, because a history must start from an empty state. */
   readonly #prefix = `/history/${++runs}/`;
   #stopped = false;
 
@@ -26,7 +26,7 @@ export class Clients {
     this.#running = clients.map((member, client) => this.#run(client, member));
   }
 
-  /** Each of these members gets this many more writes acknowledged. */
+  /** Waits until each of these members has acknowledged this many more writes. */
   async progress(writes: number, members: readonly MemberProcess[] = this.#members): Promise<void> {
     const goals = members.map((member) => (this.#written[this.#members.indexOf(member)] as number) + writes);
     while (
@@ -44,7 +44,7 @@ export class Clients {
     return Math.max(...ends.slice(1).map((end, index) => end - (ends[index] as number))) / 1000;
   }
 
-  /** Ends the clients and proves what they saw: as if there had been one store, and every write was done once. */
+  /** Stops the clients and checks that their history is linearizable and that every write was applied once. */
   async check(): Promise<void> {
     this.#stopped = true;
     await Promise.all(this.#running);
@@ -94,7 +94,7 @@ async function ask(member: MemberProcess, { key, call }: Operation): Promise<Ope
     case 'read':
       return { kind: 'seen', ...((await member.ask({ kind: 'read', key })) as ReadAnswer) };
     default:
-      // A deletion of nothing changes no revision, so it tells nothing: its outcome counts as unknown.
+      // Deleting a missing key changes no revision, so the outcome of a deletion counts as unknown.
       await member.ask({ kind: 'delete', key });
       return undefined;
   }

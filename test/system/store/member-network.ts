@@ -16,13 +16,13 @@ const table = '100';
 export class MemberNetwork implements AsyncDisposable {
   readonly #size: number;
   readonly #name: string;
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #helpers: ReturnType<typeof spawn>[] = [];
 
-  private constructor(size: number, name: string, folder: string) {
+  private constructor(size: number, name: string, directory: string) {
     this.#size = size;
     this.#name = name;
-    this.#folder = folder;
+    this.#directory = directory;
   }
 
   static async create(size: number): Promise<MemberNetwork> {
@@ -43,7 +43,7 @@ export class MemberNetwork implements AsyncDisposable {
     return (commandLine) => ['ip', 'netns', 'exec', this.#namespace(member), ...commandLine];
   }
 
-  /** From now on these ways, and only these, are cut: `[0, 1]` loses what member 0 sends to member 1. */
+  /** Cuts exactly these directions and heals all others: `[0, 1]` drops the packets from member 0 to member 1. */
   async cut(ways: readonly (readonly [from: number, to: number])[]): Promise<void> {
     const rules = ways.map(([from, to]) => `ip saddr ${this.address(from)} ip daddr ${this.address(to)} drop`);
     const text = [
@@ -52,30 +52,30 @@ export class MemberNetwork implements AsyncDisposable {
       'table ip links {',
       '  chain cross {',
       '    type filter hook prerouting priority -300',
-      // A delayed packet passes here a second time, from the emulator: it counts once.
+      // A delayed packet passes this chain a second time, from the emulator. Match only the first pass.
       ...rules.map((rule) => `    iifname "v*" ${rule}`),
       '  }',
       '}',
     ].join('\n');
-    const file = join(this.#folder, 'links.nft');
+    const file = join(this.#directory, 'links.nft');
     await writeFile(file, `${text}\n`);
     await this.#inRouter('nft', '-f', file);
   }
 
-  /** All that this member sends and is sent. */
+  /** Drops all packets to and from this member. */
   async isolate(member: number): Promise<void> {
     const others = Array.from({ length: this.#size }, (_, index) => index).filter((index) => index !== member);
     await this.cut(others.flatMap((other) => [[member, other] as const, [other, member] as const]));
   }
 
-  /** Every packet takes this long from any member to any other. Once. */
+  /** Adds this latency to every packet between members. Call it at most once. */
   async delay(latencyMs: number): Promise<void> {
     const members = Array.from({ length: this.#size }, (_, index) => index);
     const links = members.flatMap((to) =>
       members.slice(0, to).map((from) => ({ from: from + 1, to: to + 1, latencyMs })),
     );
     const sites = members.map((member) => ({ dataCenter: member + 1, networks: [`10.99.${member}.0/24`] }));
-    const [config, portFile] = [join(this.#folder, 'wan.json'), join(this.#folder, 'wan.port')];
+    const [config, portFile] = [join(this.#directory, 'wan.json'), join(this.#directory, 'wan.port')];
     await writeFile(config, JSON.stringify({ sites, links }));
     await writeFile(portFile, '');
     this.#help(process.execPath, berth, 'dev', 'wan-emulator', '--config', config, '--port-file', portFile);
@@ -146,7 +146,7 @@ export class MemberNetwork implements AsyncDisposable {
   }
 }
 
-/** Of test processes that were killed. */
+/** Removes the network namespaces of test processes that were killed. */
 async function removeAbandoned(): Promise<void> {
   for (const name of await readdir('/run/netns').catch(() => [])) {
     const owner = /^berth-store-(\d+)-/.exec(name)?.[1];

@@ -7,7 +7,7 @@ import {
   type MemberProcess,
   ProcessCluster,
 } from '../../../packages/store/test/embedded/process-cluster.ts';
-import { patience, promises } from '../support/promises.ts';
+import { promises, testTimeoutMs } from '../support/promises.ts';
 import { Clients } from './client-history.ts';
 import { MemberNetwork } from './member-network.ts';
 
@@ -19,8 +19,8 @@ beforeAll(async () => {
 });
 afterAll(() => shared[Symbol.asyncDispose]());
 
-describe('members that are processes of their own, under clients whose history is proven', () => {
-  test('SIGKILL of the leader, again and again: writes go on, each is done once', async () => {
+describe('members in separate processes, with clients whose history is checked for linearizability', () => {
+  test('repeated SIGKILL of the leader: writes continue, and each is applied once', async () => {
     const cluster = shared;
     const clients = new Clients(cluster.members);
     for (let round = 0; round < 3; round++) {
@@ -32,10 +32,10 @@ describe('members that are processes of their own, under clients whose history i
     }
     await clients.progress(10);
     await clients.check();
-    expect(clients.longestGapMs).toBeLessThan(patience(promises.leaderLost));
+    expect(clients.longestGapMs).toBeLessThan(testTimeoutMs(promises.leaderLost));
   });
 
-  test('SIGSTOP from 50 ms to 10 s: short ones cost no election, long ones no answer that is wrong', async () => {
+  test('SIGSTOP from 50 ms to 10 s: short pauses cause no election, and long ones no wrong response', async () => {
     const cluster = shared;
     const clients = new Clients(cluster.members);
     await clients.progress(5);
@@ -63,7 +63,7 @@ describe('members that are processes of their own, under clients whose history i
     await clients.check();
   });
 
-  test('a leader that stands still again and again hands over before it is taken for dead', async () => {
+  test('a leader that stalls repeatedly transfers leadership before the election timeout', async () => {
     const cluster = shared;
     const clients = new Clients(cluster.members);
     await clients.progress(5);
@@ -81,7 +81,7 @@ describe('members that are processes of their own, under clients whose history i
     await clients.check();
   });
 
-  test('torn files after all were killed: nothing acknowledged is missing', async () => {
+  test('torn files after all members were killed: no acknowledged write is missing', async () => {
     const cluster = shared;
     const clients = new Clients(cluster.members);
     for (let round = 0; round < 2; round++) {
@@ -95,7 +95,7 @@ describe('members that are processes of their own, under clients whose history i
     await clients.check();
   });
 
-  test('cuts between the members, both ways and one way, and slow links', async () => {
+  test('two-way and one-way partitions between members, and slow links', async () => {
     await using network = await MemberNetwork.create(3);
     const dwelling = (index: number): Dwelling => ({ host: network.address(index), launch: network.launcher(index) });
     await using cluster = await ProcessCluster.start(3, { timings, dwelling });
@@ -123,15 +123,15 @@ function others(cluster: ProcessCluster, member: MemberProcess): MemberProcess[]
 }
 
 async function term(cluster: ProcessCluster): Promise<number> {
-  const told = await (await cluster.leader()).ask({ kind: 'term' });
-  return (told as number | undefined) ?? (await term(cluster));
+  const reported = await (await cluster.leader()).ask({ kind: 'term' });
+  return (reported as number | undefined) ?? (await term(cluster));
 }
 
-/** What a power cut may leave behind: of what was not synced only the beginning, and of the write under way some of its bytes. */
+/** Simulates a power failure: unsynced files are truncated, and the write in progress is incomplete. */
 async function tearJournals(dataDirectory: string): Promise<void> {
-  const journals = async (folder: string): Promise<string[]> =>
-    (await readdir(folder)).filter((name) => name.endsWith('.log')).map((name) => join(folder, name));
-  // A member that had to be given a snapshot has its state in another folder than at first.
+  const journals = async (directory: string): Promise<string[]> =>
+    (await readdir(directory)).filter((name) => name.endsWith('.log')).map((name) => join(directory, name));
+  // A member that has installed a snapshot keeps its state in a new directory.
   const states = (await readdir(dataDirectory)).filter((name) => /^state-\d+$/.test(name));
   for (const state of states)
     for (const file of await journals(join(dataDirectory, state)))

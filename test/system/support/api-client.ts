@@ -3,7 +3,7 @@ import { text } from 'node:stream/consumers';
 import type { Cluster } from './cluster.ts';
 import { lines } from './object-watch.ts';
 
-/** PEM texts. Without a certificate nobody knows who asks. */
+/** PEM strings. Without a certificate, requests are unauthenticated. */
 export interface Credentials {
   readonly ca: string;
   readonly certificate?: string;
@@ -18,7 +18,7 @@ export interface ApiRequest {
   readonly timeoutMs?: number;
 }
 
-export interface ApiAnswer {
+export interface ApiResponse {
   readonly code: number;
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
   /** Parsed when it is JSON. */
@@ -39,7 +39,7 @@ export interface StatusView {
 
 const defaultTimeoutMs = 10_000;
 
-/** Speaks to one server directly, below kubectl: for bodies that kubectl would not send, and for many requests a second. */
+/** A direct HTTP client for one server, for bodies that kubectl would not send and for high request rates. */
 export class ApiClient implements Disposable {
   readonly #server: URL;
   readonly #agent: Agent;
@@ -50,13 +50,13 @@ export class ApiClient implements Disposable {
     this.#agent = new Agent({ keepAlive: true, ca, ...(certificate === undefined ? {} : { cert: certificate, key }) });
   }
 
-  /** Any answer resolves, whatever its code; rejects when there is none. */
-  ask({ method = 'GET', path, body, headers = {}, timeoutMs = defaultTimeoutMs }: ApiRequest): Promise<ApiAnswer> {
+  /** Resolves for any status code. Rejects when there is no response. */
+  send({ method = 'GET', path, body, headers = {}, timeoutMs = defaultTimeoutMs }: ApiRequest): Promise<ApiResponse> {
     const isText = typeof body === 'string';
     const sent = body === undefined || isText ? body : JSON.stringify(body);
     const type = sent === undefined ? {} : { 'content-type': 'application/json' };
     return new Promise((resolve, reject) => {
-      const asked = request(this.#target(path, { method, headers: { ...type, ...headers } }), (response) => {
+      const outgoing = request(this.#target(path, { method, headers: { ...type, ...headers } }), (response) => {
         text(response).then((answer) => {
           const isJson = String(response.headers['content-type']).includes('json');
           resolve({
@@ -66,27 +66,27 @@ export class ApiClient implements Disposable {
           });
         }, reject);
       });
-      asked.setTimeout(timeoutMs, () =>
-        asked.destroy(new Error(`${method} ${path}: no answer within ${timeoutMs} ms`)),
+      outgoing.setTimeout(timeoutMs, () =>
+        outgoing.destroy(new Error(`${method} ${path}: no response within ${timeoutMs} ms`)),
       );
-      asked.on('error', reject);
-      asked.end(sent);
+      outgoing.on('error', reject);
+      outgoing.end(sent);
     });
   }
 
   /** Calls `take` for every line of a stream; resolves or rejects when the stream ends. */
   stream(path: string, take: (line: string) => void, signal: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
-      const asked = request({ ...this.#target(path, {}), signal }, (response) => {
+      const outgoing = request({ ...this.#target(path, {}), signal }, (response) => {
         if (response.statusCode !== 200) {
-          text(response).then((said) => reject(new Error(`${path}: ${response.statusCode} ${said}`)), reject);
+          text(response).then((output) => reject(new Error(`${path}: ${response.statusCode} ${output}`)), reject);
           return;
         }
         response.setEncoding('utf8').on('data', lines(take));
         response.on('end', resolve).on('error', reject);
       });
-      asked.on('error', reject);
-      asked.end();
+      outgoing.on('error', reject);
+      outgoing.end();
     });
   }
 
@@ -107,7 +107,7 @@ interface RawKubeconfig {
   ];
 }
 
-/** The administrator's certificate, out of the kubeconfig. */
+/** Reads the administrator's certificate from the kubeconfig. */
 export async function adminCredentials({
   kubectl,
 }: Cluster): Promise<Credentials & { readonly certificate: string; readonly key: string }> {

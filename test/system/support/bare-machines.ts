@@ -8,19 +8,19 @@ import type { Fleet } from '../../../packages/cli/src/dev/fleet.ts';
 import { freeNetworks } from '../../../packages/cli/src/dev/free-networks.ts';
 import { isolatedFleet } from '../../../packages/cli/src/dev/isolated/isolated-fleet.ts';
 import { root } from './command.ts';
-import { typeOnHost } from './host-shell.ts';
+import { runOnHost } from './host-shell.ts';
 
-/** Where services keep their data; every machine gets one of its own there. */
-const dataFolder = '/var/lib/berth';
-const standIn = `${root}packages/cli/test/systemctl-stand-in.sh`;
+/** The data directory of the services. Every machine mounts its own directory here. */
+const dataDirectory = '/var/lib/berth';
+const systemctlStub = `${root}packages/cli/test/systemctl-stand-in.sh`;
 
 /**
- * Hosts as somebody finds them who has just installed an operating system, a Docker Engine and the `berth` command: each with namespaces, network and disk of its own, and with a
- * stand-in for systemd.
+ * Freshly installed hosts with an operating system, a Docker Engine and the `berth` command. Each has its own
+ * namespaces, network and disk, and a stub for systemd.
  */
 export class BareMachines implements AsyncDisposable {
   readonly #plan: ClusterPlan;
-  readonly #folder: string = mkdtempSync(join(tmpdir(), 'berth-machines-'));
+  readonly #directory: string = mkdtempSync(join(tmpdir(), 'berth-machines-'));
   readonly #fleet: Fleet;
 
   constructor(count: number) {
@@ -29,7 +29,7 @@ export class BareMachines implements AsyncDisposable {
       return { name: `machine-${index + 1}`, role: 'node', dataCenter: 1, address: `${network}.1.${index + 1}0` };
     });
     this.#plan = { isolated: true, dataCenters: 1, hosts, network, podCidr, serviceCidr };
-    this.#fleet = isolatedFleet(this.#plan, devFolder(join(this.#folder, 'dev')), realWorld);
+    this.#fleet = isolatedFleet(this.#plan, devFolder(join(this.#directory, 'dev')), realWorld);
   }
 
   get addresses(): readonly string[] {
@@ -42,15 +42,15 @@ export class BareMachines implements AsyncDisposable {
     for (const { name } of this.#plan.hosts) {
       const disk = this.#home(name);
       for (const made of ['data', 'bin', 'root']) mkdirSync(join(disk, made), { recursive: true });
-      cpSync(standIn, join(disk, 'bin/systemctl'));
+      cpSync(systemctlStub, join(disk, 'bin/systemctl'));
       writeFileSync(join(disk, 'bin/berth'), `#!/bin/sh\nexec ${root}berth "$@"\n`, { mode: 0o755 });
-      await this.type(
+      await this.shell(
         name,
         [
           `cp -a /etc ${disk}/etc`,
           `mount -n --bind ${disk}/etc /etc`,
-          `mkdir -p ${dataFolder}`,
-          `mount -n --bind ${disk}/data ${dataFolder}`,
+          `mkdir -p ${dataDirectory}`,
+          `mount -n --bind ${disk}/data ${dataDirectory}`,
           'mkdir -p /run/systemd/system /etc/systemd/system',
           'ln -s /run/host/docker.sock /run/docker.sock',
         ].join('\n'),
@@ -58,8 +58,8 @@ export class BareMachines implements AsyncDisposable {
     }
   }
 
-  /** What somebody types as root on a machine; what it says. Throws when it fails. */
-  async type(name: string, commands: string): Promise<string> {
+  /** Runs shell commands as root on a machine and returns their output. Throws when they fail. */
+  async shell(name: string, commands: string): Promise<string> {
     const disk = this.#home(name);
     const env = {
       PATH: `${disk}/bin:${process.env['PATH']}`,
@@ -68,10 +68,10 @@ export class BareMachines implements AsyncDisposable {
       UNIT_FOLDER: '/etc/systemd/system',
       UNIT_STATE: '/run/units',
     };
-    return typeOnHost(this.#plan, name, { commands: `cd "$HOME"\n${commands}`, env });
+    return runOnHost(this.#plan, name, { commands: `cd "$HOME"\n${commands}`, env });
   }
 
-  /** As `scp` from one machine to all others. */
+  /** Copies a file from one machine to all others, like `scp`. */
   copy(from: string, file: string): void {
     const source = join(this.#home(from), 'root', file);
     for (const { name } of this.#plan.hosts)
@@ -80,10 +80,10 @@ export class BareMachines implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#fleet.remove({ keepData: false });
-    rmSync(this.#folder, { recursive: true, force: true });
+    rmSync(this.#directory, { recursive: true, force: true });
   }
 
   #home(name: string): string {
-    return join(this.#folder, name);
+    return join(this.#directory, name);
   }
 }

@@ -16,10 +16,10 @@ export interface Host {
   readonly role: 'server' | 'node';
   readonly zone: string;
   readonly address: string;
-  /** Of its Berth process; undefined when it is down. */
+  /** The PID of the host's Berth process; undefined when it is down. */
   readonly pid: number | undefined;
-  /** What the cluster says of a node, e.g. `Ready`; `-` of a server. */
-  readonly says: string;
+  /** The node status that the cluster reports, such as `Ready`; `-` for a server. */
+  readonly nodeStatus: string;
 }
 
 /** One item of `/berth/v1/servers`. */
@@ -38,23 +38,26 @@ export interface ServerList {
   readonly items: readonly ServerItem[];
 }
 
-const firstOutput = /^(\S+) +(server|node) +(\S+) +(\S+) +(?:running \((\d+)\)|down) +(.+?) *$/;
+const statusLine = /^(\S+) +(server|node) +(\S+) +(\S+) +(?:running \((\d+)\)|down) +(.+?) *$/;
 
 /** A cluster of `berth dev`, driven from the command line as its user does. */
 export class Cluster {
-  /** Everything the cluster keeps on this machine. The same in every run, so that what an aborted run has left is found and removed. */
-  readonly folder: string = join(tmpdir(), 'berth-system-test', 'dev');
+  /**
+   * The cluster's state directory. It is the same in every run, so that the leftovers of an aborted run are found and
+   * removed.
+   */
+  readonly directory: string = join(tmpdir(), 'berth-system-test', 'dev');
   readonly kubectl: Kubectl;
-  readonly environment: Readonly<Record<string, string>> = { BERTH_DEV_DIR: this.folder, NO_COLOR: '1' };
+  readonly environment: Readonly<Record<string, string>> = { BERTH_DEV_DIR: this.directory, NO_COLOR: '1' };
 
   constructor() {
     const [program] = kubectlPrograms();
-    const cacheDir = join(this.folder, '..', 'kubectl-cache');
+    const cacheDir = join(this.directory, '..', 'kubectl-cache');
     this.kubectl = new Kubectl({ program, kubeconfig: this.kubeconfig, cacheDir });
   }
 
   get kubeconfig(): string {
-    return join(this.folder, 'kubeconfig');
+    return join(this.directory, 'kubeconfig');
   }
 
   /** `./berth ARGS`, which must succeed. */
@@ -72,15 +75,15 @@ export class Cluster {
 
   /** Removes the cluster; does nothing when there is none. */
   async down(): Promise<void> {
-    if (existsSync(this.folder)) await this.dev('down');
+    if (existsSync(this.directory)) await this.dev('down');
   }
 
   async hosts(): Promise<readonly Host[]> {
     const table = await this.dev('status');
     return table.split('\n').flatMap((line) => {
-      const [, name = '', role, zone = '', address = '', pid, says = ''] = firstOutput.exec(line) ?? [];
+      const [, name = '', role, zone = '', address = '', pid, nodeStatus = ''] = statusLine.exec(line) ?? [];
       if (role !== 'server' && role !== 'node') return [];
-      return [{ name, role, zone, address, pid: pid === undefined ? undefined : Number(pid), says }];
+      return [{ name, role, zone, address, pid: pid === undefined ? undefined : Number(pid), nodeStatus }];
     });
   }
 
@@ -98,27 +101,27 @@ export class Cluster {
     return JSON.parse(await this.kubectl.run('get', '--raw', '/berth/v1/servers')) as ServerList;
   }
 
-  /** Name of the server that leads; waits through an election. */
+  /** Returns the leader's name, waiting for an election if necessary. */
   async leader(): Promise<string> {
     const { leader } = await until({
-      what: 'a server leads',
+      what: 'a leader is elected',
       withinMs: 15_000,
-      look: () => this.servers(),
-      isSo: (list) => list.leader !== '',
+      poll: () => this.servers(),
+      condition: (list) => list.leader !== '',
     });
     return leader;
   }
 
-  /** SIGKILL for the Berth process of a host, which has ended when this returns; what it runs stays. */
+  /** Sends SIGKILL to a host's Berth process and waits for it to exit. Its containers keep running. */
   async killProcess(name: string): Promise<void> {
     const { pid } = await this.host(name);
     if (pid === undefined) throw new Error(`${name} is down already`);
     process.kill(pid, 'SIGKILL');
     await until({
-      what: `${name} has ended`,
+      what: `${name} has exited`,
       withinMs: 30_000,
-      look: () => processOf(pid),
-      isSo: (left) => left === undefined,
+      poll: () => processOf(pid),
+      condition: (left) => left === undefined,
     });
   }
 
@@ -127,12 +130,12 @@ export class Cluster {
   }
 
   get plan(): ClusterPlan {
-    const state = readState(devFolder(this.folder));
+    const state = readState(devFolder(this.directory));
     if (state === undefined) throw new Error('the cluster under test is down');
     return state.plan;
   }
 
-  /** Where the engine of an isolated host listens. */
+  /** The Docker socket of an isolated host. */
   engineSocket(host: string): string {
     return join(footprintOf(this.plan).runFolder, host, 'docker.sock');
   }
@@ -142,9 +145,9 @@ export class Cluster {
     return this.plan.isolated ? new Docker(this.engineSocket(host)) : new Docker();
   }
 
-  /** The end of the logs of all processes, for whoever reads a failure. */
+  /** The last lines of a process's log, for failure messages. */
   logTail(name: string, lines = 40): string {
-    const file = join(this.folder, 'logs', `${name}.log`);
+    const file = join(this.directory, 'logs', `${name}.log`);
     return existsSync(file) ? readFileSync(file, 'utf8').trimEnd().split('\n').slice(-lines).join('\n') : '';
   }
 }

@@ -16,7 +16,7 @@ export interface CommandOptions {
 }
 
 export interface CommandResult {
-  /** 0 to 255; -1 when a signal ended it. */
+  /** 0 to 255, or -1 when a signal terminated the process. */
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
@@ -24,7 +24,7 @@ export interface CommandResult {
 
 const defaultTimeoutMs = 120_000;
 
-/** Runs a program to its end, however it ends. */
+/** Runs a program to completion and returns the result, whatever its exit code. */
 export async function attempt(
   program: string,
   args: readonly string[],
@@ -43,14 +43,14 @@ export async function attempt(
   return { code: code ?? -1, stdout: output.stdout, stderr: output.stderr };
 }
 
-/** Runs a program that must succeed; its standard output. */
+/** Runs a program that must succeed, and returns its standard output. */
 export async function run(program: string, args: readonly string[], options: CommandOptions = {}): Promise<string> {
   const result = await attempt(program, args, options);
   if (result.code === 0) return result.stdout;
-  throw new Error(`${[program, ...args].join(' ')} ended with ${result.code}\n${result.stdout}${result.stderr}`);
+  throw new Error(`${[program, ...args].join(' ')} exited with code ${result.code}\n${result.stdout}${result.stderr}`);
 }
 
-/** A program that goes on while the test does. Its output so far can be read at any time. */
+/** A program that runs in the background of a test. Its output so far can be read at any time. */
 export class RunningCommand implements AsyncDisposable {
   readonly #child: ChildProcess;
   readonly #output: { stdout: string; stderr: string };
@@ -78,7 +78,7 @@ export class RunningCommand implements AsyncDisposable {
     return this.#output.stderr;
   }
 
-  /** Its exit code once it has ended. */
+  /** The exit code, once the process has exited. */
   get code(): number | undefined {
     return this.#code;
   }
@@ -87,7 +87,7 @@ export class RunningCommand implements AsyncDisposable {
     this.#child.stdout?.on('data', listener);
   }
 
-  /** Exit code; waits for the end. */
+  /** Waits for the process to exit and returns its exit code. */
   ended(): Promise<number> {
     return this.#closed;
   }

@@ -13,10 +13,10 @@ import { openTlsServer } from '../../../packages/control-plane/test/http/tls-ser
 import { LocalNode } from '../../../packages/control-plane/test/streams/local-node.ts';
 import { addNode, admin, pod } from '../../../packages/registry/test/engine-fixture.ts';
 
-/** The bearer token that this server knows. */
+/** The bearer token that this server accepts. */
 export const token = 'the-token-of-jane';
 
-/** A server with the pod `box`, whose container is this machine and writes `log`. */
+/** Starts a server with the pod `box`. Its exec commands run on this machine, and its log is `log`. */
 export async function openDashboardHost(log: string): Promise<AsyncDisposable & { readonly url: string }> {
   const opening = new AsyncDisposableStack();
   const known: ApiDoor = {
@@ -67,13 +67,13 @@ export async function openDashboardHost(log: string): Promise<AsyncDisposable & 
 
 const self = { memberId: '1', name: 'server-1', apiAddress: '127.0.0.1:1', gatewayAddress: '', peerAddress: '' };
 
-/** A shell at a terminal of this machine, which `script` makes. */
+/** Runs an exec command in a local pseudo-terminal, created by `script`. */
 function atTerminal(request: StreamRequest): StreamRequest {
   if (request.kind !== 'exec') return request;
   return { ...request, command: ['script', '-qfec', request.command.at(-1) ?? '', '/dev/null'] };
 }
 
-/** Says its lines, and goes on running. */
+/** Yields the log, then stays open like the log of a running container. */
 async function* written(log: string, signal: AbortSignal): AsyncGenerator<Uint8Array> {
   yield Buffer.from(log);
   await new Promise((resolve) => signal.addEventListener('abort', resolve, { once: true }));

@@ -26,7 +26,7 @@ export interface PodOfContainer {
   readonly container?: string;
 }
 
-/** One Docker Engine, spoken to with the `docker` command. */
+/** One Docker Engine, accessed through the `docker` command. */
 export class Docker {
   readonly #host: readonly string[];
 
@@ -38,7 +38,7 @@ export class Docker {
     return run('docker', [...this.#host, ...args]);
   }
 
-  /** Every container that Berth made for these pods, running or not; sandboxes left out. */
+  /** Every container that Berth created for these pods, running or not, except sandboxes. */
   async containersOf({ namespace, pod, container }: PodOfContainer): Promise<readonly ContainerView[]> {
     const all = await this.withLabels({
       'berth.dev/namespace': namespace,
@@ -61,14 +61,14 @@ export class Docker {
     return this.inspect(ids);
   }
 
-  /** Those of the containers that are still there: some may go between listing and looking. */
+  /** Inspects the containers that still exist. Some may have been removed since they were listed. */
   async inspect(ids: readonly string[]): Promise<readonly ContainerView[]> {
     const { stdout } = await attempt('docker', [...this.#host, 'inspect', '--type', 'container', ...ids]);
     return JSON.parse(stdout) as ContainerView[];
   }
 }
 
-/** Docker's ids and start times: equal before and after when nobody touched a container. */
-export function lifeOf(views: readonly ContainerView[]): readonly string[] {
+/** Container IDs and start times. They stay equal as long as no container is restarted or replaced. */
+export function containerRuns(views: readonly ContainerView[]): readonly string[] {
   return views.map(({ Id, State }) => `${Id.slice(0, 12)} started ${State.StartedAt}`).sort();
 }

@@ -6,8 +6,8 @@ import { loadKubeconfig } from '../../../packages/cli/src/client/kubeconfig.ts';
 import { freePorts, startTestServer } from '../../../packages/control-plane/test/server/running-server.ts';
 import { ApiClient, type ApiRequest } from './api-client.ts';
 
-/** How a container of an image turns out on a hollow node; every other image runs. */
-const fates: Readonly<Record<string, { readonly reason: string; readonly message: string }>> = {
+/** The waiting states of containers with these images on a hollow node. Every other image runs. */
+const waitingStates: Readonly<Record<string, { readonly reason: string; readonly message: string }>> = {
   'example/broken': { reason: 'CrashLoopBackOff', message: 'back-off 40s restarting failed container' },
   'example/missing': { reason: 'ImagePullBackOff', message: 'Back-off pulling image "example/missing:2"' },
 };
@@ -18,14 +18,14 @@ export interface FleetPlan {
   readonly nodesPerRack: number;
 }
 
-/** A whole server in this process, with nodes that have no machine: their pods are said to run. */
+/** A complete in-process server with hollow nodes, whose pods are reported as running without any container. */
 export interface HollowFleet extends AsyncDisposable {
   readonly url: string;
   readonly kubeconfig: string;
   readonly client: ApiClient;
-  /** Throws for any answer but 2xx. */
-  ask<T>(request: ApiRequest): Promise<T>;
-  /** Makes an application and waits until all of its pods are said to be what they are. */
+  /** Throws for any status code except 2xx. */
+  send<T>(request: ApiRequest): Promise<T>;
+  /** Creates a Deployment and waits until its status counts all replicas. */
   deploy(name: string, options: HollowApplication): Promise<void>;
 }
 
@@ -42,7 +42,7 @@ export async function openHollowFleet(plan: FleetPlan): Promise<HollowFleet> {
   const dataDir = mkdtempSync(join(tmpdir(), 'berth-hollow-'));
   opening.defer(() => rmSync(dataDir, { recursive: true, force: true }));
   const ports = await freePorts(3);
-  // Nobody ever hears of these nodes.
+  // These nodes never send heartbeats.
   const server = await startTestServer({
     name: 'server-1',
     dataDir,
@@ -58,19 +58,19 @@ export async function openHollowFleet(plan: FleetPlan): Promise<HollowFleet> {
     ...(access.clientKey === undefined ? {} : { key: access.clientKey }),
   });
   opening.use(client);
-  const ask = async <T>(request: ApiRequest): Promise<T> => {
-    const { body, code } = await client.ask({ ...request, timeoutMs: 60_000 });
+  const send = async <T>(request: ApiRequest): Promise<T> => {
+    const { body, code } = await client.send({ ...request, timeoutMs: 60_000 });
     if (code >= 300) throw new Error(`${request.method ?? 'GET'} ${request.path}: ${code} ${JSON.stringify(body)}`);
     return body as T;
   };
   const waiting = [...hollowNodes(plan)].reverse();
   const register = async (): Promise<void> => {
     for (let node = waiting.pop(); node !== undefined; node = waiting.pop())
-      await ask({ method: 'POST', path: '/api/v1/nodes', body: node });
+      await send({ method: 'POST', path: '/api/v1/nodes', body: node });
   };
   await Promise.all(Array.from({ length: 32 }, register));
   const leaving = new AbortController();
-  const hollow = playAgents(client, ask, leaving.signal);
+  const hollow = simulateAgents(client, send, leaving.signal);
   opening.defer(async () => {
     leaving.abort();
     await hollow;
@@ -80,12 +80,12 @@ export async function openHollowFleet(plan: FleetPlan): Promise<HollowFleet> {
     url: server.url,
     kubeconfig: readFileSync(server.kubeconfigPath, 'utf8'),
     client,
-    ask,
+    send,
     async deploy(name, { namespace = 'default', ...options }) {
       const path = `/apis/apps/v1/namespaces/${namespace}/deployments`;
-      await ask({ method: 'POST', path, body: hollowDeployment(name, options) });
+      await send({ method: 'POST', path, body: hollowDeployment(name, options) });
       for (;;) {
-        const { status } = await ask<Deployment>({ path: `${path}/${name}` });
+        const { status } = await send<Deployment>({ path: `${path}/${name}` });
         if ((status?.updatedReplicas ?? 0) === options.replicas) return;
       }
     },
@@ -103,7 +103,7 @@ function hollowNodes({ nodesPerRack, racksPerZone, zones }: FleetPlan): readonly
 }
 
 function hollowNode(name: string, zone: string, rack: string): object {
-  const room = { cpu: '16', memory: '64Gi', pods: '110' };
+  const capacity = { cpu: '16', memory: '64Gi', pods: '110' };
   return {
     metadata: {
       name,
@@ -115,8 +115,8 @@ function hollowNode(name: string, zone: string, rack: string): object {
       },
     },
     status: {
-      capacity: room,
-      allocatable: room,
+      capacity: capacity,
+      allocatable: capacity,
       conditions: [{ type: 'Ready', status: 'True', reason: 'AgentReady', message: 'hollow' }],
     },
   } satisfies Partial<Omit<Node, 'metadata'>> & { metadata: object };
@@ -135,26 +135,26 @@ function hollowDeployment(name: string, { cpu, image, memory, replicas }: Hollow
   };
 }
 
-type Ask = HollowFleet['ask'];
+type Send = HollowFleet['send'];
 
-/** Says of every pod that is bound what its image lets it become, and lets those go that are deleted. */
-async function playAgents(client: ApiClient, ask: Ask, signal: AbortSignal): Promise<void> {
-  const told = new Set<string>();
+/** Simulates the agents: reports a status for every bound pod, depending on its image, and completes pod deletions. */
+async function simulateAgents(client: ApiClient, send: Send, signal: AbortSignal): Promise<void> {
+  const reported = new Set<string>();
   const work = new Set<Promise<void>>();
-  const tell = (pod: Stored<Pod>): Promise<void> => {
+  const reportStatus = (pod: Stored<Pod>): Promise<void> => {
     const { deletionTimestamp, name, namespace, uid } = pod.metadata;
     const path = `/api/v1/namespaces/${namespace}/pods/${name}`;
     const key = `${uid} ${deletionTimestamp ?? ''}`;
-    if (pod.spec.nodeName === undefined || told.has(key)) return Promise.resolve();
-    told.add(key);
+    if (pod.spec.nodeName === undefined || reported.has(key)) return Promise.resolve();
+    reported.add(key);
     if (deletionTimestamp !== undefined)
-      return ask<object>({ method: 'DELETE', path: `${path}?gracePeriodSeconds=0` }).then(
+      return send<object>({ method: 'DELETE', path: `${path}?gracePeriodSeconds=0` }).then(
         () => undefined,
         () => undefined,
       );
     const headers = { 'content-type': 'application/merge-patch+json' };
     const body = { status: hollowStatus(pod) };
-    return ask<object>({ method: 'PATCH', path: `${path}/status`, body, headers }).then(
+    return send<object>({ method: 'PATCH', path: `${path}/status`, body, headers }).then(
       () => undefined,
       () => undefined,
     );
@@ -163,7 +163,7 @@ async function playAgents(client: ApiClient, ask: Ask, signal: AbortSignal): Pro
     .stream(
       '/api/v1/pods?watch=true',
       (line) => {
-        const doing = tell((JSON.parse(line) as { readonly object: Stored<Pod> }).object);
+        const doing = reportStatus((JSON.parse(line) as { readonly object: Stored<Pod> }).object);
         work.add(doing);
         void doing.finally(() => work.delete(doing));
       },
@@ -176,9 +176,16 @@ async function playAgents(client: ApiClient, ask: Ask, signal: AbortSignal): Pro
 function hollowStatus({ spec, status }: Pod): Pod['status'] & object {
   const now = new Date().toISOString().replace(/\.\d+Z$/, 'Z');
   const containerStatuses = spec.containers.map(({ image = '', name }) => {
-    const fate = fates[image.split(':')[0] ?? ''];
-    const state = fate === undefined ? { running: { startedAt: now } } : { waiting: fate };
-    return { name, image, imageID: image, ready: fate === undefined, restartCount: fate === undefined ? 0 : 4, state };
+    const waitingState = waitingStates[image.split(':')[0] ?? ''];
+    const state = waitingState === undefined ? { running: { startedAt: now } } : { waiting: waitingState };
+    return {
+      name,
+      image,
+      imageID: image,
+      ready: waitingState === undefined,
+      restartCount: waitingState === undefined ? 0 : 4,
+      state,
+    };
   });
   const isReady = containerStatuses.every(({ ready }) => ready) ? ('True' as const) : ('False' as const);
   const conditions = (['Initialized', 'ContainersReady', 'Ready'] as const).map((type) => ({

@@ -7,14 +7,17 @@ import { cgroupTree } from '../../../packages/cli/src/dev/isolated/cgroup-tree.t
 import { initPid } from '../../../packages/cli/src/dev/isolated/isolated-host.ts';
 import { footprintOf } from '../../../packages/cli/src/dev/machine-footprint.ts';
 
-export interface TypedCommands {
-  /** For bash, which ends at the first that fails. */
+export interface HostCommands {
+  /** A bash script that stops at the first failing command. */
   readonly commands: string;
   readonly env: Readonly<Record<string, string | undefined>>;
 }
 
-/** What somebody types as root on an isolated host; what it says. Throws when it fails. What is started so belongs to the host, and ends with it. */
-export async function typeOnHost(plan: ClusterPlan, name: string, { commands, env }: TypedCommands): Promise<string> {
+/**
+ * Runs shell commands as root on an isolated host and returns their output. Throws when they fail. Processes that they
+ * start belong to the host and stop with it.
+ */
+export async function runOnHost(plan: ClusterPlan, name: string, { commands, env }: HostCommands): Promise<string> {
   const { controlGroup, runFolder } = footprintOf(plan);
   const init = initPid({ run: join(runFolder, name), disk: '' });
   const enter = cgroupTree(controlGroup)
@@ -27,6 +30,6 @@ export async function typeOnHost(plan: ClusterPlan, name: string, { commands, en
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   const [out, errors, [code]] = await Promise.all([text(shell.stdout), text(shell.stderr), once(shell, 'close')]);
-  if (code !== 0) throw new Error(`${name}: ${commands}\nended with ${code}\n${out}\n${errors}`);
+  if (code !== 0) throw new Error(`${name}: ${commands}\nexited with code ${code}\n${out}\n${errors}`);
   return out;
 }

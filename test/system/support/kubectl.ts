@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { attempt, type CommandResult, RunningCommand, run } from './command.ts';
 
 export interface KubectlProgram {
-  /** As it says itself, e.g. `1.33`. */
+  /** The minor version, such as `1.33`. */
   readonly version: string;
   readonly path: string;
 }
@@ -12,12 +12,12 @@ export interface KubectlProgram {
 /** Minor versions that must work; the newest is used where the version does not matter. */
 const supported = ['1.30', '1.31', '1.32', '1.33'];
 
-/** Every supported kubectl that lies beside the one on the path, else the one on the path. */
+/** Every supported kubectl version in the directory of the kubectl on PATH, or else that kubectl alone. */
 export function kubectlPrograms(): readonly [KubectlProgram, ...KubectlProgram[]] {
   const path = execFileSync('sh', ['-c', 'command -v kubectl'], { encoding: 'utf8' }).trim();
-  const folder = dirname(realpathSync(path));
+  const directory = dirname(realpathSync(path));
   const beside = supported
-    .map((version) => ({ version, path: join(folder, `kubectl.${version}`) }))
+    .map((version) => ({ version, path: join(directory, `kubectl.${version}`) }))
     .filter((program) => existsSync(program.path));
   const [newest, ...others] = beside.reverse();
   if (newest !== undefined) return [newest, ...others];
@@ -30,7 +30,7 @@ export function kubectlPrograms(): readonly [KubectlProgram, ...KubectlProgram[]
 export interface KubectlSettings {
   readonly program: KubectlProgram;
   readonly kubeconfig: string;
-  /** Where it may keep its discovery cache. */
+  /** The directory of the discovery cache. */
   readonly cacheDir: string;
   /** Flags before every command, e.g. `--namespace`. */
   readonly flags?: readonly string[];
@@ -46,7 +46,7 @@ export class Kubectl {
     this.#settings = settings;
   }
 
-  /** The same with more flags. */
+  /** Returns a new instance with changed settings and additional flags. */
   with(
     changes: Partial<Pick<KubectlSettings, 'program' | 'kubeconfig' | 'editor'>>,
     ...flags: readonly string[]
@@ -72,10 +72,10 @@ export class Kubectl {
     return attempt(this.#settings.program.path, this.#arguments(args), options);
   }
 
-  /** What it writes to standard error when the server, or kubectl itself, refuses. */
-  async refused(...args: readonly string[]): Promise<string> {
+  /** Runs a command that must fail, and returns its standard error. */
+  async rejected(...args: readonly string[]): Promise<string> {
     const result = await this.attempt(args);
-    if (result.code === 0) throw new Error(`kubectl ${args.join(' ')} was not refused:\n${result.stdout}`);
+    if (result.code === 0) throw new Error(`kubectl ${args.join(' ')} succeeded unexpectedly:\n${result.stdout}`);
     return result.stderr;
   }
 
@@ -92,7 +92,7 @@ export class Kubectl {
     return this.feed(objects, 'apply');
   }
 
-  /** A command that goes on, such as `logs --follow`. */
+  /** Starts a long-running command, such as `logs --follow`. */
   start(...args: readonly string[]): RunningCommand {
     return new RunningCommand(this.#settings.program.path, this.#arguments(args), { env: this.#environment() });
   }

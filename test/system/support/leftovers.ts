@@ -1,19 +1,19 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { attempt } from './command.ts';
 
-/** Folders of local clusters that do not belong to the folder of one cluster. */
-const folders = ['/run/berth', '/run/berth-dev', '/var/lib/berth-dev', '/var/log/pods', '/var/log/containers'];
+/** Directories that local clusters use in addition to their state directory. */
+const directories = ['/run/berth', '/run/berth-dev', '/var/lib/berth-dev', '/var/log/pods', '/var/log/containers'];
 const linkName = /^(?:berth0|berth-mgmt0|br-[0-9a-f]{8}|bv[0-9a-f]{8})$/;
-/** What is mounted below these belongs to Berth. */
+/** Mounts below these paths belong to Berth. */
 const ownMounts = ['berth-system-test', '/run/berth', '/var/lib/berth-dev'];
-/** So does a process whose command line names one of these. */
+/** Processes whose command line contains one of these paths belong to Berth. */
 const ownArguments = ['berth-system-test', '/run/berth-dev/', '/var/lib/berth-dev/'];
 
 /**
- * One line for everything of Berth on this machine: containers, links, rules, routes, mounts, control groups, processes, folders. Taken
- * before a cluster starts and after it is gone, the two lists must be equal.
+ * Lists every Berth resource on this machine: containers, links, rules, routes, mounts, cgroups, processes and
+ * directories. The list must be the same before a cluster starts and after it is removed.
  */
-export async function tracesOfBerth(clusterFolder: string): Promise<readonly string[]> {
+export async function berthResources(clusterDirectory: string): Promise<readonly string[]> {
   const found = await Promise.all([
     matching('container', ['docker', 'ps', '--all', '--format', '{{.Names}}'], /^berth/),
     matching('network', ['docker', 'network', 'ls', '--format', '{{.Name}}'], /berth/),
@@ -30,7 +30,7 @@ export async function tracesOfBerth(clusterFolder: string): Promise<readonly str
     ...mounts(),
     ...controlGroups(),
     ...processes(),
-    ...traces([...folders, clusterFolder]),
+    ...traces([...directories, clusterDirectory]),
   ].sort();
 }
 
@@ -78,7 +78,7 @@ function commandLine(pid: string): string {
   }
 }
 
-/** Folders that exist, and what is in them. */
+/** Lists the entries of those directories that exist. */
 function traces(paths: readonly string[]): readonly string[] {
   return paths
     .filter((path) => existsSync(path))

@@ -3,7 +3,7 @@ import { image } from './test-image.ts';
 
 const webPort = 8080;
 
-/** A container that serves the test image's page; Ready as soon as it answers. */
+/** A container that serves the test image's page. It is Ready as soon as it responds. */
 function webContainer(changes: Partial<Container> = {}): Container {
   return {
     name: 'web',
@@ -41,7 +41,7 @@ export function webDeployment({ name, replicas, image: wanted = image, spec = {}
   };
 }
 
-/** A Pod with one container, which keeps the kubelet's defaults but for the image policy. */
+/** A Pod with one container that never pulls its image. */
 export function singlePod(name: string, container: Partial<Container>, spec: Partial<PodSpec> = {}): object {
   return {
     apiVersion: 'v1',
@@ -55,7 +55,7 @@ export function singlePod(name: string, container: Partial<Container>, spec: Par
   };
 }
 
-/** Pods of each value of a topology key as even as they can be, but never Pending for it. */
+/** A constraint that spreads pods evenly over a topology key, but never keeps them Pending. */
 export function spreadOver(
   topologyKey: string,
   app: string,

@@ -7,17 +7,17 @@ export interface MeasuredTime {
   readonly gateMs?: number;
 }
 
-/** The part of a promise that a measurement needs; a time that nobody promised has no gate. */
+/** The part of a guarantee that a measurement needs. A duration that is not guaranteed has no gate. */
 export type Measurable = Pick<TimePromise, 'what'> & Partial<TimePromise>;
 
 const ofThisFile: MeasuredTime[] = [];
 
-/** Keeps a time for the table at the end of the run. */
+/** Records a duration for the table at the end of the run. */
 export function record({ what, gateMs }: Measurable, milliseconds: number): void {
   ofThisFile.push({ what, milliseconds, ...(gateMs === undefined ? {} : { gateMs }) });
 }
 
-/** Hands the times of this test file on: to the file of the run, or, without one, to the terminal. */
+/** Appends the durations of this test file to the run's file, or prints them if there is none. */
 export function reportTimes(runFile: string | undefined): void {
   const times = ofThisFile.splice(0);
   if (times.length === 0) return;
@@ -37,10 +37,10 @@ export function timesTable(times: readonly MeasuredTime[]): string {
     inSeconds(milliseconds),
     gateMs === undefined ? '' : inSeconds(gateMs),
   ]);
-  return aligned([['measured by the system tests', 'took', 'promised (idle machine)'], ...rows]);
+  return aligned([['measured by the system tests', 'took', 'guaranteed (idle machine)'], ...rows]);
 }
 
-/** Columns as wide as they must be; the first one flush left, numbers flush right. */
+/** Formats a table with the first column left-aligned and the others right-aligned. */
 export function aligned(rows: readonly (readonly string[])[]): string {
   const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
   const lines = rows.map((row) =>

@@ -2,8 +2,8 @@ import { afterAll, beforeAll } from 'vitest';
 import type { Cluster } from './cluster.ts';
 import type { Kubectl } from './kubectl.ts';
 
-/** A namespace of their own for the tests of one story: what they leave in it does not disturb the next one. */
-export function storyNamespace(cluster: Cluster, name: string): Kubectl {
+/** Creates a namespace for one suite, so that its leftovers do not affect other suites. */
+export function suiteNamespace(cluster: Cluster, name: string): Kubectl {
   beforeAll(async () => {
     await cluster.kubectl.run('create', 'namespace', name);
   });

@@ -3,7 +3,7 @@ import { inspect } from 'node:util';
 import type { Kubectl } from './kubectl.ts';
 import { seconds } from './waiting.ts';
 
-/** What every object of the API has. */
+/** The fields common to all API objects. */
 export interface ApiObject {
   readonly metadata: {
     readonly name?: string;
@@ -29,11 +29,11 @@ export interface Collection {
 }
 
 export interface AwaitedObjects<T extends ApiObject> extends Collection {
-  /** A sentence: what must become true. */
+  /** Describes the condition, for the timeout error. */
   readonly what: string;
   readonly withinMs: number;
-  /** Sees all objects of the collection, oldest first; asked again after every change. */
-  isSo(objects: readonly T[]): boolean;
+  /** Receives all objects of the collection, oldest first. It is called again after every change. */
+  condition(objects: readonly T[]): boolean;
 }
 
 const groups: Readonly<Record<string, string>> = { '': 'api/v1', apps: 'apis/apps/v1' };
@@ -47,47 +47,47 @@ function collectionPath({ resource, namespace, labelSelector }: Collection, quer
 }
 
 /**
- * Waits on a watch, so that the time of an event is not blurred by polling: `kubectl get --raw` of a stream that begins with the
- * present state. When time is up it tells what was seen last.
+ * Waits for a condition on a watch, so that polling does not distort measured times. It uses `kubectl get --raw` with
+ * initial events. The timeout error includes the last observed state.
  */
 export async function untilObjects<T extends ApiObject>(kubectl: Kubectl, awaited: AwaitedObjects<T>): Promise<T[]> {
-  const { what, withinMs, isSo } = awaited;
+  const { what, withinMs, condition } = awaited;
   const deadline = performance.now() + withinMs;
   const state = new Map<string, T>();
-  let said = '';
+  let output = '';
   for (;;) {
     const remainingMs = deadline - performance.now();
     if (remainingMs <= 0) break;
-    const outcome = await followWatch<T>(kubectl, awaited, remainingMs, state, isSo);
-    if (outcome === 'so') return [...state.values()];
-    said = outcome;
+    const outcome = await followWatch<T>(kubectl, awaited, remainingMs, state, condition);
+    if (outcome === 'met') return [...state.values()];
+    output = outcome;
     await pause(tryAgainAfterMs);
   }
   const seen = [...state.values()].map((object) => summary(object));
-  throw new Error(`${what}: not within ${seconds(withinMs)}; ${said}last seen:\n${seen.join('\n')}`);
+  throw new Error(`${what}: not within ${seconds(withinMs)}; ${output}last seen:\n${seen.join('\n')}`);
 }
 
-/** The present state, then every change; a bookmark stands between the two. */
+/** Requests the current state, a bookmark, and then every change. */
 const stateQuery = 'watch=true&sendInitialEvents=true&resourceVersionMatch=NotOlderThan&allowWatchBookmarks=true';
 const tryAgainAfterMs = 100;
 
-/** Follows one watch until the state is as wanted, the watch ends, or time is up. */
+/** Follows one watch until the condition holds, the watch closes, or the timeout expires. */
 async function followWatch<T extends ApiObject>(
   kubectl: Kubectl,
   collection: Collection,
   limitMs: number,
   state: Map<string, T>,
-  isSo: (objects: readonly T[]) => boolean,
+  condition: (objects: readonly T[]) => boolean,
 ): Promise<string> {
   await using watching = kubectl.start('get', '--raw', collectionPath(collection, stateQuery));
   state.clear();
   let complete = false;
-  const isNow = new Promise<'so'>((resolve, reject) => {
+  const isNow = new Promise<'met'>((resolve, reject) => {
     const take = lines((line) => {
       const event = JSON.parse(line) as WatchEvent<T>;
       if (event.type === 'BOOKMARK') complete = true;
       else if (event.type !== 'ERROR') keep(state, event);
-      if (complete && isSo([...state.values()])) resolve('so');
+      if (complete && condition([...state.values()])) resolve('met');
     });
     watching.onOutput((chunk) => {
       try {
@@ -98,7 +98,7 @@ async function followWatch<T extends ApiObject>(
     });
   });
   const timeUp = AbortSignal.timeout(Math.ceil(limitMs));
-  const ended = watching.ended().then(() => `kubectl said ${watching.stderr.trim()}; `);
+  const ended = watching.ended().then(() => `kubectl printed ${watching.stderr.trim()}; `);
   const late = new Promise<string>((resolve) => timeUp.addEventListener('abort', () => resolve('')));
   // Awaited here: the watch is disposed of when this function returns.
   return await Promise.race([isNow, ended, late]);
@@ -110,7 +110,7 @@ function keep<T extends ApiObject>(state: Map<string, T>, { type, object }: Watc
   else state.set(key, object);
 }
 
-/** Splits a stream into lines, whatever the chunks. */
+/** Splits a stream into lines, regardless of chunk boundaries. */
 export function lines(take: (line: string) => void): (chunk: string) => void {
   let rest = '';
   return (chunk) => {

@@ -1,4 +1,4 @@
-/** A time that the project promises for an idle machine. */
+/** A time limit that Berth guarantees on an idle machine. */
 export interface TimePromise {
   readonly what: string;
   /** Upper limit, in milliseconds; a gate of `npm run bench:cluster`. */
@@ -14,9 +14,9 @@ type PromiseName =
   | 'hostLost'
   | 'leaderLost';
 
-/** The README and the acceptance table promise these. */
+/** The times that the page of guarantees lists. */
 export const promises: Readonly<Record<PromiseName, TimePromise>> = {
-  demoAnswers: { what: 'cluster start -> demo answers', gateMs: 15_000 },
+  demoAnswers: { what: 'cluster start -> demo responds', gateMs: 15_000 },
   containerKilled: { what: 'docker kill -> container runs again', gateMs: 5_000 },
   containerRemoved: { what: 'docker rm -f -> container runs again', gateMs: 5_000 },
   podDeleted: { what: 'kubectl delete pod -> replacement Ready', gateMs: 5_000 },
@@ -25,7 +25,7 @@ export const promises: Readonly<Record<PromiseName, TimePromise>> = {
   leaderLost: { what: 'leader killed -> next write acknowledged', gateMs: 2_000 },
 };
 
-/** How long a test waits: promises are for an idle machine, tests run on busy ones too. */
-export function patience({ gateMs }: TimePromise): number {
+/** How long a test waits. Guarantees apply to an idle machine, but tests also run on busy ones. */
+export function testTimeoutMs({ gateMs }: TimePromise): number {
   return 3 * gateMs;
 }

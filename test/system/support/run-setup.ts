@@ -7,25 +7,25 @@ import { ensureTestImages, removeTestImages } from './test-image.ts';
 
 declare module 'vitest' {
   interface ProvidedContext {
-    /** File in which every test file leaves the times it has measured. */
+    /** The file to which every test file appends its measured times. */
     readonly timesFile?: string;
   }
 }
 
-let folder: string | undefined;
+let directory: string | undefined;
 
 /** Once before all system tests. */
 export async function setup(project: TestProject): Promise<void> {
-  folder = mkdtempSync(join(tmpdir(), 'berth-system-run-'));
-  project.provide('timesFile', join(folder, 'times.jsonl'));
+  directory = mkdtempSync(join(tmpdir(), 'berth-system-run-'));
+  project.provide('timesFile', join(directory, 'times.jsonl'));
   await ensureTestImages();
 }
 
-/** Once after all of them: what was measured, in one table. */
+/** Runs once after all system tests, and prints the measured times. */
 export async function teardown(): Promise<void> {
-  if (folder === undefined) return;
-  const times = readTimes(join(folder, 'times.jsonl'));
+  if (directory === undefined) return;
+  const times = readTimes(join(directory, 'times.jsonl'));
   if (times.length > 0) process.stdout.write(`\n${timesTable(times)}\n`);
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
   await removeTestImages();
 }

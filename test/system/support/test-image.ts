@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { attempt, run } from './command.ts';
 
-/** Two versions of one image, made of Debian's static busybox alone, since no registry can be assumed. */
+/** Two versions of one image, built from Debian's static busybox alone, because a registry may not be available. */
 export const image = 'berth.test/system:1';
 export const newerImage = 'berth.test/system:2';
 
@@ -29,8 +29,8 @@ const applets = [
 ];
 
 /**
- * The image's own program: answers every request with the pod's name and the image's version. As the first process of a container it
- * must handle SIGTERM itself, or each stop would take the whole grace period.
+ * The image's entrypoint, which responds to every request with the pod's name and the image version. As PID 1 it must
+ * handle SIGTERM itself, or each stop would take the whole grace period.
  */
 const webProgram = `#!/bin/sh
 trap 'echo asked to stop; exit 0' TERM
@@ -42,55 +42,58 @@ echo "serving version $VERSION"
 wait $!
 `;
 
-/** A shell command for a container that must end at once when it is asked to. */
-export function endingOnRequest(script: string): readonly string[] {
+/** Wraps a shell script so that its container exits immediately on SIGTERM. */
+export function exitingOnSigterm(script: string): readonly string[] {
   return ['sh', '-c', `trap 'exit 0' TERM; ${script}`];
 }
 
-/** Makes the images in this machine's engine, unless they are there. */
+/** Creates the images in this machine's engine, unless they exist. */
 export async function ensureTestImages(): Promise<void> {
   const present = await attempt('docker', ['image', 'inspect', image, newerImage]);
   if (present.code === 0) return;
-  const folder = mkdtempSync(join(tmpdir(), 'berth-test-image-'));
+  const directory = mkdtempSync(join(tmpdir(), 'berth-test-image-'));
   try {
-    fill(join(folder, 'root'));
-    await run('tar', ['--create', '--file', join(folder, 'image.tar'), '--directory', join(folder, 'root'), '.']);
+    fill(join(directory, 'root'));
+    await run('tar', ['--create', '--file', join(directory, 'image.tar'), '--directory', join(directory, 'root'), '.']);
     for (const name of [image, newerImage]) {
       const changes = [`ENV VERSION=${name.split(':')[1]}`, 'ENV PATH=/bin', 'CMD ["/bin/web"]'].flatMap((line) => [
         '--change',
         line,
       ]);
-      await run('docker', ['import', ...changes, join(folder, 'image.tar'), name]);
+      await run('docker', ['import', ...changes, join(directory, 'image.tar'), name]);
     }
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 
-/** Hands the images on to the engines of isolated hosts. */
+/** Loads the images into the engines of isolated hosts. */
 export async function copyTestImages(socketPaths: readonly string[]): Promise<void> {
   await ensureTestImages();
-  const folder = mkdtempSync(join(tmpdir(), 'berth-test-image-'));
-  const archive = join(folder, 'images.tar');
+  const directory = mkdtempSync(join(tmpdir(), 'berth-test-image-'));
+  const archive = join(directory, 'images.tar');
   try {
     await run('docker', ['save', '--output', archive, image, newerImage]);
     for (const path of socketPaths) await run('docker', ['--host', `unix://${path}`, 'load', '--input', archive]);
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 
 export async function removeTestImages(): Promise<void> {
   await attempt('docker', ['image', 'rm', '--force', image, newerImage]);
-  // Those of the agent's tests that have lost their name to a second import.
+  // Also remove the agent tests' images that lost their tag to a second import.
   await attempt('docker', ['image', 'prune', '--force', '--filter', 'label=berth.dev/image=test']);
 }
 
-function fill(rootFolder: string): void {
-  for (const name of ['bin', 'etc', 'tmp']) mkdirSync(join(rootFolder, name), { recursive: true });
-  chmodSync(join(rootFolder, 'tmp'), 0o1777);
-  copyFileSync('/bin/busybox', join(rootFolder, 'bin/busybox'));
-  for (const applet of applets) symlinkSync('busybox', join(rootFolder, 'bin', applet));
-  writeFileSync(join(rootFolder, 'bin/web'), webProgram, { mode: 0o755 });
-  writeFileSync(join(rootFolder, 'etc/passwd'), 'root:x:0:0:root:/:/bin/sh\nnobody:x:65534:65534:nobody:/:/bin/sh\n');
+function fill(rootDirectory: string): void {
+  for (const name of ['bin', 'etc', 'tmp']) mkdirSync(join(rootDirectory, name), { recursive: true });
+  chmodSync(join(rootDirectory, 'tmp'), 0o1777);
+  copyFileSync('/bin/busybox', join(rootDirectory, 'bin/busybox'));
+  for (const applet of applets) symlinkSync('busybox', join(rootDirectory, 'bin', applet));
+  writeFileSync(join(rootDirectory, 'bin/web'), webProgram, { mode: 0o755 });
+  writeFileSync(
+    join(rootDirectory, 'etc/passwd'),
+    'root:x:0:0:root:/:/bin/sh\nnobody:x:65534:65534:nobody:/:/bin/sh\n',
+  );
 }

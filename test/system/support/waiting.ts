@@ -1,26 +1,32 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { inspect } from 'node:util';
 
-export interface Awaited<T> {
-  /** A sentence: what must become true. */
+export interface WaitOptions<T> {
+  /** Describes the condition, for the timeout error. */
   readonly what: string;
   readonly withinMs: number;
-  look(): Promise<T> | T;
-  isSo(seen: T): boolean;
+  poll(): Promise<T> | T;
+  condition(seen: T): boolean;
 }
 
-/** Between two looks lies twice what one took, within these bounds: most start a program, and would take a core from what they wait for. */
+/**
+ * The delay between polls is twice the duration of a poll, within these bounds. Most polls start a process, which
+ * competes for CPU with the awaited work.
+ */
 const [pauseMsMin, pauseMsMax] = [50, 300];
 
-/** Looks until it is so and answers what was seen. A look that fails counts as "not yet". When time is up, tells what was seen last. */
-export async function until<T>({ what, withinMs, look, isSo }: Awaited<T>): Promise<T> {
+/**
+ * Polls until the condition holds and returns the value. A poll that throws is retried. The timeout error includes the
+ * last value or error.
+ */
+export async function until<T>({ what, withinMs, poll, condition }: WaitOptions<T>): Promise<T> {
   const deadline = performance.now() + withinMs;
   let last = 'nothing';
   for (;;) {
     const begin = performance.now();
     try {
-      const seen = await look();
-      if (isSo(seen)) return seen;
+      const seen = await poll();
+      if (condition(seen)) return seen;
       last = typeof seen === 'string' ? seen : inspect(seen, { depth: 6, breakLength: 120 });
     } catch (error) {
       last = String(error);

@@ -7,7 +7,7 @@ export interface AcknowledgedWrite {
   readonly name: string;
   /** What the object's `data.count` was set to. */
   readonly count: string;
-  /** As the answer said. */
+  /** The version in the response. */
   readonly resourceVersion: string;
   /** Times of this process's clock, in milliseconds. */
   readonly sentAtMs: number;
@@ -27,17 +27,17 @@ export interface WriteStreamOptions {
 }
 
 const pauseMs = 15;
-const answerTimeoutMs = 4_000;
-/** Of each client's writes, one in so many makes an object; the others change the last one that it made. */
+const responseTimeoutMs = 4_000;
+/** One in this many writes of a client creates an object. The others update the object that it created last. */
 const changesPerObject = 3;
 
 /**
- * Clients that write one after the other until they are stopped, spread over all servers. When a server fails one of them, it goes on
- * with the next write at the next server; whether the failed one was applied nobody knows, and nobody may rely on either.
+ * Clients, spread over all servers, that write sequentially until they are stopped. After a failure, a client sends its
+ * next write to the next server. The outcome of the failed write is unknown.
  */
 export class WriteStream implements AsyncDisposable {
   readonly acknowledged: AcknowledgedWrite[] = [];
-  /** What went wrong, as the clients saw it. */
+  /** The errors that the clients saw. */
   readonly failures: string[] = [];
   readonly #stop = new AbortController();
   readonly #clients: Promise<unknown>;
@@ -85,8 +85,8 @@ export class WriteStream implements AsyncDisposable {
     try {
       const headers = isNew ? {} : { 'content-type': 'application/merge-patch+json' };
       const asked = isNew ? { method: 'POST', path } : { method: 'PATCH', path: `${path}/${name}` };
-      const { code, body } = await connection.ask({ ...asked, headers, body: object, timeoutMs: answerTimeoutMs });
-      // The object may be missing when its creation was one of the writes whose fate is unknown.
+      const { code, body } = await connection.send({ ...asked, headers, body: object, timeoutMs: responseTimeoutMs });
+      // The object may be missing if the outcome of its creation was unknown.
       if (code === 404) return true;
       if (code !== 200 && code !== 201) throw new Error(`${code} ${JSON.stringify(body)}`);
       const { resourceVersion = '' } = (body as ApiObject).metadata;

@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 
-/** Packs the original lists below the folder in the first argument into the files beside this one. */
+/** Packs the original lists, from the directory given as the first argument, into the files in this directory. */
 
 const policies = ['DotProd', 'Clustering', 'Packing', 'BestFit', 'FGD'];
 const target = import.meta.dirname;

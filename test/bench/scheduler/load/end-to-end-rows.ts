@@ -13,7 +13,7 @@ import type { HollowClientData, HollowTimes } from './hollow-client.ts';
 import { benchNodes, benchPods } from './objects.ts';
 import { decideAll } from './session-run.ts';
 
-/** Nobody speaks for hollow nodes; they are not to be given up while the benchmark runs. */
+/** Hollow nodes send no heartbeats, and must not be marked unreachable during the benchmark. */
 const forever = '24h';
 
 async function freePorts(count: number): Promise<readonly number[]> {
@@ -24,11 +24,11 @@ async function freePorts(count: number): Promise<readonly number[]> {
   return ports;
 }
 
-async function startOne(folder: string): Promise<Server> {
+async function startOne(directory: string): Promise<Server> {
   const [api, gateway, peer] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
   const flags: Readonly<Record<string, string>> = {
     name: 'server-1',
-    'data-dir': join(folder, 'data'),
+    'data-dir': join(directory, 'data'),
     listen: api ?? '',
     'gateway-listen': gateway ?? '',
     'peer-listen': peer ?? '',
@@ -54,9 +54,9 @@ function histogram(text: string, name: string): { readonly sum: number; readonly
  * second from the first creation to the last binding.
  */
 async function endToEnd(nodes: number, pods: number): Promise<Measured> {
-  const folder = await mkdtemp(join(tmpdir(), 'berth-bench-'));
+  const directory = await mkdtemp(join(tmpdir(), 'berth-bench-'));
   try {
-    await using server = await startOne(folder);
+    await using server = await startOne(directory);
     await server.ready();
     const workerData: HollowClientData = { kubeconfig: server.kubeconfigPath, nodes, pods };
     const client = new Worker(new URL('./hollow-client.ts', import.meta.url), { workerData });
@@ -76,12 +76,12 @@ async function endToEnd(nodes: number, pods: number): Promise<Measured> {
         `scheduler alone ${schedulerAlone(nodes, pods)} pods/s`,
         `pods created at ${rate(pods, times.createdMs)}/s, nodes at ${rate(nodes, times.nodesMs)}/s`,
         `binding written after ${((1000 * binding.sum) / binding.count).toFixed(1)} ms`,
-        `API thread busy ${Math.round(100 * busy.utilization)} %, ${perPod(thread, pods)} ms of processor per pod; whole process with client and disk ${perPod(all, pods)} ms`,
+        `API thread busy ${Math.round(100 * busy.utilization)} %, ${perPod(thread, pods)} ms of CPU per pod; whole process with client and disk ${perPod(all, pods)} ms`,
       ].join('; '),
       violations: times.oversold,
     };
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 }
 

@@ -5,17 +5,17 @@ import type { Placed } from '../checker.ts';
 import { machineNode, taskPod, totalUnits, unitsOf } from '../openb/replay.ts';
 import { readMachines, readTrace, type TaskClass } from '../openb/trace.ts';
 import { benchNodes, benchPods, zoneKey } from './objects.ts';
-import type { Scene } from './session-run.ts';
+import type { Scenario } from './session-run.ts';
 import { throughput } from './throughput-row.ts';
 
-/** So much of the trace fits but for a task or two that want nearly a whole large node each. */
+/** The share of the trace that must fit. One or two tasks need nearly a whole large node each and may not. */
 const placedShare = 0.999;
 const deviceLoad = 0.8;
 const gangSizes = [8, 16, 32, 64, 128, 256, 512];
 const zones = 25;
 
-/** The trace's cluster several times over, and as many tasks. */
-function deviceScene(copies: number): Scene {
+/** The trace's nodes and tasks, multiplied by a factor. */
+function deviceScenario(copies: number): Scenario {
   const machines = readMachines();
   const { classes, orders } = readTrace('default');
   const nodes: Node[] = [];
@@ -33,7 +33,7 @@ function deviceScene(copies: number): Scene {
 }
 
 /** Gangs of 8 to 512 pods, each within a zone of 200 or 400 nodes. */
-function gangScene(nodeCount: number, rounds: number): Scene {
+function gangScenario(nodeCount: number, rounds: number): Scenario {
   const nodes = benchNodes(nodeCount).map((node, at) => ({
     ...node,
     metadata: { ...node.metadata, labels: { ...node.metadata.labels, [zoneKey]: `zone-${at % zones}` } },
@@ -52,8 +52,8 @@ function gangScene(nodeCount: number, rounds: number): Scene {
   return { nodes, pending };
 }
 
-/** All of a gang or nothing, and all of it in one zone. */
-function gangViolations({ nodes }: Scene, placed: readonly Placed[]): readonly string[] {
+/** A gang must be placed completely or not at all, and in one zone. */
+function gangViolations({ nodes }: Scenario, placed: readonly Placed[]): readonly string[] {
   const zoneOf = new Map(nodes.map(({ metadata }) => [metadata.name, metadata.labels?.[zoneKey]]));
   const gangs = Map.groupBy(placed, ({ pod }) => pod.metadata.annotations?.['berth.dev/gang'] ?? '');
   return [...gangs].flatMap(([name, members]) => {
@@ -73,28 +73,28 @@ export const groupWorkloads: readonly Benchmark[] = [
     gate: 20_000,
     goal: 100_000,
     placedShare,
-    scene: () => deviceScene(4),
+    scenario: () => deviceScenario(4),
   }),
   throughput({
     id: 'W11/10k',
     what: 'devices: openb eight times over, stranding-aware',
     goal: 80_000,
     placedShare,
-    scene: () => deviceScene(8),
+    scenario: () => deviceScenario(8),
   }),
   throughput({
     id: 'W12',
     what: 'gangs of 8 to 512 within a zone',
     gate: 10_000,
     goal: 100_000,
-    scene: () => gangScene(5_000, 50),
+    scenario: () => gangScenario(5_000, 50),
     violations: gangViolations,
   }),
   throughput({
     id: 'W12/10k',
     what: 'gangs of 8 to 512 within a zone, 10k nodes',
     goal: 80_000,
-    scene: () => gangScene(10_000, 50),
+    scenario: () => gangScenario(10_000, 50),
     violations: gangViolations,
   }),
 ];

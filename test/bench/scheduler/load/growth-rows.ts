@@ -4,18 +4,18 @@ import type { Pod } from '@berth/api';
 import type { Benchmark, Measured } from '../benchmark.ts';
 import { medianOf } from '../measure.ts';
 import { benchNodes, benchPod, benchPods, boundTo } from './objects.ts';
-import { decideAll, type Scene, sessionWith } from './session-run.ts';
-import { social } from './topology-workloads.ts';
+import { decideAll, type Scenario, sessionWith } from './session-run.ts';
+import { withAffinity } from './topology-workloads.ts';
 
 const large = { cpu: '32', memory: '256Gi', pods: '400' };
 const quiet = { placed: () => undefined, preempting: () => undefined, unschedulable: () => undefined };
 
-function usPerPod(scene: Scene): number {
-  const { median } = medianOf(() => (decideAll(scene).decisions.threadMs * 1000) / scene.pending.length);
+function usPerPod(scenario: Scenario): number {
+  const { median } = medianOf(() => (decideAll(scenario).decisions.threadMs * 1000) / scenario.pending.length);
   return median;
 }
 
-function ratio(dividend: Scene, divisor: Scene): Measured {
+function ratio(dividend: Scenario, divisor: Scenario): Measured {
   const [above, below] = [usPerPod(dividend), usPerPod(divisor)];
   return { value: above / below, note: `${above.toFixed(2)} us against ${below.toFixed(2)} us`, violations: [] };
 }
@@ -29,8 +29,11 @@ function presentPods(
 }
 
 function plainGrowth(): Measured {
-  const scene = (nodes: number): Scene => ({ nodes: benchNodes(nodes, large), pending: benchPods(100_000, 'plain') });
-  return ratio(scene(10_000), scene(1_000));
+  const scenario = (nodes: number): Scenario => ({
+    nodes: benchNodes(nodes, large),
+    pending: benchPods(100_000, 'plain'),
+  });
+  return ratio(scenario(10_000), scenario(1_000));
 }
 
 function fullGrowth(): Measured {
@@ -41,12 +44,16 @@ function fullGrowth(): Measured {
 
 function affinityGrowth(): Measured {
   const nodes = benchNodes(5_000, large);
-  const pending = benchPods(50_000, 'social', social);
-  const scene = (present: number): Scene => ({ nodes, present: presentPods(present, 5_000, social), pending });
-  return ratio(scene(100_000), scene(1_000));
+  const pending = benchPods(50_000, 'social', withAffinity);
+  const scenario = (present: number): Scenario => ({
+    nodes,
+    present: presentPods(present, 5_000, withAffinity),
+    pending,
+  });
+  return ratio(scenario(100_000), scenario(1_000));
 }
 
-/** Collects all garbage; V8 offers that under a flag only. */
+/** Returns the garbage collector function, which V8 exposes only with a flag. */
 function collector(): () => void {
   setFlagsFromString('--expose-gc');
   return runInNewContext('gc') as () => void;
@@ -57,10 +64,10 @@ function heapBytes(): number {
   return heapUsed + arrayBuffers;
 }
 
-/** What stays when the objects that the session was fed with are gone. */
+/** The memory that a session retains after its input objects are collected. */
 function heapOfSession(): Measured {
   const collect = collector();
-  // Twice: buffers of what went in the first collection are given back in the second.
+  // Collect twice, because the buffers of collected objects are freed in the second pass.
   collect();
   collect();
   const before = heapBytes();
@@ -88,7 +95,7 @@ function garbagePerPlacement(): Measured {
     collect();
     const before = process.memoryUsage().heapUsed;
     session.schedule(decisions, quiet);
-    // A collection in between shows as less than nothing.
+    // A garbage collection in between makes the difference negative.
     const bytes = (process.memoryUsage().heapUsed - before) / decisions;
     if (bytes >= 0) least = Math.min(least, bytes);
   }

@@ -3,7 +3,10 @@ import { ApiClient, ApiFailure, type ApiRequest } from '../../../../packages/cli
 import { loadKubeconfig } from '../../../../packages/cli/src/client/kubeconfig.ts';
 import { benchNode, benchPod } from './objects.ts';
 
-/** What this thread is started with. It creates nodes and pods over HTTPS, tells when the nodes are there, and when all pods have one. */
+/**
+ * The input of this worker thread. It creates nodes and pods over HTTPS, and reports when the nodes exist and when all
+ * pods are bound.
+ */
 export interface HollowClientData {
   readonly kubeconfig: string;
   readonly nodes: number;
@@ -14,7 +17,7 @@ export interface HollowTimes {
   readonly nodesMs: number;
   /** Until all pods were created. */
   readonly createdMs: number;
-  /** From the first creation until all had a node. */
+  /** From the first creation until all pods were bound. */
   readonly boundMs: number;
   readonly oversold: readonly string[];
 }
@@ -37,8 +40,8 @@ async function inParallel(count: number, lanes: number, work: (at: number) => Pr
 }
 
 /**
- * A busy server may refuse for a moment, or close a connection that was idle: whoever writes many objects asks again. What is there
- * already was created by a try that was not answered.
+ * Retries a write, because a busy server may reject it temporarily or close an idle connection. AlreadyExists means
+ * that an earlier attempt succeeded without a response.
  */
 async function persist(client: ApiClient, wanted: ApiRequest): Promise<void> {
   for (;;) {
@@ -53,7 +56,7 @@ async function persist(client: ApiClient, wanted: ApiRequest): Promise<void> {
   }
 }
 
-/** Reads again where the connection was closed meanwhile. */
+/** Retries a read if the connection was closed. */
 async function read<T>(client: ApiClient, wanted: ApiRequest): Promise<T> {
   for (;;) {
     try {
@@ -72,7 +75,7 @@ async function createNode(client: ApiClient, at: number): Promise<void> {
   await persist(client, { method: 'PATCH', path: `/api/v1/nodes/node-${at}/status`, contentType, body });
 }
 
-/** Nodes without an agent count as lost: the pods do not mind. */
+/** Nodes without an agent are tainted as unreachable, so the pods tolerate all taints. */
 async function createPod(client: ApiClient, at: number): Promise<void> {
   const { metadata, spec } = benchPod(`pod-${at}`);
   const containers = spec.containers.map((container) => ({ ...container, image: 'hollow' }));
@@ -88,7 +91,7 @@ async function boundCount(client: ApiClient): Promise<number> {
   return Number(/^berth_scheduler_bindings_total\{outcome="bound"\} (\d+)/m.exec(text)?.[1] ?? 0);
 }
 
-/** Counted from what the API says, not from what the scheduler thinks. */
+/** Counted from the API objects, not from the scheduler's cache. */
 async function oversoldNodes(client: ApiClient, pods: number): Promise<readonly string[]> {
   const perNode = new Map<string, number>();
   let bound = 0;

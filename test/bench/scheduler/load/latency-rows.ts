@@ -12,7 +12,7 @@ const nodeCount = 10_000;
 const perNode = 32;
 const warmUps = 5_000;
 const samples = 20_000;
-/** Of changes that make room; as many again come before and are not counted. */
+/** The number of measured changes that free capacity. As many run before them as a warm-up. */
 const changes = 1_000;
 const quiet = { placed: () => undefined, preempting: () => undefined, unschedulable: () => undefined };
 
@@ -35,7 +35,7 @@ class Turnover {
     for (const each of present) this.#remember(each);
   }
 
-  /** Microseconds for the decision on one pod after another one has gone. */
+  /** Microseconds to schedule one pod after another one was deleted. */
   stepUs(): number {
     this.#random = (Math.imul(this.#random, 1_103_515_245) + 12_345) >>> 0;
     const place = this.#random % this.#uids.length;
@@ -48,17 +48,17 @@ class Turnover {
     const at = this.#next++;
     const pod = benchPod(`new-${at}`, this.#sketch(at));
     this.session.upsertPod(pod);
-    let home = '';
+    let chosenNode = '';
     const sink = {
       ...quiet,
       placed(_uid: string, node: string): void {
-        home = node;
+        chosenNode = node;
       },
     };
     const start = performance.now();
     this.session.schedule(1, sink);
     const us = (performance.now() - start) * 1000;
-    this.#remember({ pod, node: home });
+    this.#remember({ pod, node: chosenNode });
     return us;
   }
 
@@ -93,8 +93,8 @@ function measuredOnce(sketch: (at: number) => BenchPod): () => Latencies {
 
 const groups = 200;
 
-/** Pods of 200 groups, each near its own kind in a zone and spread over the hosts there. */
-function choosy(at: number): BenchPod {
+/** Pods of 200 groups, each with zone affinity to its group and spread over the hosts in that zone. */
+function constrained(at: number): BenchPod {
   // Shifted from one round over the nodes to the next, so that no node has many of one group.
   const labels = { group: `group-${(at + Math.floor(at / nodeCount) * 7) % groups}` };
   const labelSelector = { matchLabels: labels };
@@ -104,7 +104,7 @@ function choosy(at: number): BenchPod {
 }
 
 const plainLatencies = measuredOnce(() => ({}));
-const choosyLatencies = measuredOnce(choosy);
+const constrainedLatencies = measuredOnce(constrained);
 
 function latency(row: Pick<Benchmark, 'id' | 'what' | 'gate' | 'goal'>, of: () => Latencies, share: number): Benchmark {
   return {
@@ -118,7 +118,7 @@ function latency(row: Pick<Benchmark, 'id' | 'what' | 'gate' | 'goal'>, of: () =
   };
 }
 
-/** A full cluster, one pod waiting: what makes room, and how long until it is placed. */
+/** Measures the time from a change that frees capacity in a full cluster until the pending pod is placed. */
 function seenAfter(change: (session: Session, at: number) => void): Measured {
   const pending = benchPods(nodeCount * 40, 'present');
   const { session } = decideAll({ nodes: benchNodes(nodeCount), pending });
@@ -138,7 +138,7 @@ function seenAfter(change: (session: Session, at: number) => void): Measured {
     change(session, at);
     session.schedule(10, sink);
     times.push((performance.now() - start) * 1000);
-    if (placed !== 1) violations.push(`after change ${at} ${placed} pods were placed, 1 was wanted`);
+    if (placed !== 1) violations.push(`after change ${at} ${placed} pods were placed, expected 1`);
   }
   const sorted = times.slice(changes).sort((left, right) => left - right);
   return {
@@ -148,7 +148,7 @@ function seenAfter(change: (session: Session, at: number) => void): Measured {
   };
 }
 
-/** A node with room for one pod. */
+/** A node with capacity for one pod. */
 function smallNode(at: number): ReturnType<typeof benchNode> {
   return benchNode(`late-${at}`, at, { cpu: '100m', memory: '500Mi' });
 }
@@ -167,8 +167,8 @@ function firstDecision(): Measured {
 }
 
 /**
- * Processor time of several runs after one that warms up; the note has the wall clock. Work that is short for the steps in which
- * processor time is counted is done several times in each run.
+ * The CPU time of several runs after a warm-up; the note has the wall-clock time. Work that is short compared with the
+ * resolution of CPU time is repeated within each run.
  */
 function timed(note: string, work: () => void, times = 1): Measured {
   const run = (): void => {
@@ -193,7 +193,7 @@ function whyNot(): Measured {
     nodes = session.explain('wide')?.nodes.filter(({ refusals }) => refusals.length > 0).length ?? 0;
   };
   const measured = timed('suggestions verified', ask, 25);
-  const violations = nodes === nodeCount ? [] : [`${nodes} nodes have a reason, ${nodeCount} are wanted`];
+  const violations = nodes === nodeCount ? [] : [`${nodes} nodes have a reason, expected ${nodeCount}`];
   return { ...measured, violations };
 }
 
@@ -201,11 +201,15 @@ export const latencyRows: readonly Benchmark[] = [
   latency({ id: 'L1/p50', what: 'one pod, warm', gate: 100, goal: 5 }, plainLatencies, 0.5),
   latency({ id: 'L1/p99', what: 'one pod, warm', gate: 1_000, goal: 50 }, plainLatencies, 0.99),
   latency({ id: 'L1/p99.9', what: 'one pod, warm', gate: 5_000, goal: 500 }, plainLatencies, 0.999),
-  latency({ id: 'L2/p50', what: 'one pod with affinity and spread', gate: 500, goal: 20 }, choosyLatencies, 0.5),
-  latency({ id: 'L2/p99', what: 'one pod with affinity and spread', gate: 2_000, goal: 100 }, choosyLatencies, 0.99),
+  latency({ id: 'L2/p50', what: 'one pod with affinity and spread', gate: 500, goal: 20 }, constrainedLatencies, 0.5),
+  latency(
+    { id: 'L2/p99', what: 'one pod with affinity and spread', gate: 2_000, goal: 100 },
+    constrainedLatencies,
+    0.99,
+  ),
   {
     id: 'L3/pod',
-    what: 'pod deleted until its room is used',
+    what: 'pod deleted until its capacity is used',
     unit: 'us',
     better: 'lower',
     gate: 1_000,
@@ -214,7 +218,7 @@ export const latencyRows: readonly Benchmark[] = [
   },
   {
     id: 'L3/node',
-    what: 'node added until its room is used',
+    what: 'node added until its capacity is used',
     unit: 'us',
     better: 'lower',
     gate: 1_000,

@@ -3,7 +3,7 @@ import type { Node, Pod, PodSpec } from '@berth/api';
 export const zoneKey = 'topology.kubernetes.io/zone';
 export const hostKey = 'kubernetes.io/hostname';
 
-/** A node as the public benchmarks of Kubernetes have it: 4 cores, 32 GiB, 110 pods. */
+/** A node as in the public Kubernetes benchmarks: 4 cores, 32 GiB, 110 pods. */
 export function benchNode(name: string, at: number, allocatable: Readonly<Record<string, string>> = {}): Node {
   const labels = { [hostKey]: name, [zoneKey]: `zone-${at % 3}`, pool: `pool-${at % 5}` };
   return {
@@ -30,7 +30,9 @@ export interface BenchPod {
 
 const requestsDefault = { cpu: '100m', memory: '500Mi' };
 
-/** A pod as the public benchmarks of Kubernetes have it: 100m, 500 MiB. Each is an object of its own, as if read from the store. */
+/**
+ * A pod as in the public Kubernetes benchmarks: 100m, 500 MiB. Each is a separate object, as if read from the store.
+ */
 export function benchPod(uid: string, sketch: BenchPod = {}): Pod {
   const {
     namespace = 'bench',

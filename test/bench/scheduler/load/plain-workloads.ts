@@ -40,7 +40,7 @@ function zoned(): BenchPod {
   };
 }
 
-/** Every hundredth fits nowhere, each for another amount, so that each gets a reason of its own. */
+/** Every hundredth pod is unschedulable, each with a different request, so that each gets its own reason. */
 function oftenTooLarge(at: number): BenchPod {
   return at % 100 === 99 ? { requests: { cpu: `${5_000 + at}m`, memory: '500Mi' } } : {};
 }
@@ -49,27 +49,27 @@ export const plainWorkloads: readonly Benchmark[] = [
   throughput({
     id: 'W1/1k',
     what: 'plain, 1k large nodes',
-    scene: () => ({ nodes: benchNodes(1_000, large), pending: benchPods(100_000, 'plain') }),
+    scenario: () => ({ nodes: benchNodes(1_000, large), pending: benchPods(100_000, 'plain') }),
   }),
   throughput({
     id: 'W1',
     what: 'plain',
     gate: 50_000,
     goal: 250_000,
-    scene: () => ({ nodes: benchNodes(5_000), pending: benchPods(100_000, 'plain') }),
+    scenario: () => ({ nodes: benchNodes(5_000), pending: benchPods(100_000, 'plain') }),
   }),
   throughput({
     id: 'W1/10k',
     what: 'plain, 10k nodes',
     goal: 200_000,
-    scene: () => ({ nodes: benchNodes(10_000), pending: benchPods(100_000, 'plain') }),
+    scenario: () => ({ nodes: benchNodes(10_000), pending: benchPods(100_000, 'plain') }),
   }),
   ...[5_000, 10_000].map((nodes) =>
     throughput({
       id: nodes === 5_000 ? 'W2' : 'W2/10k',
       what: 'mixed: 200 classes, selectors, taints, 3 priorities',
       ...(nodes === 5_000 ? { gate: 25_000, goal: 150_000 } : { goal: 120_000 }),
-      scene: () => ({ nodes: mixedNodes(nodes), pending: benchPods(100_000, 'mixed', mixedPod) }),
+      scenario: () => ({ nodes: mixedNodes(nodes), pending: benchPods(100_000, 'mixed', mixedPod) }),
     }),
   ),
   throughput({
@@ -77,7 +77,7 @@ export const plainWorkloads: readonly Benchmark[] = [
     what: 'pinned by node affinity, 15k nodes',
     gate: 100_000,
     goal: 500_000,
-    scene: () => {
+    scenario: () => {
       const nodes = benchNodes(15_000);
       return { nodes, pending: pinnedPods(nodes, 2) };
     },
@@ -87,7 +87,7 @@ export const plainWorkloads: readonly Benchmark[] = [
       id: nodes === 5_000 ? 'W4' : 'W4/10k',
       what: 'node affinity to two of three zones',
       ...(nodes === 5_000 ? { gate: 50_000, goal: 250_000 } : { goal: 200_000 }),
-      scene: () => ({ nodes: benchNodes(nodes), pending: benchPods(100_000, 'zoned', zoned) }),
+      scenario: () => ({ nodes: benchNodes(nodes), pending: benchPods(100_000, 'zoned', zoned) }),
     }),
   ),
   throughput({
@@ -95,7 +95,7 @@ export const plainWorkloads: readonly Benchmark[] = [
     what: 'saturation: 3 cores on 4, 20k nodes and pods',
     gate: 50_000,
     goal: 500_000,
-    scene: () => ({
+    scenario: () => ({
       nodes: benchNodes(20_000),
       pending: benchPods(20_000, 'wide', () => ({ requests: { cpu: '3', memory: '500Mi' } })),
     }),
@@ -103,10 +103,10 @@ export const plainWorkloads: readonly Benchmark[] = [
   ...[5_000, 10_000].map((nodes) =>
     throughput({
       id: nodes === 5_000 ? 'W10' : 'W10/10k',
-      what: '1 % fit nowhere, each with its own reasons',
+      what: '1 % unschedulable, each with its own reasons',
       ...(nodes === 5_000 ? { gate: 20_000, goal: 100_000 } : { goal: 80_000 }),
       placedShare: 0.99,
-      scene: () => ({ nodes: benchNodes(nodes), pending: benchPods(50_000, 'pod', oftenTooLarge) }),
+      scenario: () => ({ nodes: benchNodes(nodes), pending: benchPods(50_000, 'pod', oftenTooLarge) }),
     }),
   ),
 ];

@@ -28,7 +28,7 @@ interface Run {
   readonly victims: ReadonlyMap<string, readonly string[]>;
 }
 
-/** Preemptors are promised room, their victims go, and they are placed; all of it is timed. */
+/** Times the whole preemption: the preemptors are nominated, their victims are deleted, and they are placed. */
 function preempt(nodes: number): Run & { readonly present: readonly Pod[] } {
   const present = residents(nodes);
   const session = sessionWith({ nodes: benchNodes(nodes), present });
@@ -75,7 +75,9 @@ function violationsIn(nodes: number, { placed, victims, present }: ReturnType<ty
   const all = [...left.map((pod): Placed => ({ pod, node: pod.spec.nodeName ?? '' })), ...placed];
   return [
     ...(placed.length === nodes ? [] : [`${placed.length} of ${nodes} preemptors placed`]),
-    ...wrong.slice(0, 3).map(([uid, chosen]) => `${uid} took ${chosen.length} victims, ${victimsPerPreemptor} do`),
+    ...wrong
+      .slice(0, 3)
+      .map(([uid, chosen]) => `${uid} took ${chosen.length} victims, expected ${victimsPerPreemptor}`),
     ...broken.slice(0, 3).map(([group, pods]) => `the budget of ${group} was broken: ${pods.length} pods`),
     ...violationsOf(benchNodes(nodes), all),
   ];

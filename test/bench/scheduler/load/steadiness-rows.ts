@@ -29,8 +29,8 @@ function sameEverywhere(): Measured {
 }
 
 /**
- * How long the edge would be kept waiting while the scheduler's thread is fed with 100,000 pods and answers: the most processor time
- * that one hand-over takes on the caller's thread, there and back. No turn of its event loop can be longer than that.
+ * Measures how long the API thread is blocked while it sends 100,000 pods to the scheduler thread: the maximum CPU time
+ * of one round trip on the calling thread. No event loop turn can take longer.
  */
 async function longestBlock(): Promise<Measured> {
   await using engine = workerEngine([{ schedulerName: 'default-scheduler', strategy: 'pack' }]);
@@ -52,7 +52,7 @@ async function longestBlock(): Promise<Measured> {
   }
   const sorted = times.sort((left, right) => left - right);
   const violations = placed === pending.length ? [] : [`${placed} of ${pending.length} pods placed`];
-  const note = `median ${quantile(sorted, 0.5).toFixed(1)} ms, ${times.length} hand-overs of ${podsPerStep} pods`;
+  const note = `median ${quantile(sorted, 0.5).toFixed(1)} ms, ${times.length} batches of ${podsPerStep} pods`;
   return { value: quantile(sorted, 1), note, violations };
 }
 

@@ -1,25 +1,25 @@
 import type { Benchmark, Measured } from '../benchmark.ts';
 import { type Placed, violationsOf } from '../checker.ts';
 import { spreadOf } from '../measure.ts';
-import { decideAll, type Run, type Scene } from './session-run.ts';
+import { decideAll, type Run, type Scenario } from './session-run.ts';
 
 export interface ThroughputRow {
   readonly id: string;
   readonly what: string;
   readonly gate?: number;
   readonly goal?: number;
-  scene(): Scene;
+  scenario(): Scenario;
   /** Share of the pending pods that must have found a node; default: all. */
   readonly placedShare?: number;
   /** Checks that only this workload needs. */
-  violations?(scene: Scene, placed: readonly Placed[]): readonly string[];
+  violations?(scenario: Scenario, placed: readonly Placed[]): readonly string[];
 }
 
 const runs = 5;
 
 /**
- * Pods decided on per second of processor time, by the scheduler alone: median of five runs after one that warms up, all placements
- * of the last one checked. The note tells what the wall clock says.
+ * Pods scheduled per second of CPU time, by the scheduler alone: the median of five runs after a warm-up. All
+ * placements of the last run are checked. The note has the wall-clock rate.
  */
 export function throughput(row: ThroughputRow): Benchmark {
   const { id, what, gate, goal } = row;
@@ -35,24 +35,24 @@ export function throughput(row: ThroughputRow): Benchmark {
 }
 
 function measure(row: ThroughputRow): Measured {
-  const scene = row.scene();
-  let last: Run = decideAll(scene);
+  const scenario = row.scenario();
+  let last: Run = decideAll(scenario);
   const rates: number[] = [];
   const wallRates: number[] = [];
   for (let at = 0; at < runs; at += 1) {
-    last = decideAll(scene);
-    rates.push((scene.pending.length / last.decisions.threadMs) * 1000);
-    wallRates.push((scene.pending.length / last.decisions.wallMs) * 1000);
+    last = decideAll(scenario);
+    rates.push((scenario.pending.length / last.decisions.threadMs) * 1000);
+    wallRates.push((scenario.pending.length / last.decisions.wallMs) * 1000);
   }
   const { median, least, most } = spreadOf(rates);
-  const present = (scene.present ?? []).map((pod): Placed => ({ pod, node: pod.spec.nodeName ?? '' }));
+  const present = (scenario.present ?? []).map((pod): Placed => ({ pod, node: pod.spec.nodeName ?? '' }));
   const all = [...present, ...last.placed];
-  const expected = Math.floor(scene.pending.length * (row.placedShare ?? 1));
+  const expected = Math.floor(scenario.pending.length * (row.placedShare ?? 1));
   const missing = last.placed.length >= expected ? [] : [`${last.placed.length} of ${expected} pods placed`];
   return {
     value: median,
-    note: `${scene.nodes.length} nodes, ${scene.pending.length} pods, ${ratesText(least, most, spreadOf(wallRates).median)}`,
-    violations: [...missing, ...violationsOf(scene.nodes, all), ...(row.violations?.(scene, last.placed) ?? [])],
+    note: `${scenario.nodes.length} nodes, ${scenario.pending.length} pods, ${ratesText(least, most, spreadOf(wallRates).median)}`,
+    violations: [...missing, ...violationsOf(scenario.nodes, all), ...(row.violations?.(scenario, last.placed) ?? [])],
   };
 }
 

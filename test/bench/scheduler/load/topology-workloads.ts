@@ -11,12 +11,12 @@ function term(topologyKey: string): PodAffinityTerm {
   return { topologyKey, namespaces, labelSelector: { matchLabels: colour } };
 }
 
-function lonely(at: number): BenchPod {
+function withAntiAffinity(at: number): BenchPod {
   const podAntiAffinity = { requiredDuringSchedulingIgnoredDuringExecution: [term(hostKey)] };
   return { namespace: namespaces[at % 2] ?? '', labels: colour, spec: { affinity: { podAntiAffinity } } };
 }
 
-export function social(at: number): BenchPod {
+export function withAffinity(at: number): BenchPod {
   const podAffinity = { requiredDuringSchedulingIgnoredDuringExecution: [term(zoneKey)] };
   return { namespace: namespaces[at % 2] ?? '', labels: colour, spec: { affinity: { podAffinity } } };
 }
@@ -26,7 +26,7 @@ function spread(topologyKey: string, whenUnsatisfiable: string): (at: number) =>
   return () => ({ labels: { app: 'spread' }, spec: { topologySpreadConstraints: [constraint] } });
 }
 
-/** A thousand deployments, whose pods are spread by owner as those of every controller are; they come in turns. */
+/** Interleaved pods of a thousand Deployments. Like the pods of every controller, they are spread by owner. */
 export function deployed(at: number): BenchPod {
   return { labels: { app: `app-${at % 1_000}` }, owner: `replica-set-${at % 1_000}` };
 }
@@ -42,7 +42,7 @@ function bothSizes(
   id: string,
   what: string,
   sizes: Sizes,
-  row: (nodes: number) => Pick<ThroughputRow, 'scene' | 'violations'>,
+  row: (nodes: number) => Pick<ThroughputRow, 'scenario' | 'violations'>,
 ): readonly Benchmark[] {
   const { gate, goal, goalAt10k } = sizes;
   return [
@@ -57,7 +57,7 @@ export const topologyWorkloads: readonly Benchmark[] = [
     'required anti-affinity, hosts, 2 namespaces',
     { gate: 20_000, goal: 150_000, goalAt10k: 100_000 },
     (nodes) => ({
-      scene: () => ({ nodes: benchNodes(nodes), pending: benchPods(nodes, 'lonely', lonely) }),
+      scenario: () => ({ nodes: benchNodes(nodes), pending: benchPods(nodes, 'lonely', withAntiAffinity) }),
     }),
   ),
   ...bothSizes(
@@ -65,7 +65,7 @@ export const topologyWorkloads: readonly Benchmark[] = [
     'required affinity, zones, 2 namespaces',
     { gate: 20_000, goal: 100_000, goalAt10k: 80_000 },
     (nodes) => ({
-      scene: () => ({ nodes: benchNodes(nodes), pending: benchPods(50_000, 'social', social) }),
+      scenario: () => ({ nodes: benchNodes(nodes), pending: benchPods(50_000, 'social', withAffinity) }),
     }),
   ),
   ...bothSizes(
@@ -73,11 +73,11 @@ export const topologyWorkloads: readonly Benchmark[] = [
     'spread over 3 zones, maxSkew 5, required',
     { gate: 20_000, goal: 100_000, goalAt10k: 80_000 },
     (nodes) => ({
-      scene: () => ({
+      scenario: () => ({
         nodes: benchNodes(nodes),
         pending: benchPods(100_000, 'spread', spread(zoneKey, 'DoNotSchedule')),
       }),
-      violations: (scene, placed) => skewViolations(scene.nodes, placed, zoneKey, 5),
+      violations: (scenario, placed) => skewViolations(scenario.nodes, placed, zoneKey, 5),
     }),
   ),
   ...bothSizes(
@@ -85,7 +85,7 @@ export const topologyWorkloads: readonly Benchmark[] = [
     'spread over 3 zones, preferred',
     { gate: 20_000, goal: 100_000, goalAt10k: 80_000 },
     (nodes) => ({
-      scene: () => ({
+      scenario: () => ({
         nodes: benchNodes(nodes),
         pending: benchPods(100_000, 'spread', spread(zoneKey, 'ScheduleAnyway')),
       }),
@@ -96,11 +96,11 @@ export const topologyWorkloads: readonly Benchmark[] = [
     'spread over hosts, maxSkew 5, required',
     { gate: 20_000, goal: 100_000, goalAt10k: 80_000 },
     (nodes) => ({
-      scene: () => ({
+      scenario: () => ({
         nodes: benchNodes(nodes),
         pending: benchPods(100_000, 'spread', spread(hostKey, 'DoNotSchedule')),
       }),
-      violations: (scene, placed) => skewViolations(scene.nodes, placed, hostKey, 5),
+      violations: (scenario, placed) => skewViolations(scenario.nodes, placed, hostKey, 5),
     }),
   ),
   ...bothSizes(
@@ -108,7 +108,7 @@ export const topologyWorkloads: readonly Benchmark[] = [
     'default spread of 1,000 deployments in turns',
     { gate: 20_000, goal: 100_000, goalAt10k: 80_000 },
     (nodes) => ({
-      scene: () => ({ nodes: benchNodes(nodes), pending: benchPods(20_000, 'deployed', deployed) }),
+      scenario: () => ({ nodes: benchNodes(nodes), pending: benchPods(20_000, 'deployed', deployed) }),
     }),
   ),
 ];

@@ -1,10 +1,10 @@
 import { totalUnits, unitsOf } from './replay.ts';
 import type { ArrivalOrder, Machine, TaskClass } from './trace.ts';
 
-/** Tasks arrive until they ask for so much of the capacity. */
+/** Tasks arrive until they request this share of the capacity. */
 const arrivedShare = 1.3;
 
-/** Orders of nodes that real clusters have: by size, not by chance. */
+/** Node orders by size, as in real clusters. */
 export const sizeOrders: Readonly<Record<string, (machine: Machine) => number>> = {
   'few GPUs first': ({ gpus }) => gpus,
   'many GPUs first': ({ gpus }) => -gpus,
@@ -14,8 +14,8 @@ export const sizeOrders: Readonly<Record<string, (machine: Machine) => number>> 
 };
 
 /**
- * An order of arrival by the rule of the published ones, drawn with another generator: the list shuffled, then more tasks drawn from it
- * (or some taken away) until 130 % of the capacity is asked for; nodes in random order.
+ * Generates an arrival order like the published ones, with another random generator. The list is shuffled, then tasks
+ * are added from it or removed until 130 % of the capacity is requested. Nodes are in random order.
  */
 export function freshOrder(classes: readonly TaskClass[], machines: readonly Machine[], seed: number): ArrivalOrder {
   const random = generator(seed);
@@ -38,7 +38,7 @@ export function freshOrder(classes: readonly TaskClass[], machines: readonly Mac
   return { arrivals, ranks };
 }
 
-/** Ranks by size; equals by the random order. */
+/** Ranks nodes by size, and breaks ties by the random order. */
 export function ranksBy(
   machines: readonly Machine[],
   size: (machine: Machine) => number,

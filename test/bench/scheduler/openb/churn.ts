@@ -1,17 +1,17 @@
 import type { Profile } from '@berth/scheduler';
 import { type Placed, violationsOf } from '../checker.ts';
 import { machineNode, sessionFor, taskPod, totalUnits, unitsOf } from './replay.ts';
-import type { Machine, Stay, TaskClass } from './trace.ts';
+import type { Machine, TaskClass, TaskLifetime } from './trace.ts';
 
-/** Tasks come until they ask for so much of the GPUs. */
+/** Tasks arrive until they request this share of the GPUs. */
 const load = 0.95;
-/** After one pass through the list, measured every so many departures during another one. */
+/** The number of departures between samples. Sampling starts with the second pass through the list. */
 const sampleInterval = 100;
 
 export interface Churn {
   /** Share of the idle GPU units on devices that a task for one whole GPU could get, mean over the samples, in %. */
   readonly usable: number;
-  /** Tasks that found no room, in % of those that came. */
+  /** The percentage of arriving tasks that were unschedulable. */
   readonly dropped: number;
   readonly violations: readonly string[];
 }
@@ -23,14 +23,14 @@ interface Running {
 }
 
 /**
- * Tasks come in the order of the trace and stay for as long as they did there; the next comes whenever those that came and
- * have not left ask for less than the load aimed at. One that finds no room counts as if it ran elsewhere: every policy gets the same
- * tasks at the same moments.
+ * Tasks arrive in the order of the trace and run as long as they did there. The next one arrives whenever the running
+ * tasks request less than the target load. An unschedulable task counts as running elsewhere, so that every policy gets
+ * the same tasks at the same times.
  */
 export function churn(
   machines: readonly Machine[],
   classes: readonly TaskClass[],
-  stays: readonly Stay[],
+  lifetimes: readonly TaskLifetime[],
   profile: Profile,
 ): Churn {
   const session = sessionFor(machines, profile);
@@ -44,9 +44,9 @@ export function churn(
   let dropped = 0;
   let departures = 0;
   let violations: readonly string[] = [];
-  for (let next = 0; next < 2 * stays.length; ) {
-    const stay = stays[next % stays.length] as Stay;
-    const taskClass = classes[stay.taskClass] as TaskClass;
+  for (let next = 0; next < 2 * lifetimes.length; ) {
+    const lifetime = lifetimes[next % lifetimes.length] as TaskLifetime;
+    const taskClass = classes[lifetime.taskClass] as TaskClass;
     if (units + unitsOf(taskClass) <= load * capacity) {
       const uid = `task-${next++}`;
       const pod = taskPod(uid, taskClass);
@@ -57,10 +57,10 @@ export function churn(
         unschedulable: () => undefined,
       });
       units += unitsOf(taskClass);
-      push(running, { uid, units: unitsOf(taskClass), end: now + stay.deleted - stay.created });
+      push(running, { uid, units: unitsOf(taskClass), end: now + lifetime.deleted - lifetime.created });
       if (placed.has(uid)) continue;
       session.removePod(uid);
-      if (next > stays.length) dropped += 1;
+      if (next > lifetimes.length) dropped += 1;
       continue;
     }
     const gone = pop(running);
@@ -69,13 +69,13 @@ export function churn(
     session.removePod(gone.uid);
     placed.delete(gone.uid);
     departures += 1;
-    if (next > stays.length && departures % sampleInterval === 0) {
+    if (next > lifetimes.length && departures % sampleInterval === 0) {
       samples.push(usableShare(machines, [...placed.values()], whole));
       if (violations.length === 0) violations = violationsOf(machines.map(machineNode), [...placed.values()]);
     }
   }
   const usable = (100 * samples.reduce((sum, share) => sum + share, 0)) / samples.length;
-  return { usable, dropped: (100 * dropped) / stays.length, violations };
+  return { usable, dropped: (100 * dropped) / lifetimes.length, violations };
 }
 
 /** The most frequent task that asks for one whole GPU. */
@@ -86,25 +86,25 @@ function typicalWhole(classes: readonly TaskClass[]): TaskClass {
 
 /** Counted from the placements alone. */
 function usableShare(machines: readonly Machine[], placed: readonly Placed[], task: TaskClass): number {
-  const rooms = new Map(
+  const freeByNode = new Map(
     machines.map(({ name, cpuMillis, memoryMiB, gpus }) => [
       name,
       { cpu: cpuMillis, memory: memoryMiB, rests: new Array<number>(gpus).fill(1000) },
     ]),
   );
   for (const { pod, node, devices } of placed) {
-    const room = rooms.get(node);
+    const free = freeByNode.get(node);
     const requests = pod.spec.containers[0]?.resources?.requests ?? {};
-    if (room === undefined) continue;
-    room.cpu -= Number.parseInt(requests['cpu'] ?? '0', 10);
-    room.memory -= Number.parseInt(requests['memory'] ?? '0', 10);
+    if (free === undefined) continue;
+    free.cpu -= Number.parseInt(requests['cpu'] ?? '0', 10);
+    free.memory -= Number.parseInt(requests['memory'] ?? '0', 10);
     const numbers = (JSON.parse(devices ?? '{}') as Record<string, readonly number[]>)['berth.dev/gpu'] ?? [];
     for (const number of numbers)
-      room.rests[number] = (room.rests[number] ?? 0) - Number(requests['berth.dev/gpu-milli'] ?? 1000);
+      free.rests[number] = (free.rests[number] ?? 0) - Number(requests['berth.dev/gpu-milli'] ?? 1000);
   }
   let idle = 0;
   let usable = 0;
-  for (const { cpu, memory, rests } of rooms.values()) {
+  for (const { cpu, memory, rests } of freeByNode.values()) {
     idle += rests.reduce((sum, rest) => sum + rest, 0);
     const fits = Math.min(Math.floor(cpu / task.cpuMillis), Math.floor(memory / task.memoryMiB));
     usable += 1000 * Math.min(fits, rests.filter((rest) => rest === 1000).length);

@@ -1,12 +1,12 @@
 import type { DeviceRule, RuleContext, UsageScore } from '@berth/scheduler';
-import { keyOf, type Look, lookOf } from './policy-look.ts';
+import { keyOf, type PolicyView, viewOf } from './policy-view.ts';
 import type { TaskClass } from './trace.ts';
 
-/** Tasks that cover so much of the list stand for all of them. */
+/** The most frequent tasks that cover this share of the list represent all tasks. */
 const coverage = 0.95;
 const unitsPerDevice = 1000;
 
-/** A task expected next, with its share of all that are. */
+/** An expected task and its probability. */
 interface Expected {
   readonly cpu: number;
   readonly devices: number;
@@ -16,8 +16,8 @@ interface Expected {
 }
 
 /**
- * Fragmentation gradient descent (Weng et al., USENIX ATC 2023): a placement is the better, the less it adds to the GPU units
- * that a task drawn from the expected ones could not use on the node.
+ * Fragmentation gradient descent (Weng et al., USENIX ATC 2023) prefers the placement that adds the fewest GPU units
+ * which a random expected task could not use on the node.
  */
 export function fragmentation(classes: readonly TaskClass[]): {
   readonly score: UsageScore;
@@ -38,7 +38,7 @@ export function fragmentation(classes: readonly TaskClass[]): {
       name: 'FGD',
       key: keyOf,
       prepare: (context) => {
-        const { unitsPerDevice: units, devices } = lookOf(context);
+        const { unitsPerDevice: units, devices } = viewOf(context);
         if (devices === 0 || units === unitsPerDevice) return undefined;
         const gradient = gradientOf(expected, context);
         return (slot) => new Map([['berth.dev/gpu', 1 << gradient(slot).device]]);
@@ -47,7 +47,7 @@ export function fragmentation(classes: readonly TaskClass[]): {
   };
 }
 
-/** Memory is no part of what is expected. */
+/** Expected tasks ignore memory. */
 function expectedOf(classes: readonly TaskClass[]): readonly Expected[] {
   const groups = Map.groupBy(classes, ({ cpuMillis, gpus, gpuMilli, models }) =>
     [cpuMillis, gpus, gpuMilli, models.join('|')].join(),
@@ -62,7 +62,7 @@ function expectedOf(classes: readonly TaskClass[]): readonly Expected[] {
       right.task.cpuMillis - left.task.cpuMillis ||
       right.task.gpuMilli - left.task.gpuMilli ||
       right.task.gpus - left.task.gpus ||
-      // The order of the last ties decides last digits of sums, and with them between scores of 49 and 50.
+      // The order of the remaining ties affects the rounding of sums, which can decide between scores of 49 and 50.
       modelsDescending(left.task, right.task),
   );
   const total = counted.reduce((sum, { count }) => sum + count, 0);
@@ -92,31 +92,31 @@ interface Step {
   readonly device: number;
 }
 
-/** The score of the best way to put the pod on a node, and the device that a part of one is taken from. */
+/** The score of the best placement of the pod on a node, and the device that a fractional request would use. */
 function gradientOf(expected: readonly Expected[], context: RuleContext): (slot: number) => Step {
-  const look = lookOf(context);
+  const view = viewOf(context);
   const { nodes } = context.cluster;
   return (slot) => {
     const model = nodes.facts[slot]?.labels['gpu-model'] ?? '';
-    const cpu = look.freeCpu(slot);
-    const rests = [...look.rests(slot)];
+    const cpu = view.freeCpu(slot);
+    const rests = [...view.rests(slot)];
     const before = fragments(expected, model, cpu, rests);
-    const after = (taken: readonly number[]): number => before - fragments(expected, model, cpu - look.cpu, taken);
-    if (look.devices === 0 || look.unitsPerDevice === unitsPerDevice)
-      return { score: sigmoid(after(withoutWhole(rests, look.devices))), device: 0 };
-    return bestDevice(rests, look, after);
+    const after = (taken: readonly number[]): number => before - fragments(expected, model, cpu - view.cpu, taken);
+    if (view.devices === 0 || view.unitsPerDevice === unitsPerDevice)
+      return { score: sigmoid(after(withoutWhole(rests, view.devices))), device: 0 };
+    return bestDevice(rests, view, after);
   };
 }
 
 function bestDevice(
   rests: number[],
-  { unitsPerDevice: units }: Look,
+  { unitsPerDevice: units }: PolicyView,
   after: (taken: readonly number[]) => number,
 ): Step {
   let best: Step = { score: -1, device: 0 };
   for (let device = 0; device < rests.length; device += 1) {
     const rest = rests[device] as number;
-    // Devices that are alike give the same, and the first of them stands.
+    // Equal devices have equal scores, so only the first is evaluated.
     if (rest < units || rests.indexOf(rest) < device) continue;
     rests[device] = rest - units;
     const score = sigmoid(after(rests));

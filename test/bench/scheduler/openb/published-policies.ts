@@ -1,14 +1,14 @@
 import { type Profile, standardFilters, type UsageScore } from '@berth/scheduler';
 import { fragmentation } from './fragmentation.ts';
-import { keyOf, kindOf, type Look, lookOf, sum } from './policy-look.ts';
+import { keyOf, kindOf, type PolicyView, sum, viewOf } from './policy-view.ts';
 import type { TaskClass } from './trace.ts';
 
 /**
- * The placement policies whose results were published for the trace, as scores: from the paper's description, to prove that a replay
- * here is a replay there. Scores are whole numbers, cut off, as there.
+ * The placement policies with published results for the trace, implemented as scores from the paper's description. They
+ * verify that this replay matches the published one. Scores are truncated to integers, as in the paper.
  */
 
-/** The largest node there is: what scores are normalised by. */
+/** The size of the largest node, by which scores are normalised. */
 const cpuMax = 128_000;
 const unitsMax = 8_000;
 
@@ -26,7 +26,7 @@ export function publishedPolicy(name: string, classes: readonly TaskClass[]): Pr
   };
 }
 
-const formulas: Readonly<Record<string, (look: Look, slot: number) => number>> = {
+const formulas: Readonly<Record<string, (view: PolicyView, slot: number) => number>> = {
   DotProd: dotProduct,
   BestFit: bestFit,
   Clustering: clustering,
@@ -41,41 +41,41 @@ function simple(name: string): UsageScore {
     scope: 'usage',
     key: keyOf,
     prepare: (context) => {
-      const look = lookOf(context);
-      return { score: (slot) => Math.trunc(formula(look, slot)) };
+      const view = viewOf(context);
+      return { score: (slot) => Math.trunc(formula(view, slot)) };
     },
   };
 }
 
-function dotProduct(look: Look, slot: number): number {
-  const cpu = (look.freeCpu(slot) / cpuMax) * (look.cpu / cpuMax);
-  const units = (sum(look.rests(slot)) / unitsMax) * (look.units / unitsMax);
+function dotProduct(view: PolicyView, slot: number): number {
+  const cpu = (view.freeCpu(slot) / cpuMax) * (view.cpu / cpuMax);
+  const units = (sum(view.rests(slot)) / unitsMax) * (view.units / unitsMax);
   return 100 * (1 - (cpu + units) / 2);
 }
 
-/** Published as stretched over what is feasible; that keeps order and ties of whole numbers, so it is left out. */
-function bestFit(look: Look, slot: number): number {
-  const cpu = (look.freeCpu(slot) - look.cpu) / cpuMax;
-  const units = (sum(look.rests(slot)) - look.units) / unitsMax;
+/** The published policy scales scores over the feasible nodes. That preserves order and ties, so it is omitted. */
+function bestFit(view: PolicyView, slot: number): number {
+  const cpu = (view.freeCpu(slot) - view.cpu) / cpuMax;
+  const units = (sum(view.rests(slot)) - view.units) / unitsMax;
   return 100 * (1 - (cpu + units) / 2);
 }
 
-function clustering(look: Look, slot: number): number {
-  if (look.devices === 0) return 0;
-  const kinds = look.kinds(slot);
-  const fullness = Math.trunc((25 * (unitsMax - sum(look.rests(slot)))) / unitsMax);
+function clustering(view: PolicyView, slot: number): number {
+  if (view.devices === 0) return 0;
+  const kinds = view.kinds(slot);
+  const fullness = Math.trunc((25 * (unitsMax - sum(view.rests(slot)))) / unitsMax);
   if (kinds.size === 0) return 25 + fullness;
-  if (!kinds.has(kindOf(look.devices, look.unitsPerDevice))) return 0 + fullness;
+  if (!kinds.has(kindOf(view.devices, view.unitsPerDevice))) return 0 + fullness;
   return (kinds.size === 1 ? 75 : 50) + fullness;
 }
 
-function packing(look: Look, slot: number): number {
-  if (look.devices === 0) return 0;
-  const rests = look.rests(slot);
+function packing(view: PolicyView, slot: number): number {
+  if (view.devices === 0) return 0;
+  const rests = view.rests(slot);
   const free = rests.filter((rest) => rest === 1000).length;
   if (free === rests.length) return Math.max(33 - free, free);
-  const shared = rests.filter((rest) => rest < 1000 && rest >= look.unitsPerDevice);
-  const taken = Math.max(0, look.devices - shared.length);
+  const shared = rests.filter((rest) => rest < 1000 && rest >= view.unitsPerDevice);
+  const taken = Math.max(0, view.devices - shared.length);
   if (taken > 0) return Math.max(50 - taken, 33);
   return Math.max(100 - Math.trunc(Math.min(...shared) / 100), 50);
 }

@@ -8,9 +8,9 @@ import {
   type ArrivalOrder,
   type Machine,
   publishedAt,
+  readLifetimes,
   readMachines,
   readPublished,
-  readStays,
   readTrace,
   type Trace,
   traceNames,
@@ -135,7 +135,7 @@ function onlineQuality(): Measured {
   const runs = ordersOf(trace).map(([, order]) => replay(machines, trace, order, stranding));
   const values = runs.map(({ atEnd }) => atEnd);
   return {
-    // The published figures that it is held against have two digits.
+    // Rounded to two decimals, like the published figures.
     value: Math.round(mean(values) * 100) / 100,
     note: `${runs.length} published orders, mean ${mean(values).toFixed(3)}, ${Math.min(...values).toFixed(2)} to ${Math.max(...values).toFixed(2)}`,
     violations: runs.flatMap(({ violations }) => violations),
@@ -175,7 +175,7 @@ function batchQuality(): Measured {
   };
 }
 
-/** Every order of nodes gets an equal part of the seeds, each beside the random order of the same seed. */
+/** Each node order gets an equal share of the seeds, and is compared with the random order of the same seed. */
 function lossByOrder(): Measured {
   const trace = readTrace('default');
   const machines = readMachines();
@@ -196,7 +196,7 @@ function lossByOrder(): Measured {
   return { value: Math.max(...means.map(({ loss }) => loss)), note, violations };
 }
 
-/** Nodes are announced, and named, in the order of their size; the session's own order of equals does not care. */
+/** Nodes are added and named in order of size, which must not affect how the session breaks ties. */
 function lossByOwnOrder(): Measured {
   const trace = readTrace('default');
   const machines = readMachines();
@@ -218,9 +218,9 @@ function lossByOwnOrder(): Measured {
 function churnAgainstFgd(): Measured {
   const { classes } = readTrace('default');
   const machines = readMachines();
-  const stays = readStays();
-  const own = churn(machines, classes, stays, stranding);
-  const fgd = churn(machines, classes, stays, publishedPolicy('FGD', classes));
+  const lifetimes = readLifetimes();
+  const own = churn(machines, classes, lifetimes, stranding);
+  const fgd = churn(machines, classes, lifetimes, publishedPolicy('FGD', classes));
   const text = (run: typeof own): string => `${run.usable.toFixed(1)} % (dropped ${run.dropped.toFixed(1)} %)`;
   return {
     value: own.usable / fgd.usable,

@@ -7,7 +7,7 @@ const gpu = 'berth.dev/gpu';
 const gpuMilli = 'berth.dev/gpu-milli';
 const modelLabel = 'gpu-model';
 
-/** What a run came to. */
+/** The result of a run. */
 export interface Replay {
   /** Allocated GPUs in % of all, at each of `publishedAt`: the mean over the arrivals that round to it. */
   readonly allocated: readonly number[];
@@ -50,7 +50,7 @@ export function totalUnits(machines: readonly Machine[]): number {
   return 1000 * machines.reduce((sum, { gpus }) => sum + gpus, 0);
 }
 
-/** `profile` decides; nodes that it holds equal are taken by their rank; without ranks by the session's own order. */
+/** Creates a session with `profile`. Ties between nodes are broken by `ranks`, or else by the session's own order. */
 export function sessionFor(machines: readonly Machine[], profile: Profile, ranks?: readonly number[]): Session {
   const rankOf = new Map(machines.map(({ name }, at) => [name, ranks?.[at] ?? 0]));
   const session = createSession({
@@ -62,7 +62,7 @@ export function sessionFor(machines: readonly Machine[], profile: Profile, ranks
   return session;
 }
 
-/** Tasks arrive one by one; one that fits nowhere at that moment is dropped. Nothing ever ends. */
+/** Tasks arrive one by one and never finish. A task that is unschedulable on arrival is dropped. */
 export function replay(
   machines: readonly Machine[],
   { classes }: Pick<Trace, 'classes'>,
@@ -124,13 +124,13 @@ export function replayBatch(
   return { atEnd: (100 * units) / totalUnits(machines), violations };
 }
 
-/** As the published results are rounded: in some runs an arrival falls exactly between two. */
+/** Rounds like the published results. In some runs, an arrival falls exactly between two integers. */
 function roundHalfToEven(value: number): number {
   const below = Math.floor(value);
   return value - below === 0.5 ? below + (below % 2) : Math.round(value);
 }
 
-/** Allocated against arrived, as the published results have it. */
+/** Allocated GPUs as a function of requested GPUs, as in the published results. */
 class AllocationCurve {
   readonly #capacity: number;
   readonly #sums = new Map<number, { sum: number; count: number }>();

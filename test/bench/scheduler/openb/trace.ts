@@ -2,12 +2,12 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 
-/** Tasks that ask for the same. */
+/** Tasks with equal requests. */
 export interface TaskClass {
   readonly cpuMillis: number;
   readonly memoryMiB: number;
   readonly gpus: number;
-  /** Of each GPU; below 1000 only where one GPU is shared. */
+  /** Thousandths of each GPU; below 1000 only when one GPU is shared. */
   readonly gpuMilli: number;
   /** Allowed models of GPU; empty: any. */
   readonly models: readonly string[];
@@ -36,7 +36,7 @@ export interface Machine {
 }
 
 /** One task of the default trace. */
-export interface Stay {
+export interface TaskLifetime {
   readonly taskClass: number;
   /** Seconds since the trace began. */
   readonly created: number;
@@ -125,7 +125,7 @@ export function readPublished(): ReadonlyMap<string, readonly number[]> {
   );
 }
 
-export function readStays(): readonly Stay[] {
+export function readLifetimes(): readonly TaskLifetime[] {
   return lines('times.csv.gz').map((line) => {
     const [taskClass = 0, created = 0, deleted = 0] = line.split(',').map(Number);
     return { taskClass, created, deleted };

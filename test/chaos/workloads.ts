@@ -1,15 +1,18 @@
 import type { Container } from '@berth/api';
 import { spreadOver, webDeployment } from '../system/support/manifests.ts';
-import { endingOnRequest, image } from '../system/support/test-image.ts';
+import { exitingOnSigterm, image } from '../system/support/test-image.ts';
 
-/** In the name of a pod: its containers may be removed, but nobody starts them again by hand, so that each of its runs is Berth's. */
+/**
+ * Containers of pods with this name may be removed but are never restarted manually, so that Berth has started each of
+ * their runs.
+ */
 export const removalOnly = 'exactly-once';
 
-/** How many pods an app has that run for good; of `everywhere` each node has one. */
-export const copies: Readonly<Record<'web' | 'store', number>> = { web: 4, store: 2 };
+/** The replica counts of the long-running workloads. The DaemonSet `everywhere` has one pod per node. */
+export const replicaCounts: Readonly<Record<'web' | 'store', number>> = { web: 4, store: 2 };
 
 const usual = { image, imagePullPolicy: 'Never' as const };
-const idle = endingOnRequest('while :; do sleep 3600 & wait $!; done');
+const idle = exitingOnSigterm('while :; do sleep 3600 & wait $!; done');
 
 function claim(name: string): object {
   return {
@@ -29,12 +32,12 @@ function workload(kind: string, app: string, spec: object, podSpec: object): obj
   };
 }
 
-/** Pods of two containers behind an init container, and a Service before them. */
+/** Pods with an init container and two containers, and their Service. */
 function web(): readonly object[] {
   const side: Container = { ...usual, name: 'side', command: idle };
   const deployment = webDeployment({
     name: 'web',
-    replicas: copies.web,
+    replicas: replicaCounts.web,
     spec: {
       initContainers: [{ ...usual, name: 'first', command: ['sh', '-c', 'true'] }],
       topologySpreadConstraints: [spreadOver('kubernetes.io/hostname', 'web')],
@@ -49,9 +52,9 @@ function web(): readonly object[] {
   ];
 }
 
-/** Gives the volume `data` a name of its own the first time that it is started with it. */
+/** A container that writes a unique ID to the volume `data` on its first start. */
 function namingVolume(name: string): Container {
-  const command = endingOnRequest(
+  const command = exitingOnSigterm(
     'test -s /data/born || cat /proc/sys/kernel/random/uuid > /data/born; while :; do sleep 3600 & wait $!; done',
   );
   return { ...usual, name, command, volumeMounts: [{ name: 'data', mountPath: '/data' }] };
@@ -62,7 +65,7 @@ function store(): object {
   return workload(
     'StatefulSet',
     'store',
-    { replicas: copies.store, serviceName: 'store', volumeClaimTemplates: [claim('data')] },
+    { replicas: replicaCounts.store, serviceName: 'store', volumeClaimTemplates: [claim('data')] },
     { containers },
   );
 }
@@ -85,8 +88,8 @@ function job(name: string, podSpec: object): object {
   return { apiVersion: 'batch/v1', kind: 'Job', metadata: { name }, spec: { backoffLimit: 1000, template } };
 }
 
-/** One that is at work for some seconds, in which anything may happen to it. */
-export function passingJob(name: string): object {
+/** A Job that runs for a few seconds, during which faults can hit it. */
+export function shortJob(name: string): object {
   return job(name, { containers: [{ ...usual, name: 'job', command: ['sh', '-c', 'sleep 5'] }] });
 }
 

@@ -3,20 +3,22 @@ import { ApiClient, type Credentials } from './api-client.ts';
 import type { WatchEvent } from './object-watch.ts';
 import type { CountedObject } from './write-stream.ts';
 
-/** `ADDED client-1-3 =4 @120`: one line for what a watcher was told. */
+/** One watch event as a line, for example `ADDED client-1-3 =4 @120`. */
 export type ChangeLine = string;
 
-export interface ChangeRecordOptions {
-  /** The server that is watched first; when its watch ends, the next one is asked for what comes after. */
+export interface WatchRecorderOptions {
+  /** The first server is watched first. When a watch closes, it is resumed on the next server. */
   readonly servers: readonly string[];
   readonly credentials: Credentials;
   readonly namespace: string;
-  /** Watch what comes after this version. */
+  /** The watch starts after this resource version. */
   readonly resourceVersion: string;
 }
 
-/** Watches the config maps of a namespace across the loss of servers, as an informer does, and writes down everything in the order it came. */
-export class ChangeRecord implements AsyncDisposable {
+/**
+ * Watches the ConfigMaps of a namespace across server failures, as an informer does, and records all events in order.
+ */
+export class WatchRecorder implements AsyncDisposable {
   readonly changes: WatchEvent<CountedObject>[] = [];
   /** How often the watch was opened. */
   opened = 0;
@@ -24,7 +26,7 @@ export class ChangeRecord implements AsyncDisposable {
   readonly #watching: Promise<void>;
   #version: string;
 
-  constructor(options: ChangeRecordOptions) {
+  constructor(options: WatchRecorderOptions) {
     this.#version = options.resourceVersion;
     this.#watching = this.#watch(options);
   }
@@ -46,7 +48,7 @@ export class ChangeRecord implements AsyncDisposable {
     await this.#watching;
   }
 
-  async #watch({ servers, credentials, namespace }: ChangeRecordOptions): Promise<void> {
+  async #watch({ servers, credentials, namespace }: WatchRecorderOptions): Promise<void> {
     for (let turn = 0; !this.#stop.signal.aborted; turn++) {
       using client = new ApiClient(servers[turn % servers.length] ?? '', credentials);
       const query = `watch=true&allowWatchBookmarks=true&resourceVersion=${this.#version}`;

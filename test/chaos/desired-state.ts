@@ -3,16 +3,16 @@ import { join } from 'node:path';
 import type { Pod } from '@berth/api';
 import type { Cluster } from '../system/support/cluster.ts';
 import type { ContainerView } from '../system/support/docker.ts';
-import { containerIds, isActive, isReady, nodeOf } from '../system/support/pod-facts.ts';
-import { leftOnNode } from './left-on-node.ts';
-import type { MeddledHost } from './meddled-host.ts';
-import { copies } from './workloads.ts';
+import { containerIds, isActive, isReady, nodeOf } from '../system/support/pod-status.ts';
+import type { ChaosHost } from './chaos-host.ts';
+import { nodeLeftovers } from './node-leftovers.ts';
+import { replicaCounts } from './workloads.ts';
 
-/** What a cluster that was meddled with is compared by. */
-export interface MeddledCluster {
+/** The cluster whose actual state is compared with the desired state. */
+export interface ChaosCluster {
   readonly cluster: Cluster;
   readonly namespace: string;
-  readonly nodes: readonly MeddledHost[];
+  readonly nodes: readonly ChaosHost[];
 }
 
 interface Job {
@@ -20,20 +20,23 @@ interface Job {
   readonly status?: { readonly succeeded?: number; readonly active?: number; readonly completionTime?: string };
 }
 
-/** One sentence for all that is not as desired, on the server, in the engines and on the machines; empty when everything is. */
-export async function differences(meddled: MeddledCluster): Promise<readonly string[]> {
-  const { cluster, namespace, nodes } = meddled;
+/**
+ * Returns one message for each deviation from the desired state in the API, the engines or the hosts. Empty when the
+ * cluster has converged.
+ */
+export async function differences(target: ChaosCluster): Promise<readonly string[]> {
+  const { cluster, namespace, nodes } = target;
   const { items: all } = await cluster.kubectl.json<{ items: Pod[] }>('get', 'pods', '--all-namespaces');
   const { items: jobs } = await cluster.kubectl.in(namespace).json<{ items: Job[] }>('get', 'jobs');
   const pods = all.filter(({ metadata }) => metadata.namespace === namespace);
-  const told = [...podDifferences(pods, nodes.length), ...jobs.flatMap((job) => jobDifferences(job, pods))];
-  // While the server itself says that something is missing, nobody needs to look further.
-  if (told.length > 0) return told;
+  const reported = [...podDifferences(pods, nodes.length), ...jobs.flatMap((job) => jobDifferences(job, pods))];
+  // While the API itself reports a deviation, there is no need to inspect the nodes.
+  if (reported.length > 0) return reported;
   const onNodes = await Promise.all(
     nodes.map(async (node) => {
       const own = all.filter((pod) => nodeOf(pod) === node.name);
       const containers = await node.engine.withLabels({ 'berth.dev/node': node.name });
-      const found = [...containerDifferences(own, containers), ...(await leftOnNode(node, own, all))];
+      const found = [...containerDifferences(own, containers), ...(await nodeLeftovers(node, own, all))];
       return found.map((difference) => `${node.name}: ${difference}`);
     }),
   );
@@ -41,7 +44,7 @@ export async function differences(meddled: MeddledCluster): Promise<readonly str
 }
 
 export function podDifferences(pods: readonly Pod[], nodeCount: number): readonly string[] {
-  const wanted = Object.entries({ ...copies, everywhere: nodeCount });
+  const wanted = Object.entries({ ...replicaCounts, everywhere: nodeCount });
   const counted = wanted.flatMap(([app, count]) => {
     const present = pods.filter(({ metadata }) => metadata.labels?.['app'] === app);
     return present.length === count ? [] : [`${present.length} pods of ${app} instead of ${count}`];
@@ -54,7 +57,7 @@ export function podDifferences(pods: readonly Pod[], nodeCount: number): readonl
 const isInitialized = ({ status }: Pod): boolean =>
   (status?.initContainerStatuses ?? []).every(({ ready, state }) => ready && state?.terminated?.exitCode === 0);
 
-/** A job tries again with another pod, and keeps those that failed. */
+/** A Job retries with a new pod and keeps the failed ones. */
 function hasEndedForJob({ metadata, status }: Pod): boolean {
   const isOfJob = metadata.ownerReferences?.some(({ kind }) => kind === 'Job') === true;
   return isOfJob && (status?.phase === 'Succeeded' || status?.phase === 'Failed');
@@ -75,7 +78,7 @@ function jobDifferences({ metadata, status }: Job, pods: readonly Pod[]): readon
   return isDone ? [] : [`job ${metadata.name}: ${ended} pods have succeeded; ${JSON.stringify(status)}`];
 }
 
-/** Each container of a pod runs exactly once, in one sandbox; of the ended runs the newest is kept, and nothing else. */
+/** Each container of a pod must run exactly once, in one sandbox. Only the newest terminated instance may be kept. */
 function containerDifferences(pods: readonly Pod[], containers: readonly ContainerView[]): readonly string[] {
   const running = containers.filter(({ State }) => State.Running);
   const isSandbox = ({ Config }: ContainerView): boolean => Config.Labels['berth.dev/role'] === 'sandbox';
@@ -98,14 +101,16 @@ function containerDifferences(pods: readonly Pod[], containers: readonly Contain
         running.filter(isSandbox).find((view) => podOf(view) === pod.metadata.uid),
       ),
     ),
-    ...containers.filter((view) => !known.has(podOf(view))).map((view) => `left of a pod that is gone: ${view.Name}`),
+    ...containers
+      .filter((view) => !known.has(podOf(view)))
+      .map((view) => `leftover container of a deleted pod: ${view.Name}`),
     ...kept
       .filter(([, runs]) => runs.length > 1)
-      .map(([name, runs]) => `more than one ended run of ${name}: ${runs.map(describeRun).join(', ')}`),
+      .map(([name, runs]) => `more than one terminated instance of ${name}: ${runs.map(describeRun).join(', ')}`),
   ];
 }
 
-/** What an init container did for an earlier sandbox is lost with that: it has to have run for this one. */
+/** The effects of an init container are lost with its sandbox, so it must have run again for the current one. */
 function uninitialized({ metadata, status }: Pod, sandbox: ContainerView | undefined): readonly string[] {
   const sinceMs = Math.floor(Date.parse(sandbox?.State.StartedAt ?? '') / 1000) * 1000;
   return (status?.initContainerStatuses ?? [])
@@ -120,11 +125,11 @@ const nameOf = (view: ContainerView): string =>
   `${view.Config.Labels['berth.dev/pod']}/${view.Config.Labels['berth.dev/container'] ?? 'sandbox'} of ${podOf(view)}`;
 
 function compared(what: string, seen: readonly string[], wanted: readonly string[]): readonly string[] {
-  return String(seen) === String(wanted) ? [] : [`${what}: ${seen.join(' ')}, wanted: ${wanted.join(' ')}`];
+  return String(seen) === String(wanted) ? [] : [`${what}: ${seen.join(' ')}, expected: ${wanted.join(' ')}`];
 }
 
-/** What the volumes say, by their paths on the nodes' disks: those of claims, and those that last as long as their pod. */
-export function volumeContents({ cluster }: Pick<MeddledCluster, 'cluster'>): Readonly<Record<string, string>> {
-  const files = globSync(join(cluster.folder, 'data/*/{volumes,pods/*/volumes}/*/{born,runs}')).sort();
+/** The contents of persistent and ephemeral volumes, by their paths on the nodes' disks. */
+export function volumeContents({ cluster }: Pick<ChaosCluster, 'cluster'>): Readonly<Record<string, string>> {
+  const files = globSync(join(cluster.directory, 'data/*/{volumes,pods/*/volumes}/*/{born,runs}')).sort();
   return Object.fromEntries(files.map((file) => [file, readFileSync(file, 'utf8').trim()]));
 }

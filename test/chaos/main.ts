@@ -4,18 +4,21 @@ import { messageOf } from '@berth/world';
 import { Cluster } from '../system/support/cluster.ts';
 import { root, run } from '../system/support/command.ts';
 import { copyTestImages } from '../system/support/test-image.ts';
-import { meddle } from './meddling.ts';
+import { runChaos } from './chaos.ts';
 import { type StepKind, stepKinds } from './steps.ts';
 
-const usage = `npm run meddle [-- --minutes 15] [--seed 1] [--kinds ${stepKinds.join(',')}] [--engine FOLDER] [--earlier FOLDER] [--keep]
+const usage = `npm run chaos [-- --minutes 15] [--seed 1] [--kinds ${stepKinds.join(',')}] [--engine DIR] [--earlier DIR] [--keep]
 
-Starts a cluster of isolated hosts (root) and does to it what people do to machines: containers restarted and removed, engines and agents restarted,
-set up otherwise and replaced, hosts rebooted. Again and again everything has to be as desired, with nothing there twice. --engine: programs of
-another version of Docker, to which engines are changed and back. --earlier: checkout of another commit, with its packages installed, whose agent
-is upgraded from. --keep: leaves the cluster as it is after a failure; the next run goes on with it.
+Starts a cluster of isolated hosts (needs root) and injects faults: it restarts and removes containers, restarts, reconfigures
+and replaces engines and agents, and reboots hosts. After each round the cluster must converge to its desired state, without
+duplicates.
+
+  --engine DIR   binaries of another Docker version; engines are switched to it and back
+  --earlier DIR  checkout of an earlier commit, with its packages installed; agents are upgraded from it
+  --keep         keep the cluster after a failure; the next run reuses it
 `;
 
-const namespace = 'meddled';
+const namespace = 'chaos';
 const startTimeoutMs = 600_000;
 
 async function main(args: readonly string[]): Promise<void> {
@@ -36,20 +39,20 @@ async function main(args: readonly string[]): Promise<void> {
   await cluster.kubectl.run('delete', 'namespace', namespace, '--ignore-not-found');
   await copyTestImages((await cluster.nodes()).map(({ name }) => cluster.engineSocket(name)));
   const begin = performance.now();
-  const goesOn = (): boolean => performance.now() < begin + limitMs;
-  const say = (line: string): void => void process.stdout.write(`${line}\n`);
-  say(`seed ${seed}`);
+  const shouldContinue = (): boolean => performance.now() < begin + limitMs;
+  const log = (line: string): void => void process.stdout.write(`${line}\n`);
+  log(`seed ${seed}`);
   const others = {
     ...(values.engine === undefined ? {} : { otherEngine: resolve(values.engine) }),
     ...(values.earlier === undefined ? {} : { earlierAgent: resolve(values.earlier) }),
   };
-  const failure = await meddle({ cluster, namespace, seed, kinds, goesOn, say, ...others }).then(
+  const failure = await runChaos({ cluster, namespace, seed, kinds, shouldContinue, log, ...others }).then(
     () => undefined,
     (error: unknown) => messageOf(error),
   );
   if (failure !== undefined) {
     process.exitCode = 1;
-    say(failure);
+    log(failure);
   }
   if (failure === undefined || values.keep !== true) await cluster.down();
 }

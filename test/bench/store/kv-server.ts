@@ -5,11 +5,11 @@ import { status } from '@grpc/grpc-js';
 import { framed, prefixBytes } from './http2-frames.ts';
 import { putsOf, txnAnswer } from './kv-messages.ts';
 
-/** What is asked for behind the door. */
-export type DoorStore = Pick<Store, 'range' | 'txn'>;
+/** The store methods that the server uses. */
+export type KvStore = Pick<Store, 'range' | 'txn'>;
 
-/** Answers one message with one, as unary calls do. */
-type Method = (store: DoorStore, message: Buffer) => Promise<Uint8Array>;
+/** The handler of a unary call. */
+type Method = (store: KvStore, message: Buffer) => Promise<Uint8Array>;
 
 const methods: ReadonlyMap<string, Method> = new Map([
   [etcdV3.KVService.range.path, range],
@@ -17,10 +17,11 @@ const methods: ReadonlyMap<string, Method> = new Map([
 ]);
 
 /**
- * Lets clients of etcd's KV service speak to a store, so that one load generator asks both engines in the same way. It is no part of the product, and
- * shall cost as little as it can: HTTP/2 as Node has it, and of gRPC only what unary calls without compression, deadlines and metadata need.
+ * Serves etcd's KV service from a store, so that one load generator drives both engines in the same way. It is not part
+ * of the product. To minimize its overhead, it uses Node's HTTP/2 and supports only unary gRPC calls without
+ * compression, deadlines or metadata.
  */
-export async function openKvDoor(store: DoorStore, address: string): Promise<void> {
+export async function openKvServer(store: KvStore, address: string): Promise<void> {
   const server = createServer();
   server.on('stream', (stream, headers) => {
     const method = methods.get(headers[':path'] ?? '');
@@ -58,7 +59,7 @@ function fail(stream: ServerHttp2Stream, code: number, details: string): void {
   stream.respond({ ...headers, ...trailers }, { endStream: true });
 }
 
-async function range(store: DoorStore, message: Buffer): Promise<Uint8Array> {
+async function range(store: KvStore, message: Buffer): Promise<Uint8Array> {
   const request = etcdV3.RangeRequest.decode(message);
   const { revision, kvs, more, count } = await store.range({
     ...keys(request),
@@ -73,7 +74,7 @@ async function range(store: DoorStore, message: Buffer): Promise<Uint8Array> {
   return etcdV3.RangeResponse.encode({ header: { revision }, kvs: found, more, count }).finish();
 }
 
-async function txn(store: DoorStore, message: Buffer): Promise<Uint8Array> {
+async function txn(store: KvStore, message: Buffer): Promise<Uint8Array> {
   const success = putsOf(message);
   const { revision, succeeded } = await store.txn({ compare: [], success });
   return txnAnswer(revision, succeeded, success.length);

@@ -9,13 +9,13 @@ import { defaultRuntimeDir } from '../../packages/node-agent/src/agent-flags.ts'
 import type { Cluster, Host } from '../system/support/cluster.ts';
 import { root, run } from '../system/support/command.ts';
 import type { Docker } from '../system/support/docker.ts';
-import { typeOnHost } from '../system/support/host-shell.ts';
+import { runOnHost } from '../system/support/host-shell.ts';
 import { copyTestImages } from '../system/support/test-image.ts';
 import { until } from '../system/support/waiting.ts';
 
-const patienceMs = 120_000;
+const waitTimeoutMs = 120_000;
 
-/** `/etc/docker/daemon.json`, the part that is changed here. */
+/** The settings in `/etc/docker/daemon.json` that the chaos test changes. */
 export interface EngineSettings {
   readonly 'live-restore'?: boolean;
   readonly 'storage-driver'?: string;
@@ -25,23 +25,23 @@ export interface EngineSettings {
 
 export type Signal = 'SIGTERM' | 'SIGKILL';
 
-/** Ends a process and waits until it is gone, for bash. */
-function endOf(pid: string, signal: Signal): string {
+/** Returns a bash command that signals a process and waits until it has exited. */
+function killAndWait(pid: string, signal: Signal): string {
   const isThere = `[ -e /proc/${pid} ] && ! grep -q '^State:.Z' /proc/${pid}/status`;
   return `kill -${signal} ${pid}; while ${isThere}; do sleep 0.05; done`;
 }
 
-/** A host with an engine and an agent of its own, as the person sees it who looks after it. */
-export class MeddledHost {
+/** A host with its own engine and agent, and the operations that an administrator performs on it. */
+export class ChaosHost {
   readonly name: string;
   readonly isNode: boolean;
   readonly #cluster: Cluster;
-  /** Folder with the programs of the engine that is installed here; undefined for this machine's own. */
-  engineFolder: string | undefined;
+  /** The directory with the binaries of the installed Docker version; undefined for this machine's own version. */
+  engineDirectory: string | undefined;
   settings: EngineSettings = {};
-  /** Of an agent that `berth dev` has not started. */
+  /** The PID of an earlier agent version, which `berth dev` did not start. */
   #earlierPid: string | undefined;
-  /** Where the Berth comes from that is installed here. */
+  /** The checkout of the Berth version that is installed on this host. */
   checkout: string = root;
 
   constructor(cluster: Cluster, { name, role }: Host) {
@@ -50,19 +50,19 @@ export class MeddledHost {
     this.isNode = role === 'node';
   }
 
-  /** What somebody types on it as root. */
-  type(commands: string): Promise<string> {
-    return typeOnHost(this.#cluster.plan, this.name, { commands, env: this.#env });
+  /** Runs shell commands as root on the host. */
+  shell(commands: string): Promise<string> {
+    return runOnHost(this.#cluster.plan, this.name, { commands, env: this.#env });
   }
 
-  /** What the addresses of all pods of the cluster begin with. */
+  /** The common prefix of all pod addresses in the cluster. */
   get podPrefix(): string {
     return this.#cluster.plan.podCidr.split('.').slice(0, 2).join('.');
   }
 
-  /** In which its agent keeps the files of pods. */
-  get folders(): readonly string[] {
-    const dataDir = devFolder(this.#cluster.folder).dataOf(this.name);
+  /** The directories in which the agent keeps pod files. */
+  get directories(): readonly string[] {
+    const dataDir = devFolder(this.#cluster.directory).dataOf(this.name);
     return [dataDir, defaultRuntimeDir(this.name, dataDir)];
   }
 
@@ -70,32 +70,32 @@ export class MeddledHost {
     return this.#cluster.engineOf(this.name);
   }
 
-  /** Ends the engine with all that belongs to it, and starts the one that is installed now, with the settings as they are now. */
+  /** Stops the engine, then starts the currently installed version with the current settings. */
   async restartEngine(signal: Signal = 'SIGTERM'): Promise<void> {
     this.#writeSettings();
     const commands = `
       pid=$(cat /run/docker.pid)
       mapfile -d '' -t line < /proc/$pid/cmdline
-      ${endOf('$pid', signal)}
+      ${killAndWait('$pid', signal)}
       rm -f /run/docker.pid
       setsid "\${line[@]}" < /dev/null >> /run/host/dockerd.log 2>&1 &`;
-    await this.type(commands);
+    await this.shell(commands);
     await this.#untilEngineAnswers();
   }
 
-  /** Another place for images and containers: the engine forgets what it had, and whoever looks after it brings the images back. */
+  /** Switches the storage driver. The engine loses its images and containers, so the images are loaded again. */
   async changeStorage(driver: string | undefined): Promise<void> {
     const { 'storage-driver': _before, 'live-restore': _runsOn, ...others } = this.settings;
     this.settings = driver === undefined ? others : { ...others, 'storage-driver': driver };
     await this.restartEngine();
-    await this.bringImages();
+    await this.loadImages();
   }
 
-  bringImages(): Promise<void> {
+  loadImages(): Promise<void> {
     return copyTestImages([this.#cluster.engineSocket(this.name)]);
   }
 
-  /** Power off and on: only its disk is as it was. It comes back with today's agent. */
+  /** Power-cycles the host. Only its disk is preserved, and it starts the current agent version. */
   async reboot(): Promise<void> {
     await this.#cluster.dev('kill', this.name);
     this.checkout = root;
@@ -105,31 +105,34 @@ export class MeddledHost {
     });
   }
 
-  /** Ends the process of Berth and starts the one that is installed now. */
+  /** Stops the Berth process and starts the currently installed version. */
   async restartBerth(name: Signal): Promise<void> {
-    if (this.#earlierPid === undefined) await this.#endBerth(name);
-    else await this.type(endOf(this.#earlierPid, name));
+    if (this.#earlierPid === undefined) await this.#stopBerth(name);
+    else await this.shell(killAndWait(this.#earlierPid, name));
     this.#earlierPid = undefined;
     if (this.checkout === root) await this.#cluster.start(this.name);
     else this.#earlierPid = await this.#startEarlier();
   }
 
-  async #endBerth(name: Signal): Promise<void> {
-    const process = readState(devFolder(this.#cluster.folder))?.processes[this.name];
-    if (process === undefined) throw new Error(`${this.name} has no process of Berth`);
+  async #stopBerth(name: Signal): Promise<void> {
+    const process = readState(devFolder(this.#cluster.directory))?.processes[this.name];
+    if (process === undefined) throw new Error(`${this.name} has no Berth process`);
     signal(process, name);
     await until({
-      what: `the process of Berth on ${this.name} ends`,
-      withinMs: patienceMs,
-      look: () => isAlive(process),
-      isSo: (alive) => !alive,
+      what: `the Berth process on ${this.name} exits`,
+      withinMs: waitTimeoutMs,
+      poll: () => isAlive(process),
+      condition: (alive) => !alive,
     });
   }
 
-  /** The agent of another checkout, with those of today's flags that it knows; its pid on the host, once a server has let it in. */
+  /**
+   * Starts the agent of another checkout with the flags that it supports. Returns its PID on the host once it has a
+   * session with a server.
+   */
   async #startEarlier(): Promise<string> {
-    const { folder, plan } = this.#cluster;
-    const { dataOf, logOf } = devFolder(folder);
+    const { directory, plan } = this.#cluster;
+    const { dataOf, logOf } = devFolder(directory);
     const files = { dataDir: dataOf(this.name), engineSocket: '/run/host/docker.sock' };
     const [role = '', ...flags] = processArguments(plan, hostNamed(plan, this.name), files, undefined);
     const program = join(this.checkout, 'berth');
@@ -138,19 +141,19 @@ export class MeddledHost {
     const start = [program, role, ...known].map((word) => `'${word}'`).join(' ');
     const log = logOf(this.name);
     const loggedBytes = statSync(log).size;
-    const pid = await this.type(`setsid ${start} < /dev/null >> '${log}' 2>&1 & echo $!`);
+    const pid = await this.shell(`setsid ${start} < /dev/null >> '${log}' 2>&1 & echo $!`);
     await until({
       what: `the earlier agent on ${this.name} has a session`,
-      withinMs: patienceMs,
-      look: () => readFileSync(log).subarray(loggedBytes).toString(),
-      isSo: (logged) => logged.includes('session opened'),
+      withinMs: waitTimeoutMs,
+      poll: () => readFileSync(log).subarray(loggedBytes).toString(),
+      condition: (logged) => logged.includes('session opened'),
     });
     return pid.trim();
   }
 
   get #env(): Readonly<Record<string, string>> {
     const usual = process.env['PATH'] ?? '';
-    return { PATH: this.engineFolder === undefined ? usual : `${this.engineFolder}:${usual}` };
+    return { PATH: this.engineDirectory === undefined ? usual : `${this.engineDirectory}:${usual}` };
   }
 
   #writeSettings(): void {
@@ -161,9 +164,9 @@ export class MeddledHost {
   async #untilEngineAnswers(): Promise<void> {
     await until({
       what: `the engine of ${this.name} answers`,
-      withinMs: patienceMs,
-      look: () => this.engine.run('ps'),
-      isSo: () => true,
+      withinMs: waitTimeoutMs,
+      poll: () => this.engine.run('ps'),
+      condition: () => true,
     });
   }
 }

@@ -1,14 +1,14 @@
 import type { Dice } from '../../packages/node-agent/test/support/dice.ts';
 import { root } from '../system/support/command.ts';
-import type { EngineSettings, MeddledHost, Signal } from './meddled-host.ts';
+import type { ChaosHost, EngineSettings, Signal } from './chaos-host.ts';
 import { removalOnly } from './workloads.ts';
 
-/** Where steps are taken, and what there is to take them with. */
-export interface Site {
-  readonly nodes: readonly MeddledHost[];
-  readonly servers: readonly MeddledHost[];
+/** The hosts and resources that steps can use. */
+export interface StepContext {
+  readonly nodes: readonly ChaosHost[];
+  readonly servers: readonly ChaosHost[];
   readonly dice: Dice;
-  /** Folder with the programs of another engine. */
+  /** The directory with the binaries of another Docker version. */
   readonly otherEngine?: string;
   /** Checkout of an earlier commit. */
   readonly earlierAgent?: string;
@@ -19,14 +19,14 @@ export type StepKind = (typeof stepKinds)[number];
 
 interface Step {
   readonly kind: StepKind;
-  /** How often it comes, beside the others. */
+  /** The relative frequency of this step. */
   readonly weight: number;
-  /** Answers in words what was done. */
-  take(site: Site, host: MeddledHost): Promise<string>;
+  /** Performs the step and returns a description of it. */
+  take(context: StepContext, host: ChaosHost): Promise<string>;
 }
 
 const settings: Readonly<Record<string, EngineSettings>> = {
-  'usual settings': {},
+  'default settings': {},
   'live-restore': { 'live-restore': true },
   'live-restore and short logs': { 'live-restore': true, 'log-opts': { 'max-size': '10k', 'max-file': '2' } },
   'another log driver': { 'log-driver': 'local' },
@@ -42,32 +42,32 @@ const containerCommands = {
 
 function oneOf<T>(dice: Dice, all: readonly T[]): T {
   const chosen = all[dice(all.length)];
-  if (chosen === undefined) throw new Error('there is nothing to choose from');
+  if (chosen === undefined) throw new Error('cannot choose from an empty list');
   return chosen;
 }
 
 const signalOf = (dice: Dice): Signal => oneOf(dice, ['SIGTERM', 'SIGKILL']);
 
-async function meddleWithContainer({ dice }: Site, host: MeddledHost): Promise<string> {
+async function disruptContainer({ dice }: StepContext, host: ChaosHost): Promise<string> {
   const listed = await host.engine.run('ps', '--all', '--format', '{{.Names}}', '--filter', 'label=berth.dev/node');
   const names = listed.split('\n').filter((name) => name !== '');
   const drawn = oneOf(dice, Object.keys(containerCommands) as (keyof typeof containerCommands)[]);
   if (names.length === 0) return `${host.name} has no container`;
   const name = oneOf(dice, names.sort());
   const command = name.includes(removalOnly) ? 'rm' : drawn;
-  // It may have ended or gone meanwhile, which is as good.
+  // The container may have exited or been removed in the meantime, which is fine.
   const done = await host.engine.run(...containerCommands[command], name).catch(() => undefined);
-  return `${host.name}: docker ${command} ${name.replace(/_[0-9a-f-]{36}/, '')}${done === undefined ? ' (refused)' : ''}`;
+  return `${host.name}: docker ${command} ${name.replace(/_[0-9a-f-]{36}/, '')}${done === undefined ? ' (rejected)' : ''}`;
 }
 
 const steps: readonly Step[] = [
-  { kind: 'container', weight: 12, take: meddleWithContainer },
+  { kind: 'container', weight: 12, take: disruptContainer },
   {
     kind: 'container',
     weight: 1,
-    async take(_site, host) {
+    async take(_context, host) {
       await host.engine.run('system', 'prune', '--all', '--force');
-      await host.bringImages();
+      await host.loadImages();
       return `${host.name}: docker system prune --all`;
     },
   },
@@ -77,7 +77,7 @@ const steps: readonly Step[] = [
     async take({ dice }, host) {
       const signal = signalOf(dice);
       await host.restartEngine(signal);
-      return `${host.name}: engine ended with ${signal} and started`;
+      return `${host.name}: engine stopped with ${signal} and started`;
     },
   },
   {
@@ -95,7 +95,7 @@ const steps: readonly Step[] = [
     kind: 'engine',
     weight: 2,
     async take({ otherEngine }, host) {
-      host.engineFolder = host.engineFolder === undefined ? otherEngine : undefined;
+      host.engineDirectory = host.engineDirectory === undefined ? otherEngine : undefined;
       await host.restartEngine();
       return `${host.name}: engine replaced by ${(await host.engine.run('version', '--format', '{{.Server.Version}}')).trim()}`;
     },
@@ -103,15 +103,16 @@ const steps: readonly Step[] = [
   {
     kind: 'engine',
     weight: 1,
-    async take(_site, host) {
-      // Containers that run on while their engine forgets them are nobody's any more: Docker says not to do that.
+    async take(_context, host) {
+      // With live-restore, changing the storage driver would orphan the running containers. Docker does not support
+      // that.
       if (host.settings['live-restore'] === true) {
         host.settings = {};
         await host.restartEngine();
       }
       const driver = host.settings['storage-driver'] === undefined ? 'vfs' : undefined;
       await host.changeStorage(driver);
-      return `${host.name}: engine with storage ${driver ?? 'as usual'}`;
+      return `${host.name}: engine with storage driver ${driver ?? 'default'}`;
     },
   },
   {
@@ -121,7 +122,7 @@ const steps: readonly Step[] = [
       const signal = signalOf(dice);
       const times = 1 + dice(3);
       for (let time = 0; time < times; time++) await host.restartBerth(signal);
-      return `${host.name}: agent ended with ${signal} and started, ${times} times`;
+      return `${host.name}: agent stopped with ${signal} and started, ${times} times`;
     },
   },
   {
@@ -144,8 +145,11 @@ const steps: readonly Step[] = [
   },
 ];
 
-/** Who still has the earlier agent gets today's, which has to cope with all that happened under the other one; in words, one for each. */
-export async function upgradeAgents({ dice, nodes }: Site): Promise<readonly string[]> {
+/**
+ * Upgrades every earlier agent to the current version, which must handle the state that the earlier one left. Returns
+ * one description per node.
+ */
+export async function upgradeAgents({ dice, nodes }: StepContext): Promise<readonly string[]> {
   const outdated = nodes.filter(({ checkout }) => checkout !== root);
   for (const node of outdated) {
     node.checkout = root;
@@ -154,11 +158,11 @@ export async function upgradeAgents({ dice, nodes }: Site): Promise<readonly str
   return outdated.map(({ name }) => `${name}: agent upgraded`);
 }
 
-/** Draws a step of these kinds, takes it, and answers what it was. */
-export async function takeStep(site: Site, kinds: readonly StepKind[]): Promise<string> {
+/** Performs a random step of these kinds and returns its description. */
+export async function takeStep(context: StepContext, kinds: readonly StepKind[]): Promise<string> {
   const choice = steps
     .filter(({ kind }) => kinds.includes(kind))
     .flatMap((step) => Array<Step>(step.weight).fill(step));
-  const { take } = oneOf(site.dice, choice);
-  return take(site, oneOf(site.dice, site.nodes));
+  const { take } = oneOf(context.dice, choice);
+  return take(context, oneOf(context.dice, context.nodes));
 }

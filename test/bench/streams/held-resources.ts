@@ -2,10 +2,10 @@ import { readdir, readFile } from 'node:fs/promises';
 import { until } from '../../system/support/waiting.ts';
 import { usageOf } from '../store/process-usage.ts';
 
-/** What a process of Berth holds. */
-export interface Remains {
+/** The resources that a Berth process holds. */
+export interface HeldResources {
   readonly residentMb: number;
-  /** Of JavaScript, after a collection of garbage. */
+  /** The JavaScript heap after a garbage collection. */
   readonly heapMb: number;
   readonly files: number;
   readonly children: number;
@@ -14,7 +14,7 @@ export interface Remains {
 }
 
 const inspectorAddress = '127.0.0.1:9229';
-const patienceMs = 30_000;
+const waitTimeoutMs = 30_000;
 
 const closing = "setTimeout(() => process.getBuiltinModule('node:inspector').close(), 10)";
 const question = `(() => {
@@ -23,14 +23,17 @@ const question = `(() => {
   return JSON.stringify({ resources, heapBytes: process.memoryUsage().heapUsed });
 })()`;
 
-/** Collects the garbage of a process of Node and counts what stays. Its inspector is open meanwhile: one process at a time. */
-export async function remainsOf(pid: number): Promise<Remains> {
+/**
+ * Runs a garbage collection in a Node process and measures what remains. It opens the inspector port, so call it for
+ * one process at a time.
+ */
+export async function heldResourcesOf(pid: number): Promise<HeldResources> {
   await using inspector = await Inspector.open(pid);
   await inspector.ask('HeapProfiler.collectGarbage');
   const { result } = await inspector.ask('Runtime.evaluate', { expression: question });
   const { heapBytes, resources } = JSON.parse(result?.value ?? '{}') as {
     readonly heapBytes: number;
-    readonly resources: Remains['resources'];
+    readonly resources: HeldResources['resources'];
   };
   const { residentBytes } = await usageOf([pid]);
   const files = (await readdir(`/proc/${pid}/fd`)).length;
@@ -61,9 +64,9 @@ class Inspector implements AsyncDisposable {
     process.kill(pid, 'SIGUSR1');
     const [target] = await until({
       what: `the inspector of process ${pid} listens`,
-      withinMs: patienceMs,
-      look: targets,
-      isSo: ({ length }) => length === 1,
+      withinMs: waitTimeoutMs,
+      poll: targets,
+      condition: ({ length }) => length === 1,
     });
     const socket = new WebSocket(target?.webSocketDebuggerUrl ?? '');
     await new Promise((resolve, reject) => {
@@ -87,7 +90,7 @@ class Inspector implements AsyncDisposable {
     });
   }
 
-  /** The next process wants the same port. */
+  /** Closes the inspector, because the next process needs the same port. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.ask('Runtime.evaluate', { expression: closing });
     this.#socket.close();
@@ -96,7 +99,7 @@ class Inspector implements AsyncDisposable {
         () => true,
         () => false,
       );
-    await until({ what: 'the inspector closes', withinMs: patienceMs, look: isOpen, isSo: (open) => !open });
+    await until({ what: 'the inspector closes', withinMs: waitTimeoutMs, poll: isOpen, condition: (open) => !open });
   }
 }
 

@@ -6,7 +6,7 @@ export function isReady(pod: Pod): boolean {
   return pod.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') ?? false;
 }
 
-/** Neither being deleted nor ended. */
+/** Neither terminating nor in a terminal phase. */
 export function isActive(pod: Pod): boolean {
   return (
     pod.metadata.deletionTimestamp === undefined && pod.status?.phase !== 'Failed' && pod.status?.phase !== 'Succeeded'
@@ -21,7 +21,7 @@ export function restartsOf(pod: Pod): number {
   return (pod.status?.containerStatuses ?? []).reduce((sum, { restartCount }) => sum + (restartCount ?? 0), 0);
 }
 
-/** Docker's ids of all containers as the status names them. */
+/** The Docker IDs of all containers in the pods' statuses. */
 export function containerIds(pods: readonly Pod[]): readonly string[] {
   return pods
     .flatMap(({ status }) => status?.containerStatuses ?? [])
@@ -35,13 +35,13 @@ export interface AwaitedPods {
   readonly withinMs: number;
 }
 
-/** Waits until exactly `count` pods of an app exist, all of them Ready and none on its way out. */
+/** Waits until exactly `count` pods of an app exist, all of them Ready and none terminating. */
 export function untilReady(kubectl: Kubectl, namespace: string, { app, count, withinMs }: AwaitedPods): Promise<Pod[]> {
   return untilPods(kubectl, namespace, {
     app,
     what: `${count} pods of ${app} are Ready, and no more exist`,
     withinMs,
-    isSo: (pods) => pods.length === count && pods.every((pod) => isActive(pod) && isReady(pod)),
+    condition: (pods) => pods.length === count && pods.every((pod) => isActive(pod) && isReady(pod)),
   });
 }
 

@@ -2,8 +2,8 @@ import type { RuleContext, UsageScore } from '@berth/scheduler';
 
 const resource = 'berth.dev/gpu';
 
-/** What a pod asks for and what a node has left of it. */
-export interface Look {
+/** A pod's requests and the free resources of each node. */
+export interface PolicyView {
   readonly cpu: number;
   readonly units: number;
   readonly devices: number;
@@ -11,11 +11,11 @@ export interface Look {
   freeCpu(slot: number): number;
   /** Units left on each device. */
   rests(slot: number): readonly number[];
-  /** What the GPU pods of the node ask for, as text that is equal for equal kinds. */
+  /** The kinds of GPU requests of the node's pods, as comparable strings. */
   kinds(slot: number): ReadonlySet<string>;
 }
 
-export function lookOf({ cluster, subject }: RuleContext): Look {
+export function viewOf({ cluster, subject }: RuleContext): PolicyView {
   const table = cluster.devices.table(resource);
   const cpuColumn = cluster.resources.columnOf('cpu');
   const { columns, amounts } = subject.spec.requests;
