@@ -1,6 +1,6 @@
 import { enableCompileCache } from 'node:module';
 
-// Before anything else is loaded: what is compiled once starts faster the next time.
+// Enable the compile cache before loading anything else, to speed up later starts.
 enableCompileCache(new URL('../../../node_modules/.cache/berth', import.meta.url).pathname);
 const { raisePriority } = await import('@berth/world');
 raisePriority();

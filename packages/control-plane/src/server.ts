@@ -30,8 +30,8 @@ export interface Server extends AsyncDisposable {
 }
 
 /**
- * The table of contents of a server: what starts, in which order. It stops in the reverse order: first it gives the leadership
- * away, then its loops end, then it sends its agents to other servers, and last it closes the store.
+ * Starts the parts of a server in order. They stop in reverse: the server transfers leadership, stops its controllers,
+ * redirects its agents to other servers, and finally closes the store.
  */
 export async function startServer(options: ServerOptions, environment: ServerEnvironment = {}): Promise<Server> {
   await using starting = new AsyncDisposableStack();
@@ -53,7 +53,7 @@ export async function startServer(options: ServerOptions, environment: ServerEnv
   const kubeconfig = await openKubeconfig(ground, state, url);
   starting.use(kubeconfig);
   starting.use(ground.trust.onChange(() => kubeconfig.follow()));
-  // A clock that was corrected has made both certificates due.
+  // A clock correction makes both certificates due for renewal.
   starting.use(ground.certificate.onChange(() => void kubeconfig.follow()));
 
   const closing = new AbortController();
@@ -95,7 +95,7 @@ async function openKubeconfig(
     serverName: self.name,
     ...identities,
   };
-  return keepAdminKubeconfig(wanted, (error) => log.error({ err: error }, 'the admin kubeconfig could not be renewed'));
+  return keepAdminKubeconfig(wanted, (error) => log.error({ err: error }, 'failed to renew the admin kubeconfig'));
 }
 
 function ownRecord({ options, world }: ServerGround): ServerRecord {

@@ -1,6 +1,6 @@
 import { Counter, Histogram, type Registry } from 'prom-client';
 
-/** Under the names that Kubernetes' API server gives them. */
+/** Admission metrics, with the same names as in kube-apiserver. */
 export interface AdmissionMetrics {
   readonly webhookSeconds: Histogram<'name' | 'type' | 'operation' | 'rejected'>;
   readonly webhookFailures: Counter<'name' | 'type'>;
@@ -13,14 +13,14 @@ export function admissionMetrics(registry: Registry): AdmissionMetrics {
   return {
     webhookSeconds: new Histogram({
       name: 'apiserver_admission_webhook_admission_duration_seconds',
-      help: 'Time until a webhook answered; its type is admit when it may change objects, else validating.',
+      help: 'Duration of admission webhook calls in seconds. The type is admit for mutating webhooks, otherwise validating.',
       labelNames: ['name', 'type', 'operation', 'rejected'],
       buckets,
       registers,
     }),
     webhookFailures: new Counter({
       name: 'berth_admission_webhook_failures_total',
-      help: 'Questions that webhooks gave no answer to.',
+      help: 'Admission webhook calls that returned no valid response.',
       labelNames: ['name', 'type'],
       registers,
     }),

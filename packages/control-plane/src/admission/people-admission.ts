@@ -17,7 +17,7 @@ import {
 } from './webhook-gate.ts';
 
 export interface PeopleAdmissionParts extends Omit<SceneParts, 'kinds'>, WebhookGateParts {
-  /** The kinds that are served; asked for with the first request. */
+  /** Returns the served kinds. Not called before the first request. */
   kinds(): SceneParts['kinds'];
 }
 
@@ -28,7 +28,7 @@ const gateKinds = [
   resources.validatingWebhookConfigurations,
 ] as const;
 
-/** Webhooks and policies: what the people of a cluster have put before its store, as this server has read it. */
+/** Runs the admission webhooks and policies that are configured in this server's cache. */
 export function peopleAdmission(parts: PeopleAdmissionParts): DynamicAdmission {
   const { cache } = parts;
   const indexes = gateKinds.map((kind) => cache.of(kind.resource));
@@ -55,11 +55,11 @@ interface Asking {
   readonly gate: WebhookGate;
 }
 
-/** Somebody who may change an object. */
+/** A mutating webhook or policy. */
 interface Mutator {
-  /** Whether he wants to see it again when others change it after him. */
+  /** Whether it is reinvoked when a later mutator changes the object. */
   readonly looksAgain: boolean;
-  /** Answers whether he did. */
+  /** Resolves to true if it changed the object. */
   change(asking: Asking, scene: RequestScene): Promise<boolean>;
 }
 
@@ -100,7 +100,7 @@ class WriteInquiry implements Inquiry {
   }
 
   async mutate(subject: AdmissionSubject): Promise<(() => Promise<void>) | undefined> {
-    /** What those who look again left behind. */
+    /** The object as each reinvocable mutator left it. */
     const left = new Map<Mutator, string>();
     let changed = false;
     let scene: RequestScene | undefined;

@@ -17,7 +17,7 @@ import { RequestScene, type SceneParts } from './request-scene.ts';
 type Question = Parameters<typeof mayMatch>[1];
 type Versions = Parameters<typeof mayMatch>[2];
 
-/** Policies that may have something to say about such requests. */
+/** Selects the policies whose resource rules may match the request. */
 export function policiesFor<Policy extends MutatingAdmissionPolicy | ValidatingAdmissionPolicy>(
   policies: readonly Policy[],
   question: Question,
@@ -29,7 +29,7 @@ export function policiesFor<Policy extends MutatingAdmissionPolicy | ValidatingA
   });
 }
 
-/** Refuses what the policies do not allow, and passes on what else they have to say. */
+/** Throws if a policy denies the request, and passes on warnings and audit annotations. */
 export async function confirmByPolicies(
   cache: ObjectCache,
   policies: readonly ValidatingAdmissionPolicy[],
@@ -44,7 +44,7 @@ export async function confirmByPolicies(
   if (refusal !== undefined) throw policyRefusal(scene, refusal.message, refusal.reason as StatusReason);
 }
 
-/** Lets a policy change the object, under each of its bindings; true when it did. */
+/** Applies a mutating policy once for each of its bindings. Resolves to true if the object changed. */
 export async function changeByPolicy(
   parts: SceneParts,
   policy: MutatingAdmissionPolicy,

@@ -16,9 +16,9 @@ type ExpressionValues = ReturnType<typeof circumstanceValues>;
 export interface SceneParts {
   readonly cache: ObjectCache;
   readonly kinds: KindDirectory;
-  /** Brings the cache to what a quorum knows. */
+  /** Waits until the cache is linearizable. */
   newest(): Promise<void>;
-  /** What somebody may do, by the roles that this server has read. */
+  /** Returns the requester's permissions according to the cached roles. */
   authority(requester: Requester): Authority;
 }
 
@@ -32,7 +32,7 @@ export function resourceOf({ group, plural, version }: Kind): GroupVersionResour
   return { group, version, resource: plural };
 }
 
-/** One request as it stands now, with what surrounds it. Made anew when the object changes. */
+/** The current state of an admission request and the objects related to it. Recreated when the object changes. */
 export class RequestScene {
   readonly subject: AdmissionSubject;
   readonly attributes: AdmissionAttributes;
@@ -74,7 +74,7 @@ export class RequestScene {
     return kind === this.subject.kind ? this.attributes : await this.subject.attributes(kind);
   }
 
-  /** What expressions see. */
+  /** The variables that are available to CEL expressions. */
   values(version: GroupVersionResource): Promise<ExpressionValues> {
     const known = this.#values.get(version.version) ?? this.#valuesIn(version);
     this.#values.set(version.version, known);
@@ -102,7 +102,7 @@ export class RequestScene {
   }
 }
 
-/** The namespace that an object lies in; for a namespace itself that is what is asked to be stored. */
+/** The namespace of the object. For a Namespace, this is the submitted object itself. */
 async function namespaceAround(
   { cache, newest }: SceneParts,
   { namespace, object, oldObject, resource }: AdmissionAttributes,
@@ -113,7 +113,7 @@ async function namespaceAround(
   const namespaces = cache.of(resources.namespaces);
   const known = namespaces.get(namespace);
   if (known !== undefined) return known;
-  // Made a moment ago, perhaps by another server: its labels count all the same.
+  // Another server may just have created the namespace, and its labels must still apply.
   await newest();
   return namespaces.get(namespace);
 }

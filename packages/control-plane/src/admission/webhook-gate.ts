@@ -22,7 +22,7 @@ import type { AdmissionMetrics } from './admission-metrics.ts';
 import type { RequestScene } from './request-scene.ts';
 import { denial, questionOf, readAnswer, reviewVersionFor, type WebhookAnswer } from './webhook-review.ts';
 
-/** A webhook under the name of its configuration. */
+/** A webhook with the name of its configuration. */
 export interface KnownWebhook<Webhook extends ValidatingWebhook = ValidatingWebhook> {
   readonly configuration: string;
   readonly webhook: Webhook;
@@ -36,7 +36,7 @@ export interface WebhookGateParts {
 
 type Question = Pick<RequestScene['attributes'], 'operation' | 'subresource'>;
 
-/** In the order in which they are asked: by the names of their configurations. */
+/** Returns the webhooks in call order, which is by configuration name. */
 export function mutatingWebhooks(
   cache: ObjectCache,
   question: Question,
@@ -69,7 +69,7 @@ function webhooksFor<Webhook extends ValidatingWebhook>(
 
 type Role = 'admit' | 'validating';
 
-/** Asks webhooks about one write. The same question is asked once, however often the write is decided on. */
+/** Calls the webhooks for one write. An identical review is sent only once, even if the write is retried. */
 export class WebhookGate {
   readonly #parts: WebhookGateParts;
   readonly #answers = new Map<string, Promise<WebhookAnswer>>();
@@ -78,7 +78,7 @@ export class WebhookGate {
     this.#parts = parts;
   }
 
-  /** Resolves when the webhook is not against it; true when it changed the object. */
+  /** Throws if the webhook denies the request. Resolves to true if it changed the object. */
   async ask(known: KnownWebhook, scene: RequestScene, role: Role): Promise<boolean> {
     const { webhook } = known;
     const version = matchedVersion(
@@ -99,7 +99,7 @@ export class WebhookGate {
     );
   }
 
-  /** Undefined when there is none and the request may go on without. */
+  /** Resolves to undefined if the call fails and the failure policy is `Ignore`. */
   async #answer(
     { configuration, webhook }: KnownWebhook,
     scene: RequestScene,
@@ -158,7 +158,7 @@ export class WebhookGate {
     version: GroupVersionResource,
   ): Promise<boolean> {
     const { subject } = scene;
-    // Go writes a list to which nothing was added as `null`.
+    // Go encodes a nil slice as `null`.
     if (patch === null || (Array.isArray(patch) && patch.length === 0)) return false;
     const { object } = await scene.shown(version);
     try {
@@ -177,7 +177,7 @@ export class WebhookGate {
   }
 }
 
-/** When a field got its owner is noted anew each time that a write is decided on, and makes no other question. */
+/** Omits managedFields timestamps: they change on every retry of a write and must not cause another call. */
 function timeless(this: object, key: string, value: unknown): unknown {
   return key === 'time' && 'fieldsType' in this ? undefined : value;
 }

@@ -12,29 +12,29 @@ import {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** What a webhook answered. */
+/** The response of an admission webhook. */
 export interface WebhookAnswer {
   readonly allowed: boolean;
   readonly status: Partial<Status>;
-  /** Parsed; undefined when it changes nothing. */
+  /** The parsed JSON patch, or undefined if there is none. */
   readonly patch?: unknown;
   readonly warnings: readonly string[];
   readonly annotations: ReadonlyMap<string, string>;
 }
 
-/** The question without its uid, which is new each time. `asked` is the request as the client sent it. */
+/** Builds the AdmissionRequest without its per-call uid. `asked` is the request as the client sent it. */
 export function questionOf(shown: AdmissionAttributes, asked: AdmissionAttributes): object {
   const { object, oldObject } = shown;
   return { ...admissionRequest(shown, asked), object, oldObject };
 }
 
-/** The version of AdmissionReview that both sides speak. */
+/** The version of AdmissionReview that both sides support. */
 export function reviewVersionFor({ admissionReviewVersions }: ValidatingWebhook): string {
   const version = admissionReviewVersions.find((candidate) => reviewVersions.includes(candidate)) ?? 'v1';
   return `admission.k8s.io/${version}`;
 }
 
-/** Throws an `Error` for what is no answer to the question. */
+/** Parses an AdmissionReview response. Throws an `Error` if it is invalid or belongs to another request. */
 export function readAnswer(answer: unknown, apiVersion: string, uid: string): WebhookAnswer {
   const { apiVersion: version, kind, response } = fieldsOf(answer);
   const isOld = apiVersion.endsWith('/v1beta1');
@@ -68,7 +68,7 @@ function fieldsOf(value: unknown): Fields {
   return typeof value === 'object' && value !== null ? (value as Fields) : {};
 }
 
-/** The refusal of a webhook, in its own words and with its own code. */
+/** The error for a denied request, with the webhook's own message and status code. */
 export function denial(name: string, { status }: WebhookAnswer): ApiError {
   const { code = 0, message = '', reason = '' } = status;
   const why = message === '' ? reason : message;

@@ -14,7 +14,7 @@ export interface AvailabilityReportsOptions {
 
 const requester = { user: 'system:aggregator', groups: ['system:servers'] } as const;
 
-/** Writes into the status of an APIService whether its server answers. Of all servers that look the leader writes. */
+/** Updates the `Available` condition of an APIService. Every server probes, but only the leader writes. */
 export function reportAvailability(
   options: AvailabilityReportsOptions,
   { apiService, availability }: ExtensionApi,
@@ -45,9 +45,9 @@ export function reportAvailability(
       fence: leadership.fence,
     })
     .catch((error: unknown) => {
-      // It is looked at again soon.
+      // The next probe retries the update.
       if (!(error instanceof ApiError && error.reason === 'NotFound'))
-        log.debug({ err: error, name }, 'the condition of an APIService could not be written');
+        log.debug({ err: error, name }, 'failed to update the Available condition of an APIService');
     });
 }
 

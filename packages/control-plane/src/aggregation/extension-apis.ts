@@ -25,42 +25,42 @@ export interface Availability {
   readonly message: string;
 }
 
-/** A version of an API group that another server serves. */
+/** An API group version that an extension API server serves. */
 export interface ExtensionApi {
   readonly group: string;
   readonly version: string;
   readonly apiService: Stored<APIService>;
-  /** Undefined before the first look. */
+  /** Undefined before the first probe. */
   readonly availability: Availability | undefined;
-  /** What it said it serves when it last answered. */
+  /** The resources from the last successful discovery request. */
   readonly resources: readonly ExtensionResource[];
-  /** Where its description is, of the version alone; undefined when it has none. */
+  /** The URL of the OpenAPI document for this version, if there is one. */
   readonly openApiUrl: string | undefined;
 }
 
 export interface ExtensionApisOptions extends ExtensionReach {
   readonly kinds: Pick<KindDirectory, 'all'>;
-  /** Told after each look. */
+  /** Called after each probe. */
   looked(api: ExtensionApi): void;
 }
 
 const { apiServices, endpointSlices, services } = resources;
 const lookMs = 30_000;
-/** A server that is starting is found soon. */
+/** Short, so that a starting server is detected quickly. */
 const retryMs = 2_000;
 const timeoutMs = 5_000;
 
-/** Who looks at the documents of a server, and deletes there what has lost its namespace or its owners. */
+/** The identity for discovery, namespace deletion and garbage collection on extension API servers. */
 export const aggregator: Requester = { user: 'system:aggregator', groups: ['system:masters', 'system:authenticated'] };
 
-/** Adapters of metrics keep no objects, so nothing waits for one that is down. */
+/** Metrics adapters store no objects, so deletions do not wait for one that is down. */
 export function keepsObjects({ group }: ExtensionApi): boolean {
   return !group.endsWith('.metrics.k8s.io');
 }
 
 /**
- * Every version of an API that is served by a service of the cluster, by the APIServices there are. Each server asks them for itself what they serve, again and
- * again: what one says is part of what this server says. What Berth serves itself is left to Berth.
+ * Tracks the aggregated APIs that APIServices register. Each server polls their discovery documents and merges them
+ * into its own. Versions that Berth serves itself are never delegated.
  */
 export class ExtensionApis implements AsyncDisposable {
   readonly #options: ExtensionApisOptions;
@@ -85,7 +85,7 @@ export class ExtensionApis implements AsyncDisposable {
     await Promise.all([...this.#followed.values()].map(({ running }) => running));
   }
 
-  /** Those that have priority first. */
+  /** Sorted by priority, highest first. */
   get all(): readonly ExtensionApi[] {
     return [...this.#followed.values()]
       .map(({ api }) => api)
@@ -104,7 +104,7 @@ export class ExtensionApis implements AsyncDisposable {
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
   }
 
-  /** In the name of `requester`. Rejects with an `ApiError` when the server cannot be reached. */
+  /** Sends a request on behalf of `requester`. Rejects with an `ApiError` if the server is unreachable. */
   async ask(
     { apiService }: ExtensionApi,
     requester: Requester,
@@ -119,12 +119,12 @@ export class ExtensionApis implements AsyncDisposable {
     for (const listener of this.#listeners) listener();
   }
 
-  /** Such as metrics of pods and nodes, whatever somebody installs for them. */
+  /** Built-in APIs, such as pod and node metrics, take precedence over an APIService. */
   #isLocal({ group, version }: ExtensionApi): boolean {
     return this.#options.kinds.all.some((kind) => kind.group === group && kind.version === version);
   }
 
-  /** Whoever stands behind the service that has changed is looked at again at once. */
+  /** Triggers an immediate probe of the APIs behind a changed Service. */
   #outdate({ after, before, resource }: ObjectChange): void {
     const { labels, name, namespace } = (after ?? before)?.metadata ?? {};
     const changed = resource === services.resource ? name : labels?.['kubernetes.io/service-name'];
@@ -182,7 +182,7 @@ export class ExtensionApis implements AsyncDisposable {
     const path = `/apis/${api.group}/${api.version}`;
     const ending = new AbortController();
     using _deadline = this.#options.world.timers.after(timeoutMs, () =>
-      ending.abort(new Error(`no answer within ${timeoutMs / 1000} s`)),
+      ending.abort(new Error(`no response within ${timeoutMs / 1000} s`)),
     );
     const signal = AbortSignal.any([ending.signal, ended]);
     const read = async (at: string): Promise<unknown> => {
@@ -206,7 +206,7 @@ export class ExtensionApis implements AsyncDisposable {
 interface Followed {
   api: ExtensionApi;
   readonly ending: AbortController;
-  /** Aborted when the service or its endpoints have changed since the last look began. */
+  /** Aborted when the Service or its endpoints have changed since the last probe began. */
   outdated: AbortController;
   running: Promise<void>;
 }
@@ -218,7 +218,7 @@ interface OpenApiIndex {
 const passed: Availability = { status: 'True', reason: 'Passed', message: 'all checks passed' };
 const served: Availability = { status: 'True', reason: 'Local', message: 'Berth serves this version itself' };
 
-/** Of an APIResourceList. Servers in Go write `null` for an empty list; what has no name cannot be asked for. */
+/** Parses an APIResourceList. Go servers encode an empty list as `null`. Entries without a name are dropped. */
 function resourcesOf(document: unknown): readonly ExtensionResource[] {
   const { resources: listed } = document as { readonly resources?: readonly (ExtensionResource | null)[] | null };
   return (listed ?? []).flatMap((entry) =>

@@ -18,7 +18,7 @@ export interface GroupDiscovery {
   readonly versions: readonly object[];
 }
 
-/** The groups of this server and those that others serve; a group may have versions of both. */
+/** Merges built-in and aggregated API groups. A group may have versions of both. */
 export function withExtensionGroups(own: readonly GroupEntry[], apis: readonly ExtensionApi[]): readonly GroupEntry[] {
   return joined(
     own,
@@ -32,7 +32,7 @@ export function withExtensionGroups(own: readonly GroupEntry[], apis: readonly E
   );
 }
 
-/** The same in the form that tells kinds as well. */
+/** Like `withExtensionGroups`, for the aggregated discovery format, which includes resources. */
 export function withExtensionDiscovery(
   own: readonly GroupDiscovery[],
   apis: readonly ExtensionApi[],
@@ -64,7 +64,7 @@ function joined<T>(
   return [...kept, ...added.map(([name, versions]) => join(undefined, name, versions))];
 }
 
-/** `Stale` tells clients that there is more than they are told. */
+/** `Stale` signals to clients that the list of resources may be incomplete. */
 function versionDiscovery({ availability, group, resources, version }: ExtensionApi): object {
   const responseKind = (entry: ExtensionResource) => ({
     group: entry.group ?? group,
@@ -95,7 +95,10 @@ function versionDiscovery({ availability, group, resources, version }: Extension
   };
 }
 
-/** Adapters list metrics as `pods/requests`, without `pods`: such a parent is made up, and clients know it by its empty kind. */
+/**
+ * Metrics adapters list `pods/requests` without `pods`. The missing parent is synthesized with an empty kind, by which
+ * clients recognize it.
+ */
 function parentsOf(resources: readonly ExtensionResource[]): readonly ExtensionResource[] {
   const families = Map.groupBy(resources, ({ name }) => name.split('/', 1)[0] ?? '');
   return [...families].map(([name, family]) => {

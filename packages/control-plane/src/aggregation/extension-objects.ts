@@ -15,11 +15,11 @@ export interface ExtensionObjectsOptions extends Pick<LiveSources, 'cache' | 're
   readonly log: Logger;
 }
 
-/** Each has a watch. Those of the lowest priority are left out. */
+/** Each kind needs a watch. Above this limit, the kinds with the lowest priority are skipped. */
 const kindsMax = 200;
 const neededVerbs = ['list', 'watch', 'delete'];
 
-/** What servers of other APIs keep, as the garbage collector needs it. For one reign. */
+/** Exposes the objects of extension API servers to the garbage collector, for one leadership term. */
 export class ExtensionObjects implements LoopExtensions, Disposable {
   readonly #options: ExtensionObjectsOptions;
   readonly #mirrors = new Map<Resource, KindMirror>();
@@ -97,11 +97,11 @@ export class ExtensionObjects implements LoopExtensions, Disposable {
 
   #clientOf(resource: Resource): KindClient {
     const mirror = this.#mirrors.get(resource);
-    if (mirror === undefined) throw new ApiError('Gone', `${resource} is not served any more`);
+    if (mirror === undefined) throw new ApiError('Gone', `${resource} is no longer served`);
     return mirror.client;
   }
 
-  /** Owners of a kind that is not listed count as alive, like those of any kind that nobody serves. */
+  /** Owners of a kind that has not been listed yet are assumed to exist, like owners of unknown kinds. */
   #withListed(own: readonly Kind[]): readonly OwnerKind[] {
     if (this.#ownerKinds?.own !== own) {
       const listed = [...this.#mirrors.values()].filter(({ isListed }) => isListed).map(({ client }) => client.kind);
@@ -141,7 +141,7 @@ export class ExtensionObjects implements LoopExtensions, Disposable {
   }
 }
 
-/** Versions of one kind show the same objects: the one that has priority is taken. */
+/** All versions of a kind expose the same objects, so only the one with the highest priority is used. */
 function collectedKinds(apis: readonly ExtensionApi[], own: readonly Kind[]): ReadonlyMap<Resource, ExtensionKind> {
   const kinds = new Map<Resource, ExtensionKind>();
   for (const { group, resources, version } of apis.filter(keepsObjects))

@@ -8,8 +8,8 @@ import { relayAnswer } from '../streams/proxy/relayed-answer.ts';
 import type { ExtensionApi, ExtensionApis } from './extension-apis.ts';
 
 /**
- * Requests for a version of an API that another server serves go there as they are, watches and upgrades too, after this server has let them in. What the
- * other one allows is its own affair.
+ * Proxies requests for aggregated APIs unchanged, including watches and upgrades, after this server has authenticated
+ * and authorized them. The extension API server performs its own authorization as well.
  */
 export function passOnExtensions(app: FastifyInstance, extensions: ExtensionApis, streams: OpenStreams): void {
   app.addHook('onRequest', async (request, reply) => {
@@ -19,7 +19,7 @@ export function passOnExtensions(app: FastifyInstance, extensions: ExtensionApis
     const api = extensions.at(group, version);
     if (api === undefined) return;
     const isDeeper = root === 'apis' && rest.slice(2).some((segment) => segment !== '');
-    // Access was decided by what the path names: one that names nothing was not looked at.
+    // Authorization is based on the parsed resource path, so a path that did not parse was never authorized.
     if (isDeeper && stateOf(request).target.path === undefined) throw routeNotFound();
     const path = root === 'openapi' ? api.openApiUrl : request.url;
     if (path === undefined) throw routeNotFound();

@@ -9,7 +9,7 @@ import { connectToTarget } from '../streams/proxy/target-connection.ts';
 import { bundleText, trustIn } from '../webhooks/outgoing-tls.ts';
 import type { FrontProxy } from './front-proxy.ts';
 
-/** How this server gets to those that serve other APIs. */
+/** The dependencies for connecting to extension API servers. */
 export interface ExtensionReach {
   readonly cache: ObjectCache;
   readonly world: World;
@@ -17,14 +17,17 @@ export interface ExtensionReach {
   readonly frontProxy: FrontProxy;
 }
 
-/** Where the service of an APIService is now. Throws an `ApiError` when nobody is there. */
+/** Resolves the Service of an APIService to an endpoint. Throws an `ApiError` if there is none. */
 export function extensionTarget(reach: ExtensionReach, { spec }: Stored<APIService>): ProxyTarget {
   const { name = '', namespace = '', port = 443 } = spec.service ?? {};
   const path = { group: '', version: 'v1', plural: 'services', namespace, name: `https:${name}:${port}` };
   return proxyTarget({ server: reach, path });
 }
 
-/** Asks the server behind an APIService, as the front proxy that says who asks. It has to prove that it is the service. */
+/**
+ * Sends a request to an extension API server with the front proxy certificate, and verifies that the server's
+ * certificate is valid for the Service.
+ */
 export async function askExtension(
   reach: ExtensionReach,
   apiService: Stored<APIService>,
@@ -43,14 +46,14 @@ export async function askExtension(
   return await exchange(socket, `${host}:${service.port ?? 443}`, asked);
 }
 
-/** Longer documents are refused. */
+/** Larger documents are rejected. */
 export const documentBytesMax: number = 10 * 1024 * 1024;
 
-/** The body of an answer, as JSON. Rejects when it is none, or says that something failed. */
+/** Parses a response body as JSON. Rejects if the status is not 200 or the body is not JSON. */
 export async function documentOf({ message }: ProxiedAnswer): Promise<unknown> {
   const text = await answerText(message, documentBytesMax);
   const { statusCode = 0 } = message;
-  if (statusCode !== 200) throw new Error(`it answered ${statusCode}: ${sentenceOf(text).slice(0, 300)}`);
+  if (statusCode !== 200) throw new Error(`the server responded with status ${statusCode}: ${sentenceOf(text).slice(0, 300)}`);
   return JSON.parse(text);
 }
 

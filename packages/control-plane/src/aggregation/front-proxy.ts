@@ -14,7 +14,10 @@ export interface ClientCertificate {
 
 const lifetimeMs = 24 * 3_600_000;
 
-/** Proves to servers of other APIs that it is this cluster which tells them who asks. The certificate lives a day, in memory, and is made anew in time. */
+/**
+ * Issues the client certificate with which extension API servers verify the `X-Remote-*` headers. It is valid for a
+ * day, kept in memory and renewed before it expires.
+ */
 export class FrontProxy {
   readonly #authority: () => CertificateAuthority;
   readonly #world: World;
@@ -48,7 +51,7 @@ export class FrontProxy {
 
 const ownHeaders = /^(x-remote-|impersonate-)/;
 
-/** The headers of a client without those by which it could pass for somebody else, and with those that say who it is. */
+/** Replaces the client's identity and impersonation headers with those of the authenticated requester. */
 export function toldHeaders<T extends OutgoingHttpHeaders>(headers: T, requester: Requester): OutgoingHttpHeaders {
   const { extra = {}, groups, uid, user } = requester;
   const others = Object.entries(headers).filter(([name]) => !ownHeaders.test(name.toLowerCase()));

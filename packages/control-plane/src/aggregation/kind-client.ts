@@ -9,7 +9,7 @@ import { aggregator, type ExtensionApi, type ExtensionApis } from './extension-a
 import { documentBytesMax, sentenceOf } from './extension-server.ts';
 import { metadataOf, watchEvents } from './sent-metadata.ts';
 
-/** A kind that another server keeps, in one of its versions. */
+/** One version of a kind that an extension API server stores. */
 export interface ExtensionKind extends OwnerKind {
   readonly group: string;
   readonly version: string;
@@ -51,13 +51,16 @@ const watchSeconds = 300;
 const oneObject = 'application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json';
 const manyObjects = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json';
 
-/** Why a server cannot be asked now; undefined when it can. */
+/** Returns why an extension API is unavailable, or undefined if it is available. */
 export function outageOf({ availability, group, version }: ExtensionApi): string | undefined {
   if (availability?.status === 'True') return undefined;
-  return `${group}/${version} is not available: ${availability?.message ?? 'it has not answered yet'}`;
+  return `${group}/${version} is not available: ${availability?.message ?? 'the server has not responded yet'}`;
 }
 
-/** Reads and writes the metadata of one kind at its server. Reads are live: none names a resourceVersion that an old state could satisfy. */
+/**
+ * Reads and writes object metadata of one kind on its extension API server. Reads carry no resourceVersion, so they
+ * never return stale data.
+ */
 export class KindClient {
   readonly kind: ExtensionKind;
   readonly #options: KindClientOptions;
@@ -69,18 +72,18 @@ export class KindClient {
     this.#ended = ended;
   }
 
-  /** Undefined only when the server says that this very object is not there: a 404 may also be about the route. */
+  /** Resolves to undefined only if the 404 names this object: a 404 can also mean that the route is missing. */
   async read(place: ObjectName): Promise<StoredObject | undefined> {
     const { code, text } = await this.#exchange({ method: 'GET', path: this.#pathOf(place), accept: oneObject });
     if (code === 404 && text.startsWith('{') && (JSON.parse(text) as Status).details?.name === place.name)
       return undefined;
     if (code !== 200) throw this.#refusal(code, text);
     const object = metadataOf(this.kind, JSON.parse(text));
-    if (object?.metadata.name !== place.name) throw new Error(`${this.kind.resource}: the answer is not the object`);
+    if (object?.metadata.name !== place.name) throw new Error(`${this.kind.resource}: the response is not the requested object`);
     return object;
   }
 
-  /** Of all namespaces when none is given. */
+  /** Lists all namespaces if none is given. */
   async *list(namespace?: string): AsyncGenerator<MetadataPage> {
     let token = '';
     do {
@@ -95,7 +98,7 @@ export class KindClient {
     } while (token !== '');
   }
 
-  /** Ends when the server ends it; rejects when it cannot go on from there. */
+  /** Ends when the server closes the watch. Rejects if the watch cannot continue from that resourceVersion. */
   async *watch(from: string, givenUp: AbortSignal): AsyncGenerator<MetadataEvent> {
     const query = `watch=true&allowWatchBookmarks=true&timeoutSeconds=${watchSeconds}&resourceVersion=${encodeURIComponent(from)}`;
     using deadline = this.#deadline(watchSeconds * 1000 + answerMs);
@@ -110,7 +113,7 @@ export class KindClient {
     }
   }
 
-  /** Writes owners and finalizers, unless the object has changed; resolves to its new resourceVersion. */
+  /** Updates owners and finalizers unless the object has changed. Resolves to the new resourceVersion. */
   async update({ metadata }: AnyObject): Promise<string> {
     const { finalizers = null, ownerReferences = null, resourceVersion, uid } = metadata;
     const value = { metadata: { uid, resourceVersion, ownerReferences, finalizers } };
@@ -163,11 +166,11 @@ export class KindClient {
     signal.throwIfAborted();
     const { apis } = this.#options;
     const api = apis.at(this.kind.group, this.kind.version);
-    if (api === undefined) throw new Error(`${this.kind.apiVersion} is not served any more`);
+    if (api === undefined) throw new Error(`${this.kind.apiVersion} is no longer served`);
     const outage = outageOf(api);
     if (outage !== undefined) throw new Error(outage);
     const bytes = body && Buffer.from(JSON.stringify(body.value));
-    // Without a length, Node sends the body of a DELETE in a way that no server reads.
+    // Without a content length, Node sends the body of a DELETE in a form that servers do not read.
     const headers = { accept, ...(body && { 'content-type': body.type, 'content-length': String(bytes?.length) }) };
     const asked = { method, path, headers, body: bytes && Readable.from([bytes]) };
     return addAbortSignal(signal, (await apis.ask(api, aggregator, asked, signal)).message);
@@ -176,7 +179,7 @@ export class KindClient {
   /** Disposing closes the connection. */
   #deadline(withinMs: number): Disposable & { readonly signal: AbortSignal } {
     const ending = new AbortController();
-    const late = (): void => ending.abort(new Error(`no answer within ${withinMs / 1000} s`));
+    const late = (): void => ending.abort(new Error(`no response within ${withinMs / 1000} s`));
     const timer = this.#options.world.timers.after(withinMs, late);
     return {
       signal: AbortSignal.any([ending.signal, this.#ended]),
@@ -187,9 +190,9 @@ export class KindClient {
     };
   }
 
-  /** By what it means for a loop: to look again, to try again soon, or to wait until somebody changes something. */
+  /** Maps a status code to the error that makes a controller re-read, retry soon, or wait for a change. */
   #refusal(code: number, text: string): ApiError {
-    const message = `${this.kind.resource}: the server answered ${code}: ${sentenceOf(text).slice(0, 300)}`;
+    const message = `${this.kind.resource}: the server responded with status ${code}: ${sentenceOf(text).slice(0, 300)}`;
     if (code === 404 || code === 409) return new ApiError('Conflict', message);
     return new ApiError(code === 429 || code >= 500 ? 'ServiceUnavailable' : 'Forbidden', message);
   }

@@ -6,20 +6,23 @@ import { type ExtensionKind, KindClient, type KindClientOptions } from './kind-c
 export interface KindMirrorOptions extends KindClientOptions {
   readonly log: Logger;
   changed(change: ExtensionChange): void;
-  /** `isListed` has changed. */
+  /** Called when `isListed` changes. */
   listedChanged(): void;
 }
 
-/** Of one kind. With more, all are forgotten until a later list finds fewer. */
+/** The limit per kind. Above it, the cache is cleared until a later list returns fewer objects. */
 export const objectsMax = 20_000;
 const overfullPauseMs = 300_000;
-/** Between two requests; it doubles while they fail. */
+/** The delay between requests. It doubles after each failure. */
 const pauseMsMin = 500;
 const pauseMsMax = 8_000;
 
 class Overfull extends Error {}
 
-/** The metadata of all objects of a kind that another server keeps, by list and watch. It may lag without bound: while the server is down it stays as it was. */
+/**
+ * Caches the object metadata of one aggregated kind with list and watch. The cache can be arbitrarily stale: it does
+ * not change while the server is down.
+ */
 export class KindMirror implements Disposable {
   readonly client: KindClient;
   readonly index: ObjectIndex;
@@ -35,21 +38,21 @@ export class KindMirror implements Disposable {
     void this.#run();
   }
 
-  /** Whether it has been complete, so that what it lacks is likely gone. */
+  /** Whether a full list has completed, so that a missing object has probably been deleted. */
   get isListed(): boolean {
     return this.#isListed;
   }
 
   [Symbol.dispose](): void {
-    this.#ending.abort(new Error('the kind is not followed any more'));
+    this.#ending.abort(new Error('the kind is no longer watched'));
   }
 
-  /** A server on its way out may keep a watch open long after its successor takes the writes. */
+  /** A terminating server may keep a watch open long after its successor has started to accept writes. */
   giveUpWatch(why: string): void {
     this.#watching.abort(new Error(why));
   }
 
-  /** Tells of each object as gone, for those that have waited for it. */
+  /** Reports every object as deleted, to unblock owners that wait for it. */
   forget(): void {
     this.#setListed(false);
     this.#keepOnly(new Set());
@@ -70,7 +73,7 @@ export class KindMirror implements Disposable {
         if (signal.aborted) return;
         from = undefined;
         if (told !== String(error))
-          log.warn({ resource: this.client.kind.resource, err: error }, 'the garbage collector cannot follow a kind');
+          log.warn({ resource: this.client.kind.resource, err: error }, 'the garbage collector cannot watch a kind');
         told = String(error);
         pauseMs = error instanceof Overfull ? overfullPauseMs : Math.min(pauseMs * 2, pauseMsMax);
         if (error instanceof Overfull) this.forget();
@@ -79,7 +82,7 @@ export class KindMirror implements Disposable {
     }
   }
 
-  /** Page by page, so that the thread is never held for long. Resolves to where a watch goes on. */
+  /** Lists in pages to avoid blocking the event loop. Resolves to the resourceVersion to watch from. */
   async #list(): Promise<string> {
     const present = new Set<string>();
     let at = '';
@@ -109,13 +112,13 @@ export class KindMirror implements Disposable {
     const key = objectKey(object.metadata);
     const known = this.index.get(key)?.metadata;
     if (known === undefined && this.index.size >= objectsMax)
-      throw new Overfull(`it has more than ${objectsMax} objects`);
+      throw new Overfull(`the kind has more than ${objectsMax} objects`);
     if (known?.resourceVersion !== object.metadata.resourceVersion || known.uid !== object.metadata.uid)
       this.#set(key, object);
     return key;
   }
 
-  /** From the end, where the index has nothing to move. */
+  /** Deletes in reverse order, so that the index does not have to shift entries. */
   #keepOnly(kept: ReadonlySet<string>): void {
     for (const key of this.index.keys().toReversed()) if (!kept.has(key)) this.#set(key, undefined);
   }

@@ -15,9 +15,9 @@ import type { ExtensionApi } from './extension-apis.ts';
 import { type KindClient, outageOf } from './kind-client.ts';
 import { objectsMax } from './kind-mirror.ts';
 
-/** Where the truth is, at the time when a plan was made. */
+/** The authoritative sources against which a plan is verified. */
 export interface LiveSources {
-  /** Those that keep objects. */
+  /** The APIs that store objects. */
   readonly apis: readonly ExtensionApi[];
   readonly clients: ReadonlyMap<Resource, KindClient>;
   readonly registry: Pick<Registry, 'kinds' | 'read'>;
@@ -25,7 +25,7 @@ export interface LiveSources {
   catchUp(): Promise<void>;
 }
 
-/** Checks what a plan has concluded across the border between two servers. Whatever cannot be read is a doubt. */
+/** Verifies with live reads the assumptions of a plan that span two API servers. A failed read counts as unverified. */
 export async function doubtOf(
   { orphaning, premises = [], writes }: Plan,
   sources: LiveSources,
@@ -51,7 +51,7 @@ async function doubtOwner(premise: OwnerIsOver, sources: LiveSources): Promise<D
   if (client === undefined && !sources.clients.has(dependent)) return undefined;
   try {
     const found = await (client === undefined ? readOwn(premise, sources) : client.read(place));
-    return isOwnerOver(premise, found) ? undefined : { why: `the owner ${resource} ${place.name} lives` };
+    return isOwnerOver(premise, found) ? undefined : { why: `the owner ${resource} ${place.name} still exists` };
   } catch (error) {
     return { why: messageOf(error) };
   }
@@ -67,14 +67,14 @@ async function readOwn({ place, resource }: OwnerIsOver, { registry }: LiveSourc
 }
 
 /**
- * A dependent that is overlooked is deleted after its owner. In the foreground that is only late, so a server that does not answer is passed over;
- * of an orphan it is the loss, so the owner waits.
+ * An overlooked dependent is deleted after its owner. In foreground deletion that only delays it, so an unavailable
+ * server is skipped. In orphan deletion the dependent would be lost, so the owner waits.
  */
 async function doubtRelease(premise: NobodyHolds, sources: LiveSources): Promise<Doubt | undefined> {
   const { apis, cache, catchUp, clients } = sources;
   const { object: about, resource } = premise.owner;
   const unseen = { why: 'a dependent has not been seen yet' };
-  if (apis.some(({ availability }) => availability === undefined)) return { why: 'a server has not been asked yet' };
+  if (apis.some(({ availability }) => availability === undefined)) return { why: 'an extension API server has not been probed yet' };
   const failures = apis.flatMap((api) => outageOf(api) ?? []);
   const isSettled = (): boolean => premise.propagation === 'Orphan' && failures.length > 0;
   for (const client of clients.values()) {
@@ -86,14 +86,14 @@ async function doubtRelease(premise: NobodyHolds, sources: LiveSources): Promise
     }
   }
   if (isSettled()) return heldUp(about, failures.join('; '));
-  // The cache that showed an owner of our own shows its dependents too.
+  // A built-in owner came from the same cache as its dependents, so that cache is recent enough.
   if (!clients.has(resource)) return undefined;
   await catchUp();
   return cache.dependentsOf(about.metadata.uid).some(({ object }) => holdsOwner(premise, object)) ? unseen : undefined;
 }
 
 function heldUp(about: AnyObject, why: string): Doubt {
-  const message = `its dependents cannot all be orphaned: ${why}; bring that server back, or delete its APIService`;
+  const message = `cannot orphan all dependents: ${why}; restore the extension API server, or delete its APIService`;
   return { why, event: { about, type: 'Warning', reason: 'OrphaningWaits', message } };
 }
 

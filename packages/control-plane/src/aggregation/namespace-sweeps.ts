@@ -19,10 +19,10 @@ export interface NamespaceSweepsOptions {
 }
 
 const { namespaces, pods } = resources;
-/** Between two sweeps of a namespace; it doubles while something stays. */
+/** The delay between sweeps of a namespace. It doubles while objects remain. */
 const pauseMsMin = 500;
 const pauseMsMax = 8_000;
-/** For one kind in one namespace. What is not done by then counts as failed, and the next sweep goes on with it. */
+/** The timeout for one kind in one namespace. After a timeout, the next sweep continues the work. */
 const kindMs = 60_000;
 
 const nothing: ExtensionContent = { remaining: [], unavailable: [], failures: [] };
@@ -33,7 +33,10 @@ interface Sweep {
   content: ExtensionContent | undefined;
 }
 
-/** Deletes what servers of other APIs keep in namespaces that are being deleted, once their pods have gone, and knows what is left. For one reign. */
+/**
+ * Deletes aggregated objects in terminating namespaces once their pods are gone, and tracks what remains. Lives for one
+ * leadership term.
+ */
 export class NamespaceSweeps implements Disposable {
   readonly #options: NamespaceSweepsOptions;
   /** By the uid of the namespace. */
@@ -57,7 +60,7 @@ export class NamespaceSweeps implements Disposable {
     for (const uid of this.#sweeps.keys()) this.#end(uid);
   }
 
-  /** What the last sweep has left; undefined before the first. */
+  /** The objects that remained after the last sweep, or undefined before the first. */
   contentOf({ metadata }: Stored<Namespace>): ExtensionContent | undefined {
     return this.#apis.length === 0 ? nothing : this.#sweeps.get(metadata.uid)?.content;
   }
@@ -75,7 +78,7 @@ export class NamespaceSweeps implements Disposable {
   }
 
   #end(uid: string): void {
-    this.#sweeps.get(uid)?.ending.abort(new Error('the namespace is not swept any more'));
+    this.#sweeps.get(uid)?.ending.abort(new Error('the namespace cleanup was canceled'));
     this.#sweeps.delete(uid);
   }
 
@@ -97,7 +100,8 @@ export class NamespaceSweeps implements Disposable {
     const apis = this.#apis;
     if (apis.length === 0 || apis.some(({ availability }) => availability === undefined)) return false;
     if (cache.of(pods).list(name).length > 0) return false;
-    // No fence guards what is deleted elsewhere, and a cache that lags may show a namespace whose name another one has by now.
+    // Deletions on extension API servers are not fenced, and a stale cache may hold a namespace that has since been
+    // recreated.
     const newest = await registry.read(namespaces, { name }, { kind: 'linearizable' }).catch(() => undefined);
     return newest?.object().metadata.uid === uid;
   }
@@ -109,12 +113,12 @@ export class NamespaceSweeps implements Disposable {
     const seen = new Set<string>();
     for (const api of this.#apis) {
       if (api.availability?.status !== 'True') {
-        unavailable.push(`${api.group}/${api.version}: ${api.availability?.message ?? 'it has not answered yet'}`);
+        unavailable.push(`${api.group}/${api.version}: ${api.availability?.message ?? 'the server has not responded yet'}`);
         continue;
       }
       for (const kind of api.resources.filter(isDeletable)) {
         const resource = `${kind.name}.${api.group}`;
-        // Versions of one kind show the same objects.
+        // All versions of a kind expose the same objects.
         if (seen.has(resource) || signal.aborted) continue;
         seen.add(resource);
         try {
@@ -140,7 +144,7 @@ export class NamespaceSweeps implements Disposable {
     const ending = new AbortController();
     using closing = new DisposableStack();
     closing.defer(() => ending.abort());
-    closing.use(world.timers.after(kindMs, () => ending.abort(new Error(`not done within ${kindMs / 1000} s`))));
+    closing.use(world.timers.after(kindMs, () => ending.abort(new Error(`timed out after ${kindMs / 1000} s`))));
     const signal = AbortSignal.any([ending.signal, ended]);
     const collection = `/apis/${api.group}/${api.version}/namespaces/${namespace}/${encodeURIComponent(name)}`;
     const ask = (method: string, path: string, accept: string) =>

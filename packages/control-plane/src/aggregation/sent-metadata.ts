@@ -8,7 +8,10 @@ interface SentEvent {
   readonly object?: { readonly message?: string; readonly metadata?: ObjectMeta } | null;
 }
 
-/** What the garbage collector reads of an object that another server has sent. Undefined when it lacks what a conditional write needs. */
+/**
+ * Extracts the metadata that the garbage collector needs. Returns undefined if a field that conditional writes require
+ * is missing.
+ */
 export function metadataOf({ apiVersion, kind, namespaced }: OwnerKind, sent: unknown): StoredObject | undefined {
   const {
     creationTimestamp = '',
@@ -36,7 +39,7 @@ export function metadataOf({ apiVersion, kind, namespaced }: OwnerKind, sent: un
   return { apiVersion, kind, metadata } as StoredObject;
 }
 
-/** One event a line. */
+/** Parses one JSON event per line. */
 export async function* watchEvents(body: AsyncIterable<Uint8Array>): AsyncGenerator<SentEvent> {
   const decoder = new TextDecoder();
   let begun = '';

@@ -4,13 +4,15 @@ import type { Timers } from '@berth/world';
 import { type Logger, pino } from 'pino';
 import type { AuditSettings } from './audit-settings.ts';
 
-/** Lines that wait for a slow disk; beyond it new ones are lost, and the log of the server says so. */
+/** The buffer limit for a slow disk. Beyond it, new events are dropped and the server logs an error. */
 const waitingBytesMax = 16 * 1024 * 1024;
-/** Lines go to the disk together, after so long or when they are so many: a write for each would cost more than making it. */
+/** Events are batched by time and size, because one write per event would cost more than creating the event. */
 const gatherMs = 10;
 const gatheredLengthMax = 64 * 1024;
 
-/** JSON lines in a file of bounded size; `audit.log.1` is the one before, and so on. For the owner alone to read. */
+/**
+ * A size-limited JSON Lines file that only its owner can read. It is rotated to `audit.log.1`, `audit.log.2` and so on.
+ */
 export class AuditFile implements Disposable {
   readonly #settings: Omit<AuditSettings, 'policy'>;
   readonly #file: ReturnType<typeof pino.destination>;
@@ -32,8 +34,8 @@ export class AuditFile implements Disposable {
       if (!isTold) log.error({ err, path }, what);
       isTold = true;
     };
-    this.#file.on('drop', () => tell(undefined, 'the disk of the audit log is too slow: lines of it are lost'));
-    this.#file.on('error', (error) => tell(error, 'the audit log cannot be written'));
+    this.#file.on('drop', () => tell(undefined, 'dropping audit events because the disk is too slow'));
+    this.#file.on('error', (error) => tell(error, 'failed to write the audit log'));
   }
 
   write(event: object): void {
@@ -70,7 +72,7 @@ export class AuditFile implements Disposable {
     rmSync(`${path}.${keep}`, { force: true });
     for (let at = keep - 1; at >= 0; at -= 1) {
       const older = at === 0 ? path : `${path}.${at}`;
-      // Even the present one may have been taken away.
+      // Even the current file may have been removed.
       if (existsSync(older)) renameSync(older, `${path}.${at + 1}`);
     }
     this.#file.reopen();

@@ -9,20 +9,20 @@ import {
   validateFields,
 } from '@berth/api';
 
-/** What is written down of requests, and where. */
+/** The audit policy and the settings of the audit log file. */
 export interface AuditSettings {
   readonly policy: AuditPolicy;
   readonly path: string;
-  /** At which the file is put aside and a new one begun. */
+  /** The size at which the file is rotated. */
   readonly bytesMax: number;
-  /** So many that were put aside stay. */
+  /** The number of rotated files to keep. */
   readonly keep: number;
 }
 
 export const auditFileBytes: number = 100 * 1024 * 1024;
 export const auditFilesKept = 10;
 
-/** Throws an `Error` whose message names the field, what was found and what is wanted. */
+/** Throws an `Error` that names the invalid field, its value and the expected value. */
 export function parseAuditPolicy(text: string): AuditPolicy {
   const { typeFaults, unknownFields, value } = structuralDecode(auditPolicyMessage, valueIn(text));
   const [unknown] = unknownFields;
@@ -40,6 +40,6 @@ function valueIn(text: string): unknown {
   try {
     return readYaml(text, { depth: 10, entries: 10_000 })[0]?.value ?? null;
   } catch (error) {
-    throw new Error(`is no YAML: ${(error as Error).message}`, { cause: error });
+    throw new Error(`is not valid YAML: ${(error as Error).message}`, { cause: error });
   }
 }

@@ -28,13 +28,13 @@ export interface AuditTrailOptions {
 
 type Stage = 'ResponseStarted' | 'ResponseComplete';
 
-/** What passwords and tokens travel in: of these no more than who did what is written, whatever the policy says. */
+/** Resources that carry credentials. They are logged at most at the Metadata level, regardless of the policy. */
 const confidential: ReadonlySet<string> = new Set(['secrets', 'serviceaccounts/token', 'tokenreviews']);
 
-/** No valid name is longer; of others so much is written. */
+/** The maximum length of a valid name. Longer names are truncated. */
 const sentNameLengthMax = 253;
 
-/** Writes down who did what, as far as the policy says: events of `audit.k8s.io/v1`, one a line. */
+/** Writes one `audit.k8s.io/v1` event per line, according to the audit policy. */
 export class AuditTrail {
   readonly #options: AuditTrailOptions;
   readonly #answers = new WeakMap<FastifyRequest, unknown>();
@@ -43,17 +43,17 @@ export class AuditTrail {
     this.#options = options;
   }
 
-  /** Whether any rule asks for what is answered. */
+  /** Whether any rule logs response bodies. */
   get wantsAnswers(): boolean {
     return this.#options.policy.rules.some((rule) => wants(rule, 'RequestResponse'));
   }
 
-  /** A watch, a log or a stream begins, which may last for days. */
+  /** Records the start of a long-running request, such as a watch, a log or a stream. */
   started(request: FastifyRequest): void {
     this.#write(request, 'ResponseStarted');
   }
 
-  /** What is answered, for rules that ask for it; it is read when the request is over. */
+  /** Keeps the response body until the request completes, if the matching rule logs it. */
   answering(request: FastifyRequest, payload: unknown): void {
     const rule = this.#ruleOf(request);
     if (rule !== undefined && wants(rule, 'RequestResponse')) this.#answers.set(request, payload);
@@ -103,7 +103,7 @@ export class AuditTrail {
     });
   }
 
-  /** The body as JSON, whatever it came as; undefined for none, and for what cannot be read. */
+  /** Decodes the request body from any format. Returns undefined if it is missing or invalid. */
   #sentIn(request: FastifyRequest): unknown {
     const { sentJson } = stateOf(request);
     if (sentJson !== undefined) return parsed(sentJson);
@@ -128,7 +128,7 @@ export class AuditTrail {
   }
 }
 
-/** From little to much. */
+/** In ascending order of detail. */
 const levels: readonly string[] = auditLevels;
 
 function wants({ level }: AuditRule, least: 'Request' | 'RequestResponse'): boolean {

@@ -40,10 +40,10 @@ const writtenShareMax = 1 / 8;
 const roundBytesMax = 128 * 1024 * 1024;
 /** Also without writes, so that old changes expire. */
 const roundEveryMs = 3_600_000;
-/** What the history takes for a change besides its value. */
+/** The size of a change in the history, excluding its value. */
 const changeOverheadBytes = 128;
 
-/** Written all the time, and about something else. */
+/** Resources that change constantly and only describe other objects. */
 const unrecorded: ReadonlySet<string> = new Set([resources.events.resource, resources.leases.resource]);
 
 /** What a round has found in the history. */
@@ -56,8 +56,8 @@ interface Findings {
 }
 
 /**
- * Copies who changed what from the history into the change records, while this server leads. A round that is interrupted is repeated by
- * the next one, on this server or the next leader.
+ * Copies who changed which object from the history into the change records, while this server is the leader. An
+ * interrupted round is repeated by the next round, on this server or the next leader.
  */
 export class ChangeRecorder implements AsyncDisposable {
   readonly #options: ChangeRecorderOptions;
@@ -115,7 +115,7 @@ export class ChangeRecorder implements AsyncDisposable {
     const writtenBytes = await this.#updateRecords(found.changes, nowMs - defaultRetention.historyMs);
     this.#dueBytes = Math.max(roundBytesMin, writtenBytes / writtenShareMax);
     if (found.bytes >= roundBytesMax) this.#unreadBytes = this.#dueBytes;
-    // An idle cluster stays without writes.
+    // Avoid writes in an idle cluster.
     if (found.writers.size === 0) return;
     await this.#write(progressWrite(progress, { through: found.through, nowMs, writers: [...found.writers.values()] }));
   }

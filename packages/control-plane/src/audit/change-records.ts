@@ -12,9 +12,9 @@ const prefix = '/berth/change-records/namespaces/';
 /** Stands for objects without a namespace. No namespace has this name. */
 const clusterScope = '_cluster';
 
-/** Of the record of one namespace: about 2,500 changes. */
+/** The size limit for the record of one namespace: about 2,500 changes. */
 export const recordBytesMax: number = 256 * 1024;
-/** Of all records. Beyond it the largest ones shrink. */
+/** The size limit for all records. Beyond it, the largest ones are trimmed. */
 export const allRecordsBytesMax: number = 16 * 1024 * 1024;
 
 /** One change by a user, as it is stored. */
@@ -31,7 +31,7 @@ export function recordKey(namespace: string | undefined): string {
   return prefix + (namespace ?? clusterScope);
 }
 
-/** The stored records: of one namespace, or all. */
+/** Reads the record of one namespace, or all records. */
 export async function readRecords(
   store: Pick<Store, 'range'>,
   namespace: string | undefined,
@@ -74,8 +74,8 @@ export function fairLimit(sizes: readonly number[], total: number): number {
 }
 
 /**
- * The changes that fit into `bytesMax`, oldest first. The users with the most changes lose some, so that nobody pushes out a colleague's.
- * A user first loses updates of objects that they have changed again since, and then the oldest changes.
+ * Returns the changes that fit into `bytesMax`, oldest first. The users with the most changes are trimmed, so that one
+ * user cannot displace another's. Superseded updates are dropped first, then the oldest changes.
  */
 export function trimmed(changes: readonly RecordedChange[], bytesMax: number): readonly RecordedChange[] {
   const byUser = [...Map.groupBy(changes, ([, , , , , user]) => holderOf({ user })).values()];

@@ -1,16 +1,16 @@
 import { defaultRetention, type Operation, type Retention, type Store, StoreError } from '@berth/store';
 
-/** Who has filled the history, by the hour. The change recorder keeps this in the store, so that every server can report it. */
+/** Hourly totals of history bytes by writer. The change recorder stores them, so that every server can report them. */
 
 const progressKey = '/berth/change-records/progress';
 const hourMs = 3_600_000;
-/** Writers that are remembered for each hour. */
+/** The number of writers that are kept for each hour. */
 const writersMax = 10;
 
 export interface HistoryWriter {
   /** `user:NAME`, `controller:NAME`, `node:NAME`, `scheduler`… */
   readonly writer: string;
-  /** Where it wrote; absent for objects without a namespace. */
+  /** The namespace written to. Absent for cluster-scoped objects. */
   readonly namespace?: string;
   readonly bytes: number;
 }
@@ -59,18 +59,18 @@ export function progressWrite(
   return { kind: 'put', key: progressKey, value: Buffer.from(JSON.stringify(progress)) };
 }
 
-/** The size limit has dropped history that was not old enough to go. */
+/** The size limit has forced compaction of history that was still within the retention period. */
 export interface HistoryShortening {
   /** The time of the oldest revision that can still be read. */
   readonly oldestMs: number;
   /** How far the history reaches back now, and how far it should. */
   readonly keptMs: number;
   readonly wantedMs: number;
-  /** Who has written the most bytes within `wantedMs`. */
+  /** The writer of the most bytes within `wantedMs`. */
   readonly largestWriter: HistoryWriter;
 }
 
-/** Undefined while the history is as long as it should be. Reads only this server's state, so it also answers without a quorum. */
+/** Returns undefined while the history covers the retention period. Uses local reads, so it works without a quorum. */
 export async function historyShortening(
   store: Pick<Store, 'history' | 'range' | 'status'>,
   nowMs: number,
@@ -78,16 +78,16 @@ export async function historyShortening(
 ): Promise<HistoryShortening | undefined> {
   const hours = recentHours((await readProgress(store, 'local')).hours, nowMs, retention);
   const [largestWriter] = largestFirst(hours.flatMap(({ writers }) => writers));
-  // With so little written, the history was cut for another reason, such as an administrator's request.
+  // With so few writes, the history was compacted for another reason, such as an administrator's request.
   const writtenBytes = hours.reduce((sum, { bytes }) => sum + bytes, 0);
   if (largestWriter === undefined || writtenBytes < retention.historyBytes / 4) return undefined;
   const oldestMs = await compactedAtMs(store);
-  // A compaction by age stops at a revision that is old enough to go.
+  // Compaction by age stops at a revision that is older than the retention period.
   if (oldestMs === undefined || nowMs - oldestMs >= retention.historyMs) return undefined;
   return { oldestMs, keptMs: Math.max(0, nowMs - oldestMs), wantedMs: retention.historyMs, largestWriter };
 }
 
-/** The time of the revision at which the history was cut; undefined if it never was. */
+/** The time of the compaction revision, or undefined if the history was never compacted. */
 async function compactedAtMs(store: Pick<Store, 'history' | 'status'>): Promise<number | undefined> {
   for (;;) {
     const from = store.status().compactRevision;

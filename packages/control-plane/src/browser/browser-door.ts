@@ -7,7 +7,7 @@ import type { ApiDoor } from '../security/authentication.ts';
 import type { FailureLimiter } from '../security/failure-limiter.ts';
 import type { OpenSession, SessionLedger } from './session-ledger.ts';
 
-/** Before the token of somebody who entered with one; what follows is his own credential and nothing that we keep. */
+/** Marks a session that is just the user's own bearer token. The server stores nothing for such a session. */
 const tokenMark = 'token.';
 
 export function sessionOfToken(token: string): string {
@@ -16,7 +16,7 @@ export function sessionOfToken(token: string): string {
 
 export interface BrowserDoor extends Disposable {
   readonly authenticate: Authenticate;
-  /** By the session alone, whatever else the connection shows. */
+  /** Authenticates by the session only, ignoring other credentials on the connection. */
   enter(session: string, asked: Pick<Credentials, 'path' | 'socket'>): Promise<Requester | undefined>;
 }
 
@@ -33,8 +33,9 @@ interface Connection {
 }
 
 /**
- * The door of the API, also for browsers. Each session stands for the credential that it was opened with, which is looked at anew with every request:
- * whoever is shut out is so in his browsers too, and what he may do is decided where it is for everybody. Connections end with their session.
+ * Adds browser sessions to the API authenticator. A session stands for the credential that opened it, which is verified
+ * again on every request, so revocation and authorization apply as for any other client. Connections are closed when
+ * their session ends.
  */
 export function openBrowserDoor({ door, ledger, limiter, world }: BrowserDoorOptions): BrowserDoor {
   const connections = new Map<TLSSocket, Connection>();
@@ -61,7 +62,7 @@ export function openBrowserDoor({ door, ledger, limiter, world }: BrowserDoorOpt
     });
   };
 
-  /** Whoever tries out sessions costs a quorum no more than a few reads; those that this server knows are never kept waiting for him. */
+  /** Rate-limits the quorum reads that session guessing causes. Sessions found locally are never delayed. */
   const newest = async (session: string, socket: TLSSocket | undefined): Promise<OpenSession | undefined> => {
     const address = socket?.remoteAddress ?? '';
     if (limiter.waitMs(address) > 0) return undefined;
@@ -85,7 +86,7 @@ export function openBrowserDoor({ door, ledger, limiter, world }: BrowserDoorOpt
     enter,
     async authenticate({ session, ...credentials }) {
       const isMeant = session !== undefined && credentials.authorization === undefined;
-      // What programs in pods answer must never be shown with the rights of whoever looks at it.
+      // Proxied content from pods must never be served with the viewer's session.
       const isAllowed = parseResourcePath(credentials.path)?.subresource !== 'proxy';
       const requester = isMeant && isAllowed ? await enter(session, credentials) : undefined;
       return requester ?? (await door.authenticate(credentials));

@@ -3,7 +3,7 @@ import type { PageFiles } from '@berth/dashboard';
 import { messageOf } from '@berth/world';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 
-/** Nothing from elsewhere, nothing that is written into the page, no page around it. */
+/** Forbids external resources, inline code and framing. */
 const contentSecurityPolicy = [
   "default-src 'none'",
   "script-src 'self'",
@@ -26,12 +26,12 @@ const headers = {
   'x-content-type-options': 'nosniff',
 } as const;
 
-/** The files of the dashboard, for everybody: who may see what is decided where the page asks for it. */
+/** Serves the dashboard's static files without authentication. The API authorizes the requests for data. */
 export function pageRoutes(app: FastifyInstance, files: PageFiles): void {
   const serve = async (request: FastifyRequest, reply: FastifyReply, name: string): Promise<FastifyReply> => {
     const file = await files.find(name).catch((error: unknown) => {
-      request.log.error({ err: error }, 'the dashboard cannot be built');
-      throw new ApiError('ServiceUnavailable', `the dashboard cannot be built: ${messageOf(error)}`);
+      request.log.error({ err: error }, 'failed to build the dashboard');
+      throw new ApiError('ServiceUnavailable', `failed to build the dashboard: ${messageOf(error)}`);
     });
     if (file === undefined) throw routeNotFound();
     const isZipped = /\bgzip\b/.test(String(request.headers['accept-encoding'] ?? ''));

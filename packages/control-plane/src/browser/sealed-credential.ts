@@ -1,16 +1,16 @@
 import { createCipheriv, createDecipheriv, hkdfSync } from 'node:crypto';
 
-/** By what somebody is known: the certificate (DER) that he shows, or the bearer token that he sends. */
+/** A client certificate (DER) or a bearer token. */
 export type Credential =
   | { readonly kind: 'certificate'; readonly der: Buffer }
   | { readonly kind: 'token'; readonly text: string };
 
 const cipher = 'aes-256-gcm';
 const tagBytes = 16;
-/** Each key seals one text only: it comes from a secret that is used once. */
+/** A fixed nonce is safe: each key is derived from a single-use secret and encrypts one message. */
 const nonce = Buffer.alloc(12);
 
-/** Can be read with the secret alone, of which the store keeps nothing but a hash. */
+/** Encrypts a credential with a secret of which the store keeps only a hash. */
 export function seal(credential: Credential, secret: string): string {
   const plain = credential.kind === 'token' ? credential.text : credential.der.toString('base64');
   const sealing = createCipheriv(cipher, keyOf(secret), nonce);
@@ -18,7 +18,7 @@ export function seal(credential: Credential, secret: string): string {
   return Buffer.concat(sealed).toString('base64');
 }
 
-/** Throws when it was sealed with another secret. */
+/** Throws if the credential was encrypted with another secret. */
 export function unseal(sealed: string, secret: string): Credential {
   const bytes = Buffer.from(sealed, 'base64');
   const opening = createDecipheriv(cipher, keyOf(secret), nonce, { authTagLength: tagBytes });

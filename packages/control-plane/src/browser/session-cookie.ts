@@ -1,14 +1,14 @@
 import type { IncomingHttpHeaders } from 'node:http';
 
-/** `__Host-`: browsers keep it for this host alone, and send it over TLS only. */
+/** The `__Host-` prefix makes browsers send the cookie only to this host and only over TLS. */
 const name = '__Host-berth-session';
 const attributes = 'Path=/; Secure; HttpOnly; SameSite=Strict';
 /** Browsers drop cookies of more than 4 KiB, with name and attributes. */
 export const sessionLengthMax = 3_800;
 
 /**
- * The session of a browser, if one of our own pages sends it. A cookie goes along with whatever a browser loads, so that nothing counts but requests
- * that a script of this server's pages has made: no link, form or frame, and no other site, not even one at another port of the same host.
+ * Returns the session only for requests made by scripts of this server's own pages. Browsers attach cookies to every
+ * request, so links, forms, frames and other origins, including other ports of this host, are ignored.
  */
 export function ownPageSession(headers: IncomingHttpHeaders): string | undefined {
   const session = cookieOf(headers);
@@ -29,7 +29,7 @@ function cookieOf({ cookie }: IncomingHttpHeaders): string | undefined {
   return value === '' ? undefined : value;
 }
 
-/** All other cookies, for programs behind this server that have their own. */
+/** Removes the session cookie and keeps the others, which proxied applications may need. */
 export function withoutSession(cookie: string | undefined): string | undefined {
   const others = cookiesIn(cookie).filter((each) => !each.startsWith(`${name}=`));
   return others.length === 0 ? undefined : others.join('; ');
@@ -47,7 +47,7 @@ function cookiesIn(cookie: string | undefined): readonly string[] {
     .filter((each) => each !== '');
 }
 
-/** The `Set-Cookie` header that lets a browser in for so long; without a session the one that forgets it. */
+/** Builds the `Set-Cookie` header for a session. Without a session, the header clears the cookie. */
 export function sessionCookie(session: string | undefined, lifetimeMs = 0): string {
   return `${name}=${session ?? ''}; Max-Age=${Math.floor(lifetimeMs / 1000)}; ${attributes}`;
 }

@@ -7,28 +7,28 @@ const prefix = '/berth/browsers/';
 const linkPrefix = `${prefix}links/`;
 const sessionPrefix = `${prefix}sessions/`;
 
-/** Time to follow a link. */
+/** How long a login link is valid. */
 const linkLifetimeMs = 5 * 60_000;
-/** After a working day one enters anew. */
+/** Users log in again after a working day. */
 export const sessionLifetimeMs: number = 12 * 3_600_000;
-/** Links that one user may have, and as many sessions. A further one replaces that user's oldest. */
+/** The limit per user, for links and for sessions. A new entry replaces that user's oldest. */
 const entriesPerUserMax = 50;
-/** Links and sessions of all users. A further one replaces the oldest of the user who has the most. */
+/** The limit for all links and sessions. A new entry replaces the oldest of the user who has the most. */
 const entriesMax = 1_000;
 
 interface StoredEntry {
-  /** Whom it is counted for. Absent in entries of earlier releases. */
+  /** The user whose limit the entry counts against. Absent in entries of earlier releases. */
   readonly holder?: string;
   readonly endsMs: number;
 }
 
-/** What the cluster keeps of a link that was not followed yet. */
+/** A login link that has not been used yet. */
 interface StoredLink extends StoredEntry {
   readonly secretHash: string;
   readonly sealed: string;
 }
 
-/** And of a browser that was let in: by whose certificate (DER in base64). */
+/** A browser session, with the certificate (base64 DER) that opened it. */
 interface StoredSession extends StoredEntry {
   readonly secretHash: string;
   readonly certificate: string;
@@ -41,21 +41,21 @@ export interface OpenSession {
   readonly endsMs: number;
 }
 
-/** What following a link gives: a session, or back the token that the link was made with. */
+/** The result of using a login link: a session, or the token with which the link was created. */
 type Entrance =
   | { readonly kind: 'session'; readonly text: string; readonly session: OpenSession }
   | { readonly kind: 'token'; readonly text: string };
 
-/** Browsers that were let in, in the replicated store: opened at one server, good at all, gone everywhere once ended. */
+/** Browser sessions in the replicated store. A session is valid on all servers, and ending it takes effect on all. */
 export interface SessionLedger {
-  /** A text that opens the dashboard once, as whoever has this credential. It is counted for `holder`. */
+  /** Creates a single-use login code for the credential. It counts against the limit of `holder`. */
   createLink(credential: Credential, holder: string): Promise<{ readonly code: string; readonly endsMs: number }>;
-  /** Undefined for a link that was followed, has ended, or never was. */
+  /** Resolves to undefined if the link is used, expired or unknown. */
   follow(code: string): Promise<Entrance | undefined>;
-  /** `linearizable` asks a quorum: another server may have let the browser in a moment ago. */
+  /** Use `linearizable` to find a session that another server has just created. */
   find(text: string, consistency: 'local' | 'linearizable'): Promise<OpenSession | undefined>;
   end(id: string): Promise<void>;
-  /** Calls with the id of every session that is ended before its time, until disposed of. */
+  /** Calls the listener with the id of every deleted session, until disposed. */
   onEnd(listener: (id: string) => void): Disposable;
 }
 
@@ -110,7 +110,7 @@ export function sessionLedger(store: Pick<Store, 'range' | 'txn' | 'watch'>, wor
         holder,
       };
       const { succeeded } = await store.txn({
-        // Of two who follow it at once one is late.
+        // Only one of two concurrent uses of a link succeeds.
         compare: [{ key: found.kv.key, target: 'mod', is: '=', revision: found.kv.modRevision }],
         success:
           credential.kind === 'token'

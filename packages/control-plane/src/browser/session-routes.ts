@@ -28,10 +28,13 @@ const path = '/berth/v1/session';
 /** Every link is a write that stays in the history. */
 const linksPerHourMax = 2_000;
 const bodyLimit = 16 * 1024;
-/** RFC 6750; all of it may stand in a cookie. */
+/** The token syntax of RFC 6750. All of these characters are valid in a cookie. */
 const tokenPattern = /^[\w.~+/-]+=*$/;
 
-/** How a browser gets in and out. For everybody: each route establishes by itself who asks, and nobody gets more than he has. */
+/**
+ * Browser login and logout. Each route authenticates the request itself, and a session never grants more than its
+ * credential.
+ */
 export function sessionRoutes(app: FastifyInstance, options: SessionRoutesOptions): void {
   const { clock, door, ledger, limiter } = options;
   const linkBudget = new HourlyBudget(linksPerHourMax, clock);
@@ -59,7 +62,7 @@ export function sessionRoutes(app: FastifyInstance, options: SessionRoutesOption
 
   app.post(path, { bodyLimit }, async (request, reply) => {
     if (!isFromOwnPage(request.headers))
-      throw new ApiError('Forbidden', 'only the page of the dashboard at this address can open a session');
+      throw new ApiError('Forbidden', 'a session can only be opened from the dashboard page at this address');
     const waitMs = limiter.waitMs(request.ip);
     if (waitMs > 0) {
       void reply.header('retry-after', String(Math.ceil(waitMs / 1000)));
@@ -69,7 +72,7 @@ export function sessionRoutes(app: FastifyInstance, options: SessionRoutesOption
     const requester = await door.enter(session, { socket: tlsSocket(request), path });
     if (requester === undefined) {
       limiter.fail(request.ip);
-      throw new ApiError('Unauthorized', 'this token is not accepted: it has ended, or is of another cluster');
+      throw new ApiError('Unauthorized', 'the token is not valid: it has expired or belongs to another cluster');
     }
     void reply.code(201).header('set-cookie', sessionCookie(session, sessionLifetimeMs));
     return described(requester, options);
@@ -89,7 +92,7 @@ export function sessionRoutes(app: FastifyInstance, options: SessionRoutesOption
     const found = session === undefined ? undefined : await ledger.find(session, 'linearizable');
     void reply.code(204).header('set-cookie', sessionCookie(undefined));
     await reply.send();
-    // After the answer: the connections of the session go with it.
+    // Respond first: ending the session closes its connections.
     if (found !== undefined) await ledger.end(found.id);
     return reply;
   });
@@ -106,7 +109,7 @@ async function inTurn<T>(turns: Map<string, Promise<unknown>>, holder: string, w
   }
 }
 
-/** What the person who asks for a link has proved himself with. */
+/** The credential with which the user who requests a link has authenticated. */
 function shownCredential(socket: TLSSocket | undefined, authorization: string | undefined): Credential {
   if (authorization !== undefined) return { kind: 'token', text: authorization.replace(/^Bearer +/i, '') };
   if (socket === undefined) throw unauthorized();
@@ -117,7 +120,7 @@ function described(requester: Requester, { namespacesOf, serverName }: SessionRo
   return { user: requester.user, groups: requester.groups, servedBy: serverName, namespaces: namespacesOf(requester) };
 }
 
-/** The session that a link or a token opens; a token is not looked at yet. */
+/** Returns the session for a login code or a token. A token is not verified here. */
 async function entered(request: FastifyRequest, { ledger, limiter }: SessionRoutesOptions): Promise<string> {
   const { code, token } = (request.body ?? {}) as Readonly<Record<string, unknown>>;
   if (typeof code === 'string') {
@@ -125,12 +128,12 @@ async function entered(request: FastifyRequest, { ledger, limiter }: SessionRout
     if (entrance?.kind === 'session') return entrance.text;
     if (entrance?.kind === 'token') return sessionOfToken(entrance.text);
     limiter.fail(request.ip);
-    throw new ApiError('Unauthorized', 'this link was used already or has ended: "berth dashboard" makes a new one');
+    throw new ApiError('Unauthorized', 'this login link has expired or was already used: run "berth dashboard" to create a new one');
   }
   if (typeof token !== 'string')
-    throw badRequest('the body must have a field "token" or "code" with a text, and has neither');
+    throw badRequest('the request body must have a string field "token" or "code"');
   const text = token.trim();
-  if (!tokenPattern.test(text)) throw badRequest('token: must be a bearer token, which has no spaces in it');
+  if (!tokenPattern.test(text)) throw badRequest('token: must be a bearer token without spaces');
   if (text.length > sessionLengthMax)
     throw badRequest(`token: must have at most ${sessionLengthMax} characters, got ${text.length}`);
   return sessionOfToken(text);

@@ -15,7 +15,10 @@ const leaderlessTicksMax = 2;
 const unacknowledgedTicksMax = 5;
 const behindTicksMax = 25;
 
-/** Decides whether this server is of use to agents: the leader must receive its session reports, and its state must follow the leader's. */
+/**
+ * Decides whether this server can serve agents: the leader must receive its session reports, and its state must keep up
+ * with the leader's.
+ */
 export class LeaderContact implements Disposable {
   readonly #cache: LeaderContactOptions['cache'];
   readonly #following: Disposable;

@@ -5,8 +5,8 @@ import type { OpenStream } from '../http/stream-port.ts';
 import type { OpenTunnel } from '../http/tunnel-port.ts';
 
 /**
- * Logs over a connection between the agent and this server, which lives on when the server that holds the node's session ends. Agents of earlier
- * versions answer through that one.
+ * Streams logs over a direct connection from the agent to this server, which survives the loss of the server that holds
+ * the node's session. Agents of earlier versions use a tunnel through that server.
  */
 export function logRouter(openStream: OpenStream, openTunnel: OpenTunnel): OpenTunnel {
   return async (nodeName, request, signal) => {
@@ -26,10 +26,10 @@ async function* outputOf(nodeName: string, node: ChannelEnd): AsyncGenerator<Uin
         if ((JSON.parse(bytes.toString()) as { readonly status?: string }).status === 'Success') return;
         throw statusError(bytes);
       }
-      // Without bytes it only shows that somebody is there.
+      // An empty message is a keepalive.
       if (bytes.length > 0) yield bytes;
     }
-    throw unreachable(nodeName, 'its agent broke the log off');
+    throw unreachable(nodeName, 'its agent closed the log stream unexpectedly');
   } finally {
     node.destroy();
   }

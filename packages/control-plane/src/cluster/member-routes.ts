@@ -8,7 +8,7 @@ import { serversOwnAdmin } from '../security/identity-records.ts';
 import type { IdentityRegistrar } from '../security/identity-registrar.ts';
 import { readServerRecords, type ServerRecord } from './server-records.ts';
 
-/** The consensus group of the embedded store, as its operators need it. */
+/** The Raft group of the embedded store, with the operations that administrators need. */
 export type ConsensusGroup = Pick<EmbeddedStore, 'members' | 'metrics' | 'range' | 'snapshot' | 'status'>;
 
 export interface MemberRoutesOptions {
@@ -24,8 +24,8 @@ const actions = ['promote', 'demote', 'remove', 'transfer'] as const;
 type MemberAction = (typeof actions)[number];
 
 /**
- * What `berth member` and `berth recover` speak. Reading works without a quorum: every server tells how far its own log reaches, which
- * is what has to be compared when a majority is lost.
+ * The routes for `berth member` and `berth recover`. Reads work without a quorum: each server reports its own log
+ * position, which must be compared after a majority is lost.
  */
 export function memberRoutes(
   app: FastifyInstance,
@@ -54,7 +54,7 @@ export function memberRoutes(
     if (action === 'remove' && stateOf(request).requester?.user === serversOwnAdmin(params.name).name)
       throw new ApiError('Conflict', ownKubeconfigSentence(params.name));
     const records = await readServerRecords(store);
-    // Without members of its own, a server is one by its certificate alone.
+    // With etcd there is no membership, so only a certificate makes a machine a server.
     const members = group === undefined && action === 'remove' ? undefined : groupOf(group).members;
     if (action === 'remove' && isOutside(params.name, { ledger, members: members?.list() ?? [], records })) {
       if (params.name === self.name) throw new ApiError('Conflict', askAnotherSentence(params.name));
@@ -70,7 +70,7 @@ export function memberRoutes(
         throw new ApiError('Conflict', `${action} ${member.name}: ${error.message}; nothing was changed`);
       throw toApiError(error, 'write');
     }
-    // Another member has this name when a lost one was replaced before it was removed.
+    // Two members share a name if a lost server was replaced before it was removed.
     const hasNamesake = members
       .list()
       .some(({ memberId, name }) => name === member.name && memberId !== member.memberId);
@@ -84,8 +84,8 @@ function done(name: string): object {
 }
 
 /**
- * A server that is no member: removed before, perhaps by a version that did not shut it out, or by a removal that broke off half-way; or one of a
- * cluster over etcd.
+ * Whether a known server is not a member. It was removed without revocation (by an older version or an interrupted
+ * removal), or the cluster uses etcd.
  */
 function isOutside(
   name: string,
@@ -100,18 +100,18 @@ function isOutside(
   return isKnown && !members.some((member) => member.name === name);
 }
 
-/** Its certificate, and the kubeconfig that lies on its disk. */
+/** Revokes the server's certificate and the admin kubeconfig on its disk. */
 async function shutOut(name: string, registrar: IdentityRegistrar): Promise<void> {
   await registrar.strikeOut({ kind: 'server', name });
   await registrar.strikeOut(serversOwnAdmin(name));
 }
 
 function ownKubeconfigSentence(name: string): string {
-  return `remove ${name}: you use the kubeconfig of ${name} itself, which ends with it; use that of another server, or one of your own ("berth admin add"); nothing was changed`;
+  return `remove ${name}: the request uses the kubeconfig of ${name}, which the removal would revoke; use the kubeconfig of another server or your own ("berth admin add"); nothing was changed`;
 }
 
 function askAnotherSentence(name: string): string {
-  return `remove ${name}: it is ${name} that was asked; ask another server (berth --server), nothing was changed`;
+  return `remove ${name}: a server cannot remove itself; send the request to another server (berth --server); nothing was changed`;
 }
 
 function unknownServer(name: string, records: readonly ServerRecord[]): ApiError {
@@ -138,17 +138,17 @@ export function groupOf(group: ConsensusGroup | undefined): ConsensusGroup {
   if (group !== undefined) return group;
   throw new ApiError(
     'NotImplemented',
-    'this cluster keeps its state in etcd: its members and snapshots are the affair of etcdctl',
+    'this cluster stores its state in etcd: use etcdctl to manage members and snapshots',
   );
 }
 
 function actionOf(text: string): MemberAction {
   const action = actions.find((candidate) => candidate === text);
   if (action !== undefined) return action;
-  throw new ApiError('NotFound', `members can be asked to ${actions.join(', ')}, not to ${JSON.stringify(text)}`);
+  throw new ApiError('NotFound', `unknown member action ${JSON.stringify(text)}: the actions are ${actions.join(', ')}`);
 }
 
-/** By name, or by the id that the list shows: two members may have had the same name for a moment. */
+/** Finds a member by name or by id, because two members can briefly have the same name. */
 function memberOf(members: readonly MemberStatus[], wanted: string): MemberStatus {
   const found = members.find(({ name }) => name === wanted) ?? members.find(({ memberId }) => memberId === wanted);
   if (found !== undefined) return found;

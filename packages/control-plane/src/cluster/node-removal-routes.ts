@@ -12,7 +12,10 @@ export interface NodeRemovalRoutesOptions {
   readonly registrar: IdentityRegistrar;
 }
 
-/** `POST /berth/v1/nodes/NAME/remove`: shuts a machine out at once and removes its Node object. What `berth node remove` speaks. */
+/**
+ * `POST /berth/v1/nodes/NAME/remove`, for `berth node remove`: revokes the node's identity immediately and deletes its
+ * Node object.
+ */
 export function nodeRemovalRoutes(
   app: FastifyInstance,
   { ledger, registrar, registry }: NodeRemovalRoutesOptions,
@@ -28,7 +31,7 @@ export function nodeRemovalRoutes(
     const { record, strike } = ledger.entry(identity);
     if (!hadObject && record === undefined && strike === undefined)
       throw new ApiError('NotFound', `there is no node ${JSON.stringify(name)}: "berth get nodes" lists them`);
-    // Also one whose object was deleted long ago, and without its cordon: the next machine of this name is another one.
+    // Revoke even if the Node was deleted earlier, and drop its cordon: the next node with this name is a new machine.
     await registrar.strikeOut(identity);
     return { kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Success', details: { name, kind: 'nodes' } };
   });

@@ -5,11 +5,14 @@ import type { RivalSource } from '../gateway/duplicate-agents.ts';
 import type { ServerClients } from './server-clients.ts';
 import type { ClockPeer } from './server-clocks.ts';
 
-/** An agent that has just started waits for this answer before its welcome. */
+/** A newly started agent waits for this response before it receives its welcome message. */
 const rivalsMs = 700;
 const clockMs = 2_000;
 
-/** What this server asks one other server. Neither question rejects: a server that is down, or of an earlier version, has nothing to say. */
+/**
+ * The queries to one other server. They never reject: a server that is down or runs an earlier version yields no
+ * result.
+ */
 export function peerQuestions(
   clients: Pick<ServerClients, 'to'>,
   { clock }: Pick<World, 'clock'>,

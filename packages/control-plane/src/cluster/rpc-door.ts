@@ -19,8 +19,8 @@ export interface RpcDoorOptions {
 type Refusal = Required<Pick<ServerErrorResponse, 'code' | 'details'>>;
 
 /**
- * The door of everything that speaks gRPC: agents, and the other servers. Whoever is struck out does not get in, and what he has open ends.
- * What a caller who is in may do is decided behind the door.
+ * Authenticates all gRPC calls from agents and other servers. It rejects revoked identities and closes their open
+ * streams. The handlers do the authorization.
  */
 export class RpcDoor implements Disposable {
   readonly #options: RpcDoorOptions;
@@ -63,7 +63,7 @@ export class RpcDoor implements Disposable {
       });
   }
 
-  /** At once, unless this server does not know yet who was shut out. */
+  /** Decides immediately, unless this server has not loaded the revocations yet. */
   #ask(
     caller: RpcCaller | undefined,
     answer: (refusal: Refusal | undefined, caller: RpcCaller | undefined) => void,
@@ -80,17 +80,17 @@ export class RpcDoor implements Disposable {
     else
       void ledger.caughtUp().then((isCurrent) => {
         if (isCurrent) decide();
-        else answer({ code: status.UNAVAILABLE, details: 'this server is still reading its state' }, caller);
+        else answer({ code: status.UNAVAILABLE, details: 'this server is still loading its state' }, caller);
       });
   }
 
   #refusalOf({ certificate, identity, issuedMs, keyHash }: RpcCaller): Refusal | undefined {
     if (!this.#options.trust.vouchesFor(certificate))
-      return { code: status.UNAVAILABLE, details: 'the CA of this certificate has ended: come back with a newer one' };
+      return { code: status.UNAVAILABLE, details: 'the CA that issued this certificate has been retired: renew the certificate and reconnect' };
     const standing = this.#options.ledger.standing(identity, keyHash, issuedMs);
     if (standing.kind === 'good') return undefined;
     const { message: details, struckOut } = standing;
-    this.#options.log.warn({ caller: `${identity.kind} ${identity.name}` }, `refused: ${details}`);
+    this.#options.log.warn({ caller: `${identity.kind} ${identity.name}` }, `rejected a connection: ${details}`);
     return { code: struckOut ? status.UNAUTHENTICATED : status.PERMISSION_DENIED, details };
   }
 
@@ -100,7 +100,7 @@ export class RpcDoor implements Disposable {
       if (refusal === undefined) return;
       this.#open.delete(call);
       endWithStatus(call, refusal.code, refusal.details);
-      // Its handler is told at once, not when the other side has closed the stream as well.
+      // Notify the handler now, without waiting for the peer to close the stream.
       call.emit('cancelled', 'cancelled');
     });
     call.once('close', () => this.#open.delete(call));

@@ -9,10 +9,10 @@ import type { RpcDoor } from './rpc-door.ts';
 import type { ServerService } from './server-service.ts';
 
 export interface RpcListenerOptions {
-  /** `host:port`; port 0 takes a free one. */
+  /** `host:port`. Port 0 selects a free port. */
   readonly address: string;
   readonly credentials: ServerCredentials;
-  /** Every call passes through it. */
+  /** Authenticates every call. */
   readonly door: RpcDoor;
   readonly gateway: Pick<AgentGateway, 'session' | 'tunnel'>;
   readonly issuePodToken: handleUnaryCall<agentV1.PodTokenRequest, agentV1.PodToken>;
@@ -32,7 +32,7 @@ export interface RpcListener extends AsyncDisposable {
 }
 
 const serverOptions = {
-  // Second line behind the sessions' own heartbeats: frees what a vanished machine has left open.
+  // A fallback for the session heartbeats: closes the connections of machines that have disappeared.
   'grpc.keepalive_time_ms': 10_000,
   'grpc.keepalive_timeout_ms': 5_000,
   'grpc.max_connection_idle_ms': 300_000,
@@ -40,10 +40,10 @@ const serverOptions = {
 } as const;
 
 const closeMs = 1_000;
-/** grpc-js keeps its sockets to itself; here Node tells of every one that a listener of this thread accepts. */
+/** grpc-js does not expose its sockets. On this channel, Node reports every socket that this thread accepts. */
 const acceptedChannel = 'net.server.socket';
 
-/** Everything that speaks gRPC to this server: agents, and the other servers. */
+/** Opens the gRPC listener for agents and other servers. */
 export async function openRpcListener(options: RpcListenerOptions): Promise<RpcListener> {
   const { address, credentials, door, gateway, issuePodToken, requestPodCertificate, servers, world } = options;
   const server = new Server(serverOptions);

@@ -1,9 +1,9 @@
 import { channelOptions, serverV1 } from '@berth/wire';
 import type { ChannelCredentials } from '@grpc/grpc-js';
 
-/** A lost server must be noticed, and found again, within about a second. */
+/** A lost server must be detected, and reconnected, within about a second. */
 const serverChannel = channelOptions({
-  // Any name that is no address will do: who the server is, its certificate's organisation says.
+  // Any DNS name works here, because servers are identified by the organization in their certificate.
   'grpc.ssl_target_name_override': 'kubernetes.default.svc',
   'grpc.keepalive_time_ms': 5_000,
   'grpc.keepalive_timeout_ms': 2_000,
@@ -30,7 +30,9 @@ export class ServerClients implements Disposable {
     return client;
   }
 
-  /** To be called when this server shows another certificate: what is under way goes on, what comes next gets a connection that shows it. */
+  /**
+   * Call after this server's certificate changes. Calls in progress continue, and new calls use the new certificate.
+   */
   reconnect(): void {
     this[Symbol.dispose]();
   }

@@ -8,7 +8,7 @@ import { clockSkewMsMax, offsetText } from './clock-skew.ts';
 /** Another server whose clock can be read. */
 export interface ClockPeer {
   readonly name: string;
-  /** Resolves to its wall clock; undefined when it does not answer in time. */
+  /** Resolves to the server's wall clock time, or undefined on a timeout. */
   readClock(): Promise<number | undefined>;
 }
 
@@ -21,16 +21,16 @@ export interface ServerClocksOptions {
 }
 
 export interface ClockOffset {
-  /** Of the other server. */
+  /** The name of the other server. */
   readonly name: string;
   /** Positive when its clock is ahead of this server's. */
   readonly offsetMs: number;
 }
 
 const measureEveryMs = 2_000;
-/** An offset is exact to half the round trip, so slower answers are not used. */
+/** An offset is accurate to half the round trip, so slower responses are ignored. */
 const roundTripMsMax = 2_000;
-/** Smaller differences pass by themselves soon enough. */
+/** Smaller differences resolve themselves quickly. */
 const historyAheadMsMax = 60_000;
 
 /** Compares this server's clock with those of the other servers, and with the time of the store's history. */
@@ -59,12 +59,15 @@ export class ServerClocks implements AsyncDisposable {
     });
   }
 
-  /** The servers whose clocks differed from this one's by 5 seconds or more when they were last read. Servers that do not answer are left out. */
+  /**
+   * The servers whose clocks differed from this one's by 5 seconds or more at the last measurement. Unreachable servers
+   * are omitted.
+   */
   skewedServers(): readonly ClockOffset[] {
     return this.#offsets.filter(({ offsetMs }) => Math.abs(offsetMs) >= clockSkewMsMax);
   }
 
-  /** A server that differs from this one, if most of the servers that answered do. Then this server's clock is probably the wrong one. */
+  /** Returns a skewed server if most reachable servers are skewed, which suggests that this server's clock is wrong. */
   majorityOffset(): ClockOffset | undefined {
     const skewed = this.skewedServers();
     return 2 * skewed.length > this.#offsets.length ? skewed[0] : undefined;
@@ -89,7 +92,7 @@ export class ServerClocks implements AsyncDisposable {
     const isConfirmed = skewed.length === 0 && 2 * (this.#offsets.length + 1) > peers.length + 1;
     if (isConfirmed)
       await this.#resetHistoryTime().catch((error: unknown) =>
-        log.debug({ err: error }, 'the time of the history was not checked'),
+        log.debug({ err: error }, 'failed to check the history timestamp'),
       );
   }
 
@@ -102,7 +105,7 @@ export class ServerClocks implements AsyncDisposable {
     return [{ name: peer.name, offsetMs: wallMs + roundTripMs / 2 - clock.wallMs() }];
   }
 
-  /** The leader takes the history back from the future, where a clock that was ahead has left it. */
+  /** On the leader, resets a history timestamp that a fast clock has left in the future. */
   async #resetHistoryTime(): Promise<void> {
     const { log, store, world } = this.#options;
     const { leadership, revision } = store.status();
@@ -117,6 +120,6 @@ export class ServerClocks implements AsyncDisposable {
       fence: leadership.fence,
       cause: clockResetCause,
     });
-    log.warn({ from }, 'the history was dated in the future: new changes are dated by the present again');
+    log.warn({ from }, 'the history had timestamps in the future: new changes use the current time again');
   }
 }

@@ -2,17 +2,20 @@ import { isIP } from 'node:net';
 import type { ApiServerAddress } from '@berth/controllers';
 import type { MemberAddress, Store } from '@berth/store';
 
-/** The servers of the cluster as this one knows them, ascending by name; itself is always among them. */
+/** The servers that this server knows, sorted by name. The list always includes this server. */
 export function serverList(store: Pick<Store, 'status'>, self: MemberAddress): readonly MemberAddress[] {
   const { leadership, members } = store.status();
   const known = new Map<string, MemberAddress>([[self.name, self]]);
-  // An engine without members of its own (etcd) still knows who leads.
+  // A store without its own membership (etcd) still knows the leader.
   if (leadership.kind === 'follower') known.set(leadership.leader.name, leadership.leader);
   for (const member of members) known.set(member.name, member);
   return [...known.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** Where pods reach the API: servers that advertise a name instead of an address are left out, as endpoints are addresses. */
+/**
+ * The endpoints at which pods reach the API. Servers that advertise a host name are omitted, because endpoints must be
+ * IP addresses.
+ */
 export function apiServerAddresses(
   store: Pick<Store, 'status'>,
   self: MemberAddress,

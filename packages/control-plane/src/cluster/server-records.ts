@@ -6,13 +6,13 @@ import { settingsKey } from './stored-settings.ts';
 
 const prefix = '/berth/servers/';
 
-/** What a server says of itself for `berth status`: things the consensus group does not know. */
+/** Information about a server for `berth status` that the Raft membership does not contain. */
 export interface ServerRecord {
   readonly name: string;
   readonly region: string;
   readonly zone: string;
   readonly version: string;
-  /** Where its keys, log and state lie on its machine: `berth recover` is told of it. */
+  /** The data directory on the server's machine, which `berth recover` needs. */
   readonly dataDir: string;
   /** RFC 3339. */
   readonly startedAt: string;
@@ -23,13 +23,13 @@ export interface ServerRecordOptions {
   readonly world: World;
   readonly log: Logger;
   readonly record: ServerRecord;
-  /** Recorded too, unless the store has them already. */
+  /** Written as well, unless the store already has settings. */
   readonly settings: ClusterSettings;
 }
 
 const retryMs = 1_000;
 
-/** Writes the record of a server that starts, as soon as there is a quorum. */
+/** Writes the record of a starting server as soon as there is a quorum. */
 export function announceServer({ log, record, settings, store, world }: ServerRecordOptions): AsyncDisposable {
   const closing = new AbortController();
   const announced = (async () => {
@@ -44,7 +44,7 @@ export function announceServer({ log, record, settings, store, world }: ServerRe
         });
         return;
       } catch (error) {
-        log.debug({ err: error }, 'the record of this server waits for a quorum');
+        log.debug({ err: error }, 'waiting for a quorum to write the server record');
         await world.timers.sleep(retryMs, closing.signal).catch(() => undefined);
       }
     }
@@ -57,7 +57,7 @@ export function announceServer({ log, record, settings, store, world }: ServerRe
   };
 }
 
-/** Every server that ever started, ascending by name; as far as this server knows. */
+/** Reads the records of all servers that have ever started, sorted by name, with a local read. */
 export async function readServerRecords(store: Pick<Store, 'range'>): Promise<readonly ServerRecord[]> {
   const { kvs } = await store.range({ ...prefixRange(prefix), consistency: { kind: 'local' } });
   return kvs.map(parse);

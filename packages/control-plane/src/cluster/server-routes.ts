@@ -8,7 +8,7 @@ export interface ServerRoutesOptions {
   readonly self: MemberAddress;
 }
 
-/** What `berth status` shows of the control plane, from this server's point of view and also without a quorum. */
+/** The control plane information for `berth status`, as this server sees it. It works without a quorum. */
 export function serverRoutes(app: FastifyInstance, { self, store }: ServerRoutesOptions): void {
   app.get('/berth/v1/servers', async () => {
     const { compactRevision, leadership, members, revision } = store.status();

@@ -26,10 +26,10 @@ type ReportCall = ServerDuplexStream<serverV1.SessionReport, serverV1.SessionRep
 type RelayCall = ServerDuplexStream<serverV1.RelayFrame, serverV1.RelayFrame>;
 
 const tickMs = 200;
-/** Ticks, not time: after a stall of this server the missed ones do not count (see AgentSession.tick). */
+/** Counted in ticks, so that a stall of this server does not count as silence (see AgentSession.tick). */
 const silentTicksMax = 5;
 
-/** What servers ask of each other, outside the log. */
+/** The gRPC service for calls between servers that do not go through the Raft log. */
 export class ServerService implements Disposable {
   readonly #options: ServerServiceOptions;
   readonly #reports = new Map<string, Report>();
@@ -63,13 +63,13 @@ export class ServerService implements Disposable {
       return;
     }
     if (!this.#isLeader) {
-      endWithStatus(call, status.FAILED_PRECONDITION, 'this server does not lead');
+      endWithStatus(call, status.FAILED_PRECONDITION, 'this server is not the leader');
       return;
     }
     const { directory, store } = this.#options;
     const report: Report = {
       silentTicks: 0,
-      end: () => endWithStatus(call, status.ABORTED, 'the report has ended'),
+      end: () => endWithStatus(call, status.ABORTED, 'the session report stream was closed'),
     };
     const replaced = this.#reports.get(serverName);
     this.#reports.set(serverName, report);

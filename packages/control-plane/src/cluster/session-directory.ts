@@ -1,7 +1,7 @@
 import type { NodeAbsence, NodeSession } from '@berth/controllers';
 import type { Clock } from '@berth/world';
 
-/** One agent's session as its server tells of it. */
+/** An agent's session, as reported by its server. */
 export interface ReportedSession {
   readonly nodeName: string;
   readonly connected: boolean;
@@ -9,21 +9,21 @@ export interface ReportedSession {
 }
 
 interface KnownNode {
-  /** Servers that say they have a session of this node; two while an agent moves. */
+  /** The servers that report a session of this node. There are two while an agent moves. */
   readonly servers: Set<string>;
   sinceMonotonicMs: number;
-  /** Of the agent that was connected last. */
+  /** The process id of the agent that connected last. */
   processId: string | undefined;
   absences: readonly NodeAbsence[];
   isUnreported: boolean;
 }
 
-/** Kept of each node; older ones are forgotten. */
+/** The number of absences that are kept per node. */
 const absencesMax = 32;
 
 /**
- * Which agents are connected anywhere, as the leader has heard since it reigns. Only in memory: a new leader learns
- * everything anew within a second, and liveness never goes through the log.
+ * Tracks which agents are connected to any server, from the reports received in the current leadership term. It is in
+ * memory only: a new leader rebuilds it within a second, and liveness never goes through the Raft log.
  */
 export class SessionDirectory {
   readonly #clock: Clock;
@@ -36,7 +36,7 @@ export class SessionDirectory {
     this.#clock = clock;
   }
 
-  /** Undefined: not heard of since this reign began. */
+  /** Returns undefined if the node has not been reported in this leadership term. */
   get(nodeName: string): NodeSession | undefined {
     const node = this.#nodes.get(nodeName);
     if (node === undefined) return undefined;
@@ -49,7 +49,10 @@ export class SessionDirectory {
     };
   }
 
-  /** A lost node was set to `Ready` again. If no server reports a session of it, one has a session that it cannot report: the silence starts anew. */
+  /**
+   * Records that a lost node became `Ready` again. If no session is reported, a server has one that it cannot report,
+   * so the timeout restarts.
+   */
   noteReady(nodeName: string): void {
     const known = this.#nodes.get(nodeName);
     if (known !== undefined && known.servers.size > 0) return;
@@ -59,7 +62,7 @@ export class SessionDirectory {
     node.isUnreported = true;
   }
 
-  /** Since when at least one agent has been connected at any time, on the monotonic clock; undefined while none is. */
+  /** The monotonic time since which at least one agent has always been connected, or undefined if none is. */
   get heardSinceMs(): number | undefined {
     return this.#heardSinceMs;
   }
@@ -70,7 +73,7 @@ export class SessionDirectory {
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
   }
 
-  /** Everything a server has: what it had before and does not name any more has ended. */
+  /** Replaces all sessions of a server. Sessions that it no longer lists count as disconnected. */
   replace(serverName: string, sessions: readonly ReportedSession[]): void {
     const present = new Set(sessions.filter(({ connected }) => connected).map(({ nodeName }) => nodeName));
     for (const [nodeName, { servers }] of this.#nodes)
@@ -82,12 +85,12 @@ export class SessionDirectory {
     for (const session of sessions) this.#set(serverName, session);
   }
 
-  /** A server is not heard of any more: neither are its agents, until they turn up elsewhere. */
+  /** Marks the agents of a lost server as disconnected until another server reports them. */
   lose(serverName: string): void {
     this.replace(serverName, []);
   }
 
-  /** A reign begins or ends. */
+  /** Called when a leadership term begins or ends. */
   clear(): void {
     this.#nodes.clear();
     this.#connected = 0;

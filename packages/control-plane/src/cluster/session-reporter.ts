@@ -16,20 +16,23 @@ export interface SessionReporterOptions {
   onAcknowledged?(ack: serverV1.SessionReportAck): void;
 }
 
-/** A server that has nothing to report says so this often: its silence means that its agents are out of reach as well. */
+/**
+ * The interval of empty reports, which act as heartbeats. The leader treats the agents of a silent server as
+ * disconnected.
+ */
 const reportIntervalMs = 300;
 
 const retryMs = 200;
 
 type ReportStream = ClientDuplexStream<serverV1.SessionReport, serverV1.SessionReportAck>;
 
-/** Tells whoever leads which agents are connected here: everything first, then each change at once. */
+/** Reports the agents that are connected to this server to the leader: first all of them, then each change. */
 export function startSessionReporter(options: SessionReporterOptions): Disposable {
   const { directory, gateway, serverName, store } = options;
   let ending: Disposable | undefined;
   let reign = '';
   const following = store.onLeadership((leadership) => {
-    // Told of the same reign again, the directory must keep what it knows: nobody would report it a second time.
+    // Keep the directory on a repeated notification of the same term: the sessions would not be reported again.
     if (reignOf(leadership) === reign) return;
     reign = reignOf(leadership);
     ending?.[Symbol.dispose]();
@@ -66,7 +69,7 @@ function reportToSelf(
   return gateway.onSession((change) => directory.update(serverName, [change]));
 }
 
-/** The stream to one leader for as long as it reigns, opened again whenever it breaks. */
+/** The report stream to one leader for its term. It reconnects whenever the stream breaks. */
 class LeaderReport implements Disposable {
   readonly #options: SessionReporterOptions;
   readonly #leader: MemberAddress;
@@ -97,7 +100,7 @@ class LeaderReport implements Disposable {
     const stream = clients.to(this.#leader.gatewayAddress).reportSessions();
     this.#stream = stream;
     stream.on('data', (ack: serverV1.SessionReportAck) => this.#options.onAcknowledged?.(ack));
-    // A status other than OK is emitted as an error as well. `status` is what ends every call; `close` may never come.
+    // A status other than OK is also emitted as an error. Every call ends with `status`, but `close` may never fire.
     stream.on('error', () => undefined);
     stream.once('status', () => {
       if (this.#stream === stream) this.#stream = undefined;
@@ -110,7 +113,7 @@ class LeaderReport implements Disposable {
     const { serverName } = this.#options;
     const stream = this.#stream;
     if (stream === undefined || stream.destroyed) return;
-    // A leader that does not read is cut off: the next stream begins with the whole truth.
+    // Cancel the stream if the leader does not read. The next stream begins with a full report.
     if (stream.writableNeedDrain && sessions.length > 0) {
       stream.cancel();
       return;

@@ -17,8 +17,8 @@ export interface FoundRecord<T> {
 const lookMs = 250;
 
 /**
- * Something that all servers of the cluster go through together, step by step: what has to be done now, and which servers have done it. Below `folder`
- * lie the record and what each server says of itself.
+ * Coordinates a multi-step procedure across all servers. The record with the current step and each server's progress
+ * are stored under one key prefix.
  */
 export class SharedRecord<T> implements AsyncDisposable {
   readonly #options: SharedRecordOptions;
@@ -43,8 +43,8 @@ export class SharedRecord<T> implements AsyncDisposable {
   }
 
   /**
-   * Takes `step` now and whenever something has changed. It answers when there is more to do although nothing changes: `soon`, after so many milliseconds, or
-   * `settled` for never. One that fails is taken again soon.
+   * Runs `step` now and after every change. It returns when to run again without a change: `soon`, a delay in
+   * milliseconds, or `settled` for never. A failed step is retried soon.
    */
   follow(step: () => Promise<'soon' | 'settled' | number>, failed: (error: unknown) => void): void {
     this.#open();
@@ -62,7 +62,7 @@ export class SharedRecord<T> implements AsyncDisposable {
     return { kv, record: kv && (JSON.parse(textOf(kv)) as T) };
   }
 
-  /** False when somebody else wrote meanwhile. */
+  /** Resolves to false if the record was changed concurrently. */
   async write(before: KeyValue | undefined, record: T, cause: string): Promise<boolean> {
     const key = this.#recordKey;
     const { succeeded } = await this.#options.store.txn({
@@ -77,7 +77,7 @@ export class SharedRecord<T> implements AsyncDisposable {
     return succeeded;
   }
 
-  /** Tells the others how far this server has come. */
+  /** Records that this server has reached the step. */
   async sayReached(step: string): Promise<void> {
     const { serverName, store } = this.#options;
     const key = this.#reachedPrefix + serverName;
@@ -90,7 +90,7 @@ export class SharedRecord<T> implements AsyncDisposable {
     });
   }
 
-  /** Servers of the cluster that have not said so. */
+  /** The servers that have not reached the step. */
   async behind(step: string): Promise<readonly string[]> {
     const { servers, store } = this.#options;
     const { kvs } = await store.range({ ...prefixRange(this.#reachedPrefix), consistency: { kind: 'linearizable' } });

@@ -5,22 +5,22 @@ import { ResponseStream } from '../http/response-stream.ts';
 import { type ConsensusGroup, groupOf } from './member-routes.ts';
 
 export interface SnapshotRoutesOptions {
-  /** Undefined when the engine makes no snapshots of its own (etcd). */
+  /** Undefined if the store is etcd. */
   readonly group: ConsensusGroup | undefined;
 }
 
-/** What a slow reader of a snapshot may have waiting. */
+/** The buffer limit for a slow client. */
 const waitingBytesMax = 4 * 1024 * 1024;
 
 /**
- * `GET /berth/v1/snapshot`: the whole store at one moment as `berth snapshot save` writes it. It carries its own end mark and checksum: a
- * stream that broke off is not taken for a snapshot. `?consistency=local` takes what this server has, also without a quorum.
+ * `GET /berth/v1/snapshot`: streams a snapshot of the store for `berth snapshot save`. Its end marker and checksum
+ * reveal a truncated stream. `?consistency=local` uses this server's state and works without a quorum.
  */
 export function snapshotRoutes(app: FastifyInstance, { group }: SnapshotRoutesOptions): void {
   app.get<{ Querystring: { consistency?: string } }>('/berth/v1/snapshot', async (request, reply) => {
     const pieces = groupOf(group).snapshot(consistencyOf(request.query.consistency));
     const iterator = pieces[Symbol.asyncIterator]();
-    // What can be refused is refused with a Status, before the first byte.
+    // Read the first chunk before responding, so that early errors are returned as a Status.
     let next = await iterator.next().catch((error: unknown) => {
       throw toApiError(error, 'read');
     });
@@ -31,7 +31,7 @@ export function snapshotRoutes(app: FastifyInstance, { group }: SnapshotRoutesOp
       for (; next.done !== true; next = await iterator.next()) if (!(await response.send(next.value))) break;
       response.end();
     } catch (error) {
-      request.log.warn({ err: error }, 'a snapshot broke off');
+      request.log.warn({ err: error }, 'a snapshot download was interrupted');
       response.abort();
     } finally {
       await iterator.return?.();

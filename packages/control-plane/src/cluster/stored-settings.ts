@@ -14,9 +14,9 @@ export const settingFlags: Readonly<Record<keyof ClusterSettings, string>> = {
 
 export const settingNames = Object.keys(settingFlags) as readonly (keyof ClusterSettings)[];
 
-/** What a store says about the settings of its cluster. */
+/** The cluster settings that are found in a store. */
 export interface StoredSettings {
-  /** A store of an earlier version has no record of them, and shows only its service network. */
+  /** A store of an earlier version has no settings record, so only its service network is known. */
   readonly settings: Partial<ClusterSettings>;
   /** The pod networks of the nodes. */
   readonly nodeCidrs: readonly string[];
@@ -39,7 +39,7 @@ export function parsed<T>({ value }: KeyValue): T {
   return JSON.parse(Buffer.from(value).toString()) as T;
 }
 
-/** The first setting that both name, with different values. */
+/** The first setting that is set in both and has different values. */
 export function differingSetting(
   a: Partial<ClusterSettings>,
   b: Partial<ClusterSettings>,

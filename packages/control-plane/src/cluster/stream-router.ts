@@ -20,13 +20,16 @@ export interface StreamRouterOptions {
 }
 
 const askTimeoutMs = 1_500;
-/** An agent whose server has ended is back at another one by then: one refused connection would end all of a `kubectl port-forward`. */
+/**
+ * Time for an agent to reconnect after its server stops. A single failed connection would end a whole `kubectl
+ * port-forward`.
+ */
 const returnMs = 5_000;
 const askAgainMs = 250;
 
 /**
- * Has a node's agent connect to this server, through whichever server holds its session; that one is not needed any more afterwards. All others are
- * asked at once: there are few, and it works without a leader.
+ * Asks a node's agent to connect to this server, through the server that holds its session, which is not needed
+ * afterwards. All servers are queried in parallel: there are few, and it works without a leader.
  */
 export function streamRouter(options: StreamRouterOptions): OpenStream {
   const { apiAddress, clients, exchange, gateway, otherGateways, world } = options;
@@ -52,16 +55,16 @@ export function streamRouter(options: StreamRouterOptions): OpenStream {
         await world.timers.sleep(askAgainMs);
         answer = await find();
       }
-      if (answer === undefined) throw unreachable(nodeName, 'its agent is connected to no server that answers');
+      if (answer === undefined) throw unreachable(nodeName, 'its agent is not connected to any reachable server');
       if (!answer.asked)
         throw new ApiError(
           'NotImplemented',
-          `the agent of node ${nodeName} cannot do this: it is of an earlier version`,
+          `the agent of node ${nodeName} runs an earlier version that does not support this request`,
         );
     });
 }
 
-/** Rejects when the server does not have the session or does not answer. */
+/** Rejects if the server does not have the session or does not respond. */
 function ask(
   client: serverV1.ServerServiceClient,
   question: serverV1.AskNodeRequest,
@@ -70,7 +73,7 @@ function ask(
   const { promise, resolve, reject } = Promise.withResolvers<serverV1.AskNodeResponse>();
   client.askNode(question, new Metadata(), { deadline: clock.wallMs() + askTimeoutMs }, (error, response) => {
     if (error === null && response.found) resolve(response);
-    else reject(error ?? new Error('not here'));
+    else reject(error ?? new Error('the server has no session for this node'));
   });
   return promise;
 }

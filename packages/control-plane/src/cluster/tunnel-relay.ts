@@ -12,21 +12,21 @@ type RelayCall = ServerDuplexStream<serverV1.RelayFrame, serverV1.RelayFrame>;
 type RelayStream = ClientDuplexStream<serverV1.RelayFrame, serverV1.RelayFrame>;
 
 const requestTimeoutMs = 5_000;
-/** A little more than the agent itself is given. */
+/** Slightly longer than the timeout for the agent itself. */
 const openTimeoutMs = 12_000;
 
-/** The side that has the agent's session: runs the tunnel and sends on what comes out of it. */
+/** Runs on the server that holds the agent's session: opens the tunnel and forwards its output. */
 export function serveRelay(call: RelayCall, gateway: Pick<AgentGateway, 'openTunnel'>, world: World): void {
   const left = new AbortController();
-  const leave = (): void => left.abort(new Error('the other server has left'));
+  const leave = (): void => left.abort(new Error('the other server closed the relay'));
   call.once('cancelled', leave);
   call.once('close', leave);
   const timeout = world.timers.after(requestTimeoutMs, () =>
-    endWithStatus(call, status.DEADLINE_EXCEEDED, 'no frame with a request'),
+    endWithStatus(call, status.DEADLINE_EXCEEDED, 'timed out waiting for the request frame'),
   );
   call.once('data', ({ frame }: serverV1.RelayFrame) => {
     timeout[Symbol.dispose]();
-    // There is nothing else to come from this side yet; reading on shows when it ends.
+    // No further frames are expected, but reading is necessary to detect the end of the stream.
     call.on('data', () => undefined);
     if (frame?.$case !== 'request') {
       endWithStatus(call, status.INVALID_ARGUMENT, 'the first frame must be a request');
@@ -46,7 +46,7 @@ async function run(
 ): Promise<void> {
   try {
     const request = tunnelRequestOf(agentV1.OpenTunnel.decode(openTunnel));
-    if (request === undefined) throw new ApiError('NotImplemented', 'this server does not know this kind of tunnel');
+    if (request === undefined) throw new ApiError('NotImplemented', 'this server does not support this tunnel type');
     const output = await gateway.openTunnel(nodeName, request, signal);
     call.write({ frame: { $case: 'data', value: Buffer.alloc(0) } });
     for await (const bytes of output) {
@@ -69,7 +69,7 @@ export interface RelayedTunnelOptions {
   readonly signal: AbortSignal;
 }
 
-/** The side that was asked for it: what the other server sends, as `OpenTunnel` promises it. */
+/** Runs on the server that received the client's request: implements `OpenTunnel` over a relay stream. */
 export async function relayedTunnel(options: RelayedTunnelOptions): Promise<AsyncIterable<Uint8Array>> {
   const { nodeName, request, signal, stream, world } = options;
   const stop = (): void => stream.cancel();
@@ -81,7 +81,7 @@ export async function relayedTunnel(options: RelayedTunnelOptions): Promise<Asyn
   if (signal.aborted) stop();
   const output = readRelay(stream, nodeName, signal);
   using _timeout = world.timers.after(openTimeoutMs, stop);
-  // The other server's first frame says that the tunnel is open; a refusal arrives here and not in the stream.
+  // The first frame confirms that the tunnel is open, so a failure to open it is thrown here and not from the stream.
   await output.next();
   return output;
 }
@@ -95,11 +95,11 @@ async function* readRelay(stream: RelayStream, nodeName: string, signal: AbortSi
       if (failure !== undefined) throw failure;
       return;
     }
-    throw unreachable(nodeName, 'the server that has its session broke the stream off');
+    throw unreachable(nodeName, 'the server that holds its session closed the stream unexpectedly');
   } catch (error) {
     signal.throwIfAborted();
     if (error instanceof ApiError) throw error;
-    throw unreachable(nodeName, 'the server that has its session lost the connection', error);
+    throw unreachable(nodeName, 'the connection to the server that holds its session was lost', error);
   } finally {
     stream.cancel();
   }

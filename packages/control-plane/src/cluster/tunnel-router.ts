@@ -18,8 +18,8 @@ export interface TunnelRouterOptions {
 const locateTimeoutMs = 1_500;
 
 /**
- * Finds the server that has a node's session. All others are asked at once: there are few, the answer comes from their
- * memory, and it works without a leader.
+ * Opens a tunnel through the server that holds the node's session. All servers are queried in parallel: there are few,
+ * they respond from memory, and it works without a leader.
  */
 export function tunnelRouter({ clients, gateway, otherGateways, world }: TunnelRouterOptions): OpenTunnel {
   return async (nodeName, request, signal) => {
@@ -30,13 +30,13 @@ export function tunnelRouter({ clients, gateway, otherGateways, world }: TunnelR
     const questions = otherGateways().map((address) => locate(clients.to(address), nodeName, world));
     const client = await Promise.any(questions).catch(() => undefined);
     signal.throwIfAborted();
-    if (client === undefined) throw unreachable(nodeName, 'its agent is connected to no server that answers');
+    if (client === undefined) throw unreachable(nodeName, 'its agent is not connected to any reachable server');
     gateway.metrics.tunnels.inc({ route: 'relay' });
     return await relayedTunnel({ stream: client.relayTunnel(), nodeName, request, world, signal });
   };
 }
 
-/** Rejects when the server does not have the session or does not answer. */
+/** Rejects if the server does not have the session or does not respond. */
 function locate(
   client: serverV1.ServerServiceClient,
   nodeName: string,
@@ -46,7 +46,7 @@ function locate(
   const deadline = clock.wallMs() + locateTimeoutMs;
   client.locateNode({ nodeName }, new Metadata(), { deadline }, (error, response) => {
     if (error === null && response.found) resolve(client);
-    else reject(error ?? new Error('not here'));
+    else reject(error ?? new Error('the server has no session for this node'));
   });
   return promise;
 }

@@ -6,8 +6,8 @@ import type { ServerGround } from './server-ground.ts';
 const timeoutMs = 5_000;
 
 /**
- * Asks the other servers in turn, with the certificate of this one, for something that only servers are told. The first answer that `read` can use counts;
- * undefined when nobody has any.
+ * Requests a server-only path from the other servers in turn, with this server's certificate. Resolves to the first
+ * response that `read` accepts, or undefined.
  */
 export async function askServers<T>(
   { addresses, certificate }: Pick<ServerGround, 'addresses' | 'certificate'>,

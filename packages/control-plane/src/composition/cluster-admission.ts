@@ -11,7 +11,7 @@ export function kubernetesServiceIp({ serviceCidr }: ClusterSettings): string {
   return formatIpv4(parseIpv4Range(serviceCidr).first + 1);
 }
 
-/** Names under which every server answers, so that clients inside and outside find it in the certificate. */
+/** The names in every server certificate, for clients inside and outside the cluster. */
 export function commonServerNames(settings: ClusterSettings): readonly string[] {
   return [
     'localhost',
@@ -25,7 +25,7 @@ export function commonServerNames(settings: ClusterSettings): readonly string[] 
   ];
 }
 
-/** The cluster as those who admit new machines see it. */
+/** The view of the cluster that the join service needs. */
 export function clusterDirectory(
   { addMember, store }: Pick<ServerStore, 'addMember' | 'store'>,
   settings: ClusterSettings,

@@ -5,13 +5,13 @@ import { openEmbeddedEngine } from './embedded-engine.ts';
 import type { ServerGround } from './server-ground.ts';
 import type { OpenServerStore, ServerStore } from './server-store.ts';
 
-/** Opens the key space that the options name. */
+/** Opens the store that the options select. */
 export const openConfiguredStore: OpenServerStore = async (ground) => {
   const { store } = ground.options;
   return store.kind === 'etcd' ? await openEtcd(ground, store) : await openEmbeddedEngine(ground);
 };
 
-/** The members of an etcd cluster are its own affair: a server needs nothing but its address, and nothing is handed over. */
+/** etcd manages its own membership: a server only needs the endpoints, and there is no leadership transfer. */
 async function openEtcd(
   { addresses, log, world }: ServerGround,
   { endpoints, tls }: Extract<StoreChoice, { kind: 'etcd' }>,

@@ -7,10 +7,10 @@ import type { ServerGround } from './server-ground.ts';
 import type { ServerHome } from './server-home.ts';
 import { type ServerStore, storeFolder } from './server-store.ts';
 
-/** Longer than that nobody waits at shutdown for another server to take over. */
+/** The longest wait for a leadership transfer at shutdown. */
 const abdicationMs = 2_000;
 
-/** The store inside this server: a member of the cluster's consensus group. */
+/** Opens the embedded store, which makes this server a member of the Raft group. */
 export async function openEmbeddedEngine(ground: ServerGround): Promise<ServerStore> {
   const { addresses, certificate, home, log, metrics, options, world } = ground;
   const { electionMs, heartbeatMs, tickMs } = options.timings;
@@ -27,11 +27,11 @@ export async function openEmbeddedEngine(ground: ServerGround): Promise<ServerSt
       ...(heartbeatMs === undefined ? {} : { heartbeatMs }),
       ...(electionMs === undefined ? {} : { electionMs }),
     },
-    onRemoved: (reason) => log.warn({ reason }, 'this server is no member of the cluster any more'),
+    onRemoved: (reason) => log.warn({ reason }, 'this server is no longer a member of the cluster'),
     onNotice: (notice) => log.debug({ notice }, 'consensus'),
-    onDamage: (damage) => log.error({ damage }, 'a file of the store is damaged: it is made good at the next start'),
+    onDamage: (damage) => log.error({ damage }, 'a store file is damaged: it will be repaired at the next start'),
     onFatal(reason) {
-      log.fatal({ reason }, 'the store can promise nothing more: this server ends now');
+      log.fatal({ reason }, 'the store can no longer guarantee durability: aborting the server');
       process.abort();
     },
   });
@@ -59,14 +59,14 @@ export async function openEmbeddedEngine(ground: ServerGround): Promise<ServerSt
   };
 }
 
-/** The UUID of the directory of a store that is to be added to a cluster; made with the directory. */
+/** The UUID of the store directory of a joining server. It is generated when the directory is created. */
 export function storeDirectoryId(dataDir: string, world: World): Promise<string> {
   return dataDirectoryId(storeFolder(dataDir), world.random);
 }
 
 /**
- * How an empty store folder comes to life. Only at the first start: a folder that was emptied later must not become a second
- * cluster of the same name.
+ * How to initialize an empty store directory. Only for the first start: a directory that is emptied later must not
+ * become a second cluster with the same name.
  */
 function foundingOf({ clusterId, membership, origin }: ServerHome): EmbeddedStoreOptions['found'] {
   if (origin === 'founded') return { kind: 'bootstrap' };
@@ -75,7 +75,7 @@ function foundingOf({ clusterId, membership, origin }: ServerHome): EmbeddedStor
   return { kind: 'join', admission: { clusterId, ...membership } };
 }
 
-/** A leader that goes hands over, so that nobody has to wait for an election. */
+/** Transfers leadership before shutdown, to avoid an election timeout. */
 async function abdicate(store: EmbeddedStore, world: World): Promise<void> {
   if (store.status().leadership.kind !== 'leader') return;
   const heir = store.members

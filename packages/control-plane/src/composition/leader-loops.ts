@@ -19,14 +19,14 @@ import type { ServerNodes } from './server-nodes.ts';
 import type { ServerState } from './server-state.ts';
 
 /**
- * Agents that have found no server for a while try each for up to 8 s and then rest for up to 4 s. After an outage of all servers, a reboot of the only
- * one say, the first leader gives them so many times the grace of a new leader.
+ * After an outage of all servers, such as a reboot of the only one, the first leader extends its grace period by this
+ * factor. Disconnected agents try each server for up to 8 s and then back off for up to 4 s.
  */
 const gracesAfterOutage = 3;
 
 /**
- * What only the leader does: controllers and scheduler, every write of theirs fenced by its reign. They begin anew when other authorities are
- * trusted, as every namespace is told of them.
+ * Runs the controllers and the scheduler on the leader, with every write fenced by the leadership term. They restart
+ * when the CA bundle changes, because it is published in every namespace.
  */
 export function startLeaderLoops(
   ground: ServerGround,

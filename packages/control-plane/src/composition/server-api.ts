@@ -57,7 +57,7 @@ import type { ServerState } from './server-state.ts';
 export interface OpenedApi {
   /** Not listening yet. */
   readonly api: ApiServer;
-  /** What is served by others, behind it. */
+  /** The aggregated APIs behind this server. */
   readonly extensions: ExtensionApis;
 }
 
@@ -146,7 +146,7 @@ function openAudit(
   return { audit: new AuditTrail({ policy: settings.policy, file, kinds, clock }) };
 }
 
-/** Berth's own paths beside the API of Kubernetes. */
+/** Berth's own routes, in addition to the Kubernetes API. */
 function ownRoutes(
   { home, metrics, options, trust, world }: ServerGround,
   state: ServerState,

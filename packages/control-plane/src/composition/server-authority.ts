@@ -6,7 +6,7 @@ import { askServers } from './asking-servers.ts';
 import type { ServerGround } from './server-ground.ts';
 import type { ServerState } from './server-state.ts';
 
-/** Takes part in replacing the authority of the cluster, whenever somebody begins to. */
+/** Makes this server take part in CA rotations. */
 export function openRotation(ground: ServerGround, { self, store }: ServerState): AuthorityRotation {
   const { log, trust, world } = ground;
   const members = () => serverList(store, self);

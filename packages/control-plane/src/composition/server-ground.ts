@@ -24,10 +24,10 @@ export interface ServerEnvironment {
   readonly openStore?: OpenServerStore;
 }
 
-/** A server's addresses, before it has a place in the consensus group. */
+/** A server's addresses, before it has a member id. */
 export type OwnAddresses = Omit<MemberAddress, 'memberId'>;
 
-/** What every part of a server stands on. */
+/** The dependencies that all parts of a server share. */
 export interface ServerGround {
   readonly options: ServerOptions;
   readonly world: World;
@@ -41,7 +41,10 @@ export interface ServerGround {
   readonly certificate: ServerCertificate;
 }
 
-/** Who this server is: made at its first start, by founding a cluster or by joining one, and found again at later ones. */
+/**
+ * Creates the server's identity at the first start, by bootstrapping or joining a cluster, and loads it at later
+ * starts.
+ */
 export async function openGround(
   options: ServerOptions,
   environment: ServerEnvironment,
@@ -70,7 +73,7 @@ export async function openGround(
   log.info({ origin: home.origin, caHash: trust.shown.hash }, 'identity opened');
   if (isNotYetValid(trust.shown.certificate, world.clock.wallMs()))
     log.error(
-      'the certificate of the CA is not valid yet, so no client trusts this server: check the clock of this machine',
+      'the CA certificate is not valid yet, so clients will not trust this server: check the clock of this machine',
     );
   const certificate = starting.use(
     await openServerCertificate({
@@ -84,7 +87,7 @@ export async function openGround(
       report({ kind, detail }) {
         if (kind === 'renewed') log.info({ detail }, 'certificate renewed');
         else if (kind === 'repaired') log.warn({ detail }, 'a damaged file was replaced');
-        else log.error({ err: detail }, 'the certificate could not be renewed');
+        else log.error({ err: detail }, 'failed to renew the certificate');
       },
     }),
   );

@@ -14,7 +14,7 @@ import {
 import type { ServerGround } from './server-ground.ts';
 import type { ServerState } from './server-state.ts';
 
-/** The monitor of the control plane with the checks of this server, and the metric of the health model. */
+/** Creates the control plane monitor with this server's checks, and registers the health metric. */
 export function openHealth(
   { certificate, metrics, options, resources, trust, world }: ServerGround,
   { admissionFailures, cache, faults, readiness, self, store }: ServerState,

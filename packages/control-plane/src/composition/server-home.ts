@@ -29,22 +29,22 @@ import { generateKeyPair, type KeyPairPem, keyPairOf } from '../security/x509.ts
 import { refuseIfMarked } from './server-marker.ts';
 import { storeFolder } from './server-store.ts';
 
-/** What a server knows about itself and its cluster before it has a store; lies in the data directory. */
+/** The server's identity and cluster settings from the data directory, available before the store is opened. */
 export interface ServerHome {
   readonly dataDir: string;
   /** Fixed at the first start. */
   readonly name: string;
-  /** `founded`: this server made the cluster. `joined`: it was added to one. */
+  /** `founded`: this server bootstrapped the cluster. `joined`: it joined an existing one. */
   readonly origin: 'founded' | 'joined';
   readonly settings: ClusterSettings;
   readonly authority: CertificateAuthority;
-  /** Of a joined cluster, as its store is called. */
+  /** The id of the cluster that this server joined. */
   readonly clusterId?: string;
-  /** Place in the consensus group that a joined cluster gave to this server. */
+  /** The Raft membership that this server received when it joined. */
   readonly membership?: Membership;
-  /** Whether a store was opened here before: then an empty store folder is a loss, not a beginning. */
+  /** Whether a store was opened here before. If so, an empty store directory means data loss, not a first start. */
   readonly hasStore: boolean;
-  /** To be called once the store has been opened. */
+  /** Call after the store has been opened. */
   noteStore(): Promise<void>;
 }
 
@@ -62,9 +62,9 @@ export interface ServerHomeOptions {
   readonly world: World;
   readonly dataDir: string;
   readonly name: string;
-  /** For a new cluster; of an existing one they are fixed, and those given are compared. */
+  /** The settings for a new cluster. For an existing cluster, they must match the stored ones. */
   readonly settings: Partial<ClusterSettings>;
-  /** How to join, when the data directory is empty and the server was told to. */
+  /** Joins a cluster. Used if the data directory is empty and `--join` is set. */
   readonly join?: ((keys: KeyPairPem) => Promise<Joined>) | undefined;
   readonly markerFile?: string | undefined;
   /** The store is etcd, not a part of the data directory. */
@@ -79,9 +79,9 @@ const defaultSettings: ClusterSettings = {
 };
 
 /**
- * Finds the identity of this server, or makes it: by joining a cluster, or by founding one. The file that says so is written
- * last, so that a crash in between leaves a directory that starts afresh. Where that file is missing or damaged beside a store, as after a restore, it is
- * made from the store.
+ * Loads the identity of this server, or creates it by joining or bootstrapping a cluster. `server.json` is written
+ * last, so that a crash leaves a directory that starts from scratch. If the file is missing or damaged but a store
+ * exists, as after a restore, it is recreated from the store.
  */
 export async function openServerHome(options: ServerHomeOptions): Promise<ServerHome> {
   const { dataDir, log, world } = options;
@@ -98,7 +98,7 @@ export async function openServerHome(options: ServerHomeOptions): Promise<Server
       throw new Error(
         `${path} is damaged: restore it from a backup, or delete it and start the server with the flags of its first start`,
       );
-    log?.warn({ file: path, keptAs: await setAside(path) }, 'a damaged file is made anew from the store');
+    log?.warn({ file: path, keptAs: await setAside(path) }, 'recreating a damaged file from the store');
   }
   if (options.join !== undefined && (stored === undefined || !hasAuthority))
     return await joinExisting(options, options.join);
@@ -128,7 +128,10 @@ export async function checkAgainstStore({ dataDir, settings }: ServerHome, store
   );
 }
 
-/** After a restore: moves the file of a cluster with other settings out of the way, so that the next start takes them from the store. Resolves to its new path. */
+/**
+ * After a restore, renames a `server.json` with different settings, so that the next start reads them from the store.
+ * Resolves to the new path.
+ */
 export async function setAsideDifferingHome(
   dataDir: string,
   { settings }: StoredSettings,
@@ -138,7 +141,7 @@ export async function setAsideDifferingHome(
   return await setAside(homePath(dataDir), 'replaced');
 }
 
-/** Whether a server has founded or joined a cluster with this data directory. */
+/** Whether a server has bootstrapped or joined a cluster with this data directory. */
 export function hasServerHome(dataDir: string): boolean {
   return existsSync(homePath(dataDir));
 }
@@ -163,10 +166,10 @@ async function reopen(options: ServerHomeOptions, file: HomeFile): Promise<Serve
 function refuseChange(fixed: Partial<ClusterSettings>, given: Partial<ClusterSettings>): void {
   const field = differingSetting(fixed, given);
   if (field === undefined) return;
-  throw new Error(`${field} is ${fixed[field]} since the cluster was made and cannot become ${given[field]}`);
+  throw new Error(`${field} was set to ${fixed[field]} when the cluster was created and cannot be changed to ${given[field]}`);
 }
 
-/** `stored` is what an existing store says; the server then only takes that store over. */
+/** Bootstraps a cluster, or adopts the existing store whose settings are in `stored`. */
 async function foundCluster(
   { dataDir, name, settings: given, world }: ServerHomeOptions,
   stored: StoredSettings | undefined,
@@ -186,13 +189,13 @@ async function foundCluster(
   return serverHome(dataDir, file, authority);
 }
 
-/** A restored server is given the authority of the cluster it restores, so that everybody who trusted it goes on to. */
+/** Reads an existing CA. A restored server is given the original CA, so that clients and nodes keep trusting it. */
 async function keptAuthority(dataDir: string, world: World): Promise<CertificateAuthority | undefined> {
   const issuer = await readIssuer(certificatePath(dataDir), keyPath(dataDir));
   return issuer === undefined ? undefined : certificateAuthority(world, issuer);
 }
 
-/** They can never be changed, so they are looked at before anything is written. */
+/** The settings are immutable, so they are validated before anything is written. */
 function checkSettings({ clusterDomain, podCidr, serviceCidr }: ClusterSettings): void {
   const pods = rangeOf('--pod-cidr', podCidr);
   const services = rangeOf('--service-cidr', serviceCidr);
@@ -215,7 +218,7 @@ async function joinExisting(
   join: NonNullable<ServerHomeOptions['join']>,
 ): Promise<ServerHome> {
   const joined = await join(await keptKeys(pkiFolder(dataDir)));
-  if (joined.server === undefined) throw new Error('the cluster did not hand out what a server needs');
+  if (joined.server === undefined) throw new Error('the join response does not contain the credentials for a server');
   const { caKey, membership, secretKeys } = joined.server;
   const file: HomeFile = {
     version: 1,
@@ -233,7 +236,7 @@ async function joinExisting(
   return serverHome(dataDir, file, authority);
 }
 
-/** A second attempt after a crash must come with the key of the first: the name is claimed for it. */
+/** A retry after a crash must use the same key, because the server name is reserved for it. */
 async function keptKeys(folder: string): Promise<KeyPairPem> {
   const kept = await readFileIfPresent(serverKeyPath(folder));
   const pair = kept === undefined ? undefined : unlessUnreadable(() => keyPairOf(kept));

@@ -5,7 +5,7 @@ import { certifiedKeyHash } from '../security/x509.ts';
 import type { ServerGround } from './server-ground.ts';
 import type { ServerStore } from './server-store.ts';
 
-/** Who may act under which name: read by every door, written by those who let somebody in or shut him out. */
+/** The identity records of nodes, servers and users. Authenticators read them, and joins and revocations write them. */
 export interface ServerIdentities {
   readonly ledger: IdentityLedger;
   readonly registrar: IdentityRegistrar;
@@ -31,7 +31,7 @@ export function openIdentities(
   const key = certifiedKeyHash(certificate.current.certificate);
   const entered = untilWritten(world, closing.signal, async () => {
     const standing = await registrar.extend({ kind: 'server', name: options.name }, key, key);
-    if (standing.kind === 'refused') log.error(`the other servers refuse this one: ${standing.message}`);
+    if (standing.kind === 'refused') log.error(`the other servers reject this server: ${standing.message}`);
   });
   starting.defer(async () => {
     closing.abort(new Error('the server is shutting down'));
@@ -40,7 +40,7 @@ export function openIdentities(
   return { ledger, registrar };
 }
 
-/** What the thread of the consensus core needs to know: it has a door of its own, and no state. */
+/** The restrictions for the Raft worker thread, which authenticates peers itself but cannot read the records. */
 function restrictedServers(ledger: IdentityLedger): RestrictedServers {
   const restricted = new Map<string, readonly string[]>();
   for (const name of ledger.names('server')) {

@@ -10,7 +10,7 @@ export interface ServerJoiningOptions {
   readonly token: string;
   readonly dataDir: string;
   readonly addresses: OwnAddresses;
-  /** For the certificate. */
+  /** Subject alternative names for the certificate. */
   readonly alternativeNames: readonly string[];
   readonly world: World;
   readonly log: Logger;
@@ -20,8 +20,8 @@ const firstPauseMs = 500;
 const longestPauseMs = 5_000;
 
 /**
- * Asks the given servers in turn until one admits this one. Servers of a new cluster are often started together, so one that does not
- * answer yet is waited for; a refusal ends the attempt.
+ * Tries the given servers in turn until one admits this server. Servers of a new cluster often start together, so
+ * unreachable servers are retried. A rejection is final.
  */
 export function serverJoining(options: ServerJoiningOptions): (keys: KeyPairPem) => Promise<Joined> {
   const { alternativeNames, dataDir, log, token, urls, world } = options;

@@ -2,26 +2,27 @@ import { resolve } from 'node:path';
 import type { Logger } from 'pino';
 import { readFileIfPresent, writeSecretFile } from '../security/secret-file.ts';
 
-/** Names the marker file instead of the default. */
+/** The environment variable that overrides the path of the marker file. */
 export const markerVariable = 'BERTH_MARKER_FILE';
 
 /**
- * The file outside the data directory which says that a server has run with that directory. With it, an empty directory is a missing disk and not a new
- * cluster. The default directory belongs to the machine, so its marker is on the root disk.
+ * The path of the marker file, which lies outside the data directory and records that a server has used it. With a
+ * marker, an empty directory means a missing disk and not a new cluster. The default directory's marker is on the root
+ * disk.
  */
 export function markerFileOf(dataDir: string): string {
   const path = resolve(dataDir);
   return path === '/var/lib/berth/server' ? '/etc/berth/server.marker' : `${path}.marker`;
 }
 
-/** To be called before a cluster is founded in `dataDir`. Throws when a server has run here before. */
+/** Call before bootstrapping a cluster in `dataDir`. Throws if a server has run there before. */
 export async function refuseIfMarked(markerFile: string | undefined, dataDir: string): Promise<void> {
   const text = markerFile === undefined ? undefined : await readFileIfPresent(markerFile);
   if (text === undefined) return;
   throw new Error(
     `${dataDir} holds no cluster, but ${markerFile} says that one has run here (${text.trim()}). If the disk is not mounted, mount it. ` +
       'If the data is lost, join the other servers with --join, or run "berth snapshot restore". ' +
-      `To found a new, empty cluster, delete ${markerFile}`,
+      `To create a new, empty cluster, delete ${markerFile}`,
   );
 }
 
@@ -38,7 +39,7 @@ export async function writeMarker(
   } catch (error) {
     log.warn(
       { markerFile, err: error },
-      `the marker file cannot be written, so an empty data directory would found a new cluster: set ${markerVariable} to a writable path`,
+      `the marker file cannot be written, so an empty data directory would create a new cluster: set ${markerVariable} to a writable path`,
     );
   }
 }

@@ -30,20 +30,20 @@ import type { ServerGround } from './server-ground.ts';
 import { openHealth } from './server-health.ts';
 import type { ServerState } from './server-state.ts';
 
-/** What the rest of a server needs of its side towards nodes. */
+/** The node-facing parts that the rest of a server uses. */
 export interface ServerNodes {
-  /** Which agents are connected to any server; filled while this one leads. */
+  /** Which agents are connected to any server. Populated only on the leader. */
   readonly directory: SessionDirectory;
-  /** What nodes and pods use, wherever their agents are connected. */
+  /** Resource usage of all nodes and pods, regardless of which server their agents are connected to. */
   readonly usage: UsageDirectory;
   readonly openTunnel: OpenTunnel;
   readonly openStream: OpenStream;
-  /** Where agents connect for clients of this server. */
+  /** Pairs the streams that agents open with the clients of this server. */
   readonly exchange: StreamExchange;
   readonly monitor: ControlPlaneMonitor;
 }
 
-/** Whom a server serves besides clients of the API: agents, and the other servers. */
+/** Starts the gRPC services for agents and other servers. */
 export async function openNodes(
   ground: ServerGround,
   state: ServerState,
@@ -123,7 +123,7 @@ export async function openNodes(
       },
     }),
   );
-  // Closed before the listener: agents are sent away while they can still be spoken to.
+  // Closed before the listener, so that agents can still be told to reconnect elsewhere.
   starting.use(gateway);
   const exchange = new StreamExchange(world);
   const { apiAddress } = self;

@@ -3,12 +3,15 @@ import type { Store } from '@berth/store';
 import type { World } from '@berth/world';
 import type { HealthCheck, Readiness } from '../http/readiness.ts';
 
-/** The event loop must have come round within this time; beyond it the process is stuck and only a restart helps. */
+/** If no timer has run for this long, the event loop is stuck and the process needs a restart. */
 const stuckAfterMs = 10_000;
 const beatMs = 500;
 
 export interface ServerReadiness extends Readiness, Disposable {
-  /** Why this server belongs to no cluster any more: agents and clients must turn to another one for good. Undefined while it does. */
+  /**
+   * Why this server is no longer a cluster member, or undefined while it is. Agents and clients must switch servers
+   * permanently.
+   */
   removal(): string | undefined;
 }
 
@@ -16,11 +19,11 @@ export interface ServerReadinessOptions {
   readonly store: Pick<Store, 'status'>;
   readonly cache: Pick<ObjectCache, 'synced' | 'revision'>;
   readonly world: World;
-  /** Whether the other servers refuse this one since it was removed. */
+  /** Whether this server's identity was revoked by its removal. */
   isShutOut(): boolean;
 }
 
-/** What `/livez` and `/readyz` look at, without waiting for anything. */
+/** The non-blocking checks behind `/livez` and `/readyz`. */
 export function serverReadiness({ store, cache, isShutOut, world }: ServerReadinessOptions): ServerReadiness {
   let lastBeatMs = world.clock.monotonicMs();
   const beat = world.timers.every(beatMs, () => {
@@ -50,7 +53,7 @@ export function serverReadiness({ store, cache, isShutOut, world }: ServerReadin
   };
 }
 
-/** Told to everybody: whoever asks this server must turn to another one for good. */
+/** The reason is disclosed to all clients, because they must switch to another server permanently. */
 function membership(removal: string | undefined): HealthCheck {
   const name = 'member-of-cluster';
   return removal === undefined ? { name, ok: true } : { name, ok: false, reason: removal, disclosed: true };

@@ -8,11 +8,11 @@ import { SecretSealing } from '../secrets/secret-sealing.ts';
 import { askServers } from './asking-servers.ts';
 import type { ServerGround } from './server-ground.ts';
 
-/** How a server keeps Secrets from whoever has its disk without its keys. */
+/** Encryption of Secrets at rest. */
 export interface ServerSecrets {
   readonly ring: KeyRing;
   readonly rotation: KeyRotation;
-  /** The store for everybody else: Secrets lie encrypted in the one below it. */
+  /** The store for all other code. It encrypts Secrets before they reach the underlying store. */
   readonly store: Store;
 }
 
@@ -55,7 +55,7 @@ export async function openSecrets(
   return { ring, rotation, store: sealedStore(store, sealing) };
 }
 
-/** A cluster that is being made: nobody else is there who could not read what is encrypted. */
+/** In a new cluster, encryption can start immediately, because no other server lacks the key. */
 async function isEmpty(store: Store): Promise<boolean> {
   const { count } = await store.range({ from: '/', to: '0', countOnly: true, consistency: { kind: 'local' } });
   return count === 0;

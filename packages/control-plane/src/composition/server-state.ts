@@ -32,9 +32,9 @@ import { type ServerReadiness, serverReadiness } from './server-readiness.ts';
 import { openSecrets, type ServerSecrets } from './server-secrets.ts';
 import type { OpenServerStore, ServerStore } from './server-store.ts';
 
-/** What a server knows: the key space, every object of it parsed once, and the rules by which objects change. */
+/** The state of a server: the store, the cache of parsed objects, and the registry that applies writes. */
 export interface ServerState extends ServerStore {
-  /** This server as the others know it. */
+  /** This server's member id and addresses. */
   readonly self: MemberAddress;
   readonly cache: ObjectCache;
   readonly registry: Registry;
@@ -65,7 +65,7 @@ export async function openState(
   const identities = openIdentities(opened, ground, starting);
   let told = '';
   const onRestart = (reason: string): void => {
-    if (reason !== told) log.warn({ reason }, 'the object cache lists anew');
+    if (reason !== told) log.warn({ reason }, 'relisting the object cache');
     told = reason;
   };
   const cache = starting.use(openObjectCache({ store, world, onRestart }));
@@ -95,7 +95,7 @@ export async function openState(
     serviceCidr,
     portsInUse: () => loadBalancerPorts(cache),
     admission: [
-      // First: a refusal gives back the room that the pod would have taken.
+      // Must come first, so that a denied binding does not keep the node capacity that the pod would have reserved.
       volumeBinding({ cache, world, recordEvent: (event) => events.record(event) }),
       nodeCapacity(cache),
       returningNodes(world.clock),

@@ -5,27 +5,26 @@ import type { StoreFaults } from '../health/server-checks.ts';
 import type { Membership, ServerAddresses } from '../security/join-messages.ts';
 import type { ServerGround } from './server-ground.ts';
 
-/** The key space of one server, and what the engine behind it can do for the cluster. */
+/** The store of one server, and the cluster operations that its engine supports. */
 export interface ServerStore {
   readonly store: Store;
-  /** Of this server in the consensus group. */
+  /** The Raft member id of this server. */
   readonly memberId: string;
   /**
-   * Adds a server that joins to the consensus group; the same directory gets the same answer again. Undefined when the
-   * engine has no members (etcd).
+   * Adds a joining server to the Raft group. Idempotent for the same store directory. Resolves to undefined with etcd.
    */
   addMember(name: string, addresses: ServerAddresses): Promise<Membership | undefined>;
-  /** Keeps servers that were shut out from the consensus group; absent when the engine has no members (etcd). */
+  /** Blocks revoked servers from the Raft transport. Absent with etcd. */
   restrictServers?(servers: RestrictedServers): void;
-  /** For operators; undefined when the engine has no members (etcd). */
+  /** Administrative operations on the Raft group. Absent with etcd. */
   readonly group?: ConsensusGroup;
-  /** Faults of this server's own copy of the store; absent when it has none (etcd). */
+  /** Faults of this server's replica of the store. Absent with etcd. */
   readonly faults?: () => StoreFaults;
-  /** Hands the leadership to another server, if this one has it; never rejects, never takes long. */
+  /** Transfers leadership if this server is the leader. It never rejects and returns quickly. */
   abdicate(): Promise<void>;
 }
 
-/** Opens the engine that the options name. Whoever asks for the store closes it. */
+/** Opens the store engine that the options select. The caller closes the store. */
 export type OpenServerStore = (ground: ServerGround) => Promise<ServerStore>;
 
 /** Where the embedded engine keeps its log and state. */

@@ -11,7 +11,7 @@ const lookMs = 1_000;
 /** Saving takes time of its own, which matters with short intervals. */
 const overdueMarginMs = 60_000;
 
-/** Saves a snapshot of the embedded store every so often, as the options say; nothing where there is nothing to save (etcd). */
+/** Saves periodic snapshots of the embedded store. Does nothing with etcd. */
 export function startSnapshotSchedule(
   ground: ServerGround,
   group: ConsensusGroup | undefined,
@@ -22,7 +22,7 @@ export function startSnapshotSchedule(
   if (group === undefined || wanted === undefined) return { [Symbol.asyncDispose]: async () => undefined };
   const lastSuccess = new Gauge({
     name: 'berth_snapshot_last_success_timestamp_seconds',
-    help: 'When the last scheduled snapshot was saved, since the start of this server; 0 before.',
+    help: 'Unix time of the last successful scheduled snapshot; 0 if none was saved since the server started.',
     registers: [metrics],
   });
   let failure: string | undefined;
@@ -49,13 +49,13 @@ export function startSnapshotSchedule(
       },
       failed(error) {
         failure = messageOf(error);
-        log.error({ err: error, folder: wanted.folder }, 'a scheduled snapshot could not be saved');
+        log.error({ err: error, folder: wanted.folder }, 'failed to save a scheduled snapshot');
       },
     });
   const closing = new AbortController();
   let schedule: ScheduledSnapshots | undefined;
   const begun = (async () => {
-    // A cluster that is just being made has nothing to save, and better things to do.
+    // A cluster that is still bootstrapping has nothing to save.
     const hasNothing = (): boolean => group.status().leadership.kind === 'leaderless' || group.status().revision === 0;
     while (!closing.signal.aborted && hasNothing())
       await world.timers.sleep(lookMs, closing.signal).catch(() => undefined);

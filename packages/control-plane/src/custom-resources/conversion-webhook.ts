@@ -12,7 +12,7 @@ interface ConversionResponse {
   readonly result?: { readonly status?: string; readonly message?: string };
 }
 
-/** The way to the program that converts the objects of a definition; undefined when all its versions have the same fields. */
+/** Returns a function that calls the CRD's conversion webhook, or undefined if the CRD has none. */
 export function conversionWebhook(
   reach: WebhookReach,
   { metadata, spec }: CustomResourceDefinition,
@@ -40,15 +40,15 @@ export function conversionWebhook(
       result,
       uid: answered,
     } = (answer as { readonly response?: ConversionResponse } | null)?.response ?? {};
-    if (answered !== uid) throw fail('it answered another question');
-    if (result?.status !== 'Success') throw fail(result?.message ?? 'it gives no reason');
+    if (answered !== uid) throw fail('the response uid does not match the request');
+    if (result?.status !== 'Success') throw fail(result?.message ?? 'the response gives no reason');
     if (convertedObjects.length !== objects.length)
-      throw fail(`it was asked for ${objects.length} objects and answered ${convertedObjects.length}`);
+      throw fail(`expected ${objects.length} converted objects, got ${convertedObjects.length}`);
     return convertedObjects.map((converted, index) => sameObject(converted, objects[index], apiVersion, fail));
   };
 }
 
-/** Who an object is, a webhook does not decide: only labels and annotations may differ. */
+/** A conversion webhook may change labels and annotations, but no other metadata. */
 function sameObject(
   converted: ApiObject,
   sent: ApiObject | undefined,
@@ -56,7 +56,7 @@ function sameObject(
   fail: (why: string) => Error,
 ): ApiObject {
   if (sent === undefined || converted.apiVersion !== apiVersion || converted.kind !== sent.kind)
-    throw fail(`it answered ${converted.apiVersion} ${converted.kind} when asked for ${apiVersion}`);
+    throw fail(`expected an object of ${apiVersion}, got ${converted.apiVersion} ${converted.kind}`);
   const { annotations, labels } = converted.metadata ?? {};
   const { annotations: _annotations, labels: _labels, ...metadata } = sent.metadata;
   return {

@@ -16,7 +16,7 @@ export interface ServedDefinitionsOptions {
   readonly cache: ObjectCache;
   readonly kinds: KindDirectory;
   readonly log: Logger;
-  /** Makes the way to the webhook that converts the objects of a definition; undefined when it has none. */
+  /** Creates the client for a CRD's conversion webhook. Returns undefined if the CRD has none. */
   converter?(definition: CustomResourceDefinition): AskForVersion | undefined;
 }
 
@@ -26,8 +26,8 @@ interface Served {
 }
 
 /**
- * Serves the kinds of all definitions that have their names. Every server does this for itself, by what it reads: a kind is there as soon as its
- * definition is, and as long as the last object of a definition that is being deleted.
+ * Serves the kinds of all established CRDs. Each server does this from its own cache. The kinds of a terminating CRD
+ * are served until its last object is deleted.
  */
 export function serveDefinitions(options: ServedDefinitionsOptions): Disposable {
   const { cache, kinds, log } = options;
@@ -43,7 +43,7 @@ export function serveDefinitions(options: ServedDefinitionsOptions): Disposable 
       if (wanted === undefined) served.delete(name);
       else served.set(name, { definition: wanted, kinds: next });
     } catch (error) {
-      log.error({ err: error, definition: name }, 'the kinds of a definition cannot be served');
+      log.error({ err: error, definition: name }, 'cannot serve the kinds of a CustomResourceDefinition');
     }
   };
   const listening = cache.onChange(({ after, key, resource }) => {

@@ -2,10 +2,10 @@ import type { Timers } from '@berth/world';
 import { FairQueue, type WaitOutcome } from './fair-queue.ts';
 import { SharedCapacity } from './shared-capacity.ts';
 
-/** A request that has waited this long for memory is refused. */
+/** A request that has waited this long for memory is rejected. */
 const bytesWaitMs = 30_000;
 
-/** Memory for large bodies or answers that users share. Those who have their share wait. */
+/** A shared memory budget for large request or response bodies. Users who have used up their share wait. */
 export class BytesInFlight {
   readonly #bytes: SharedCapacity;
   readonly #queue: FairQueue;

@@ -1,6 +1,6 @@
 import type { Timers } from '@berth/world';
 
-/** How a wait ended. The words for failures are those of Kubernetes' metrics. */
+/** The result of a wait. The failure values are the reasons in Kubernetes' metrics. */
 export type WaitOutcome = Disposable | 'time-out' | 'cancelled';
 
 interface Waiter {
@@ -58,7 +58,7 @@ export class FairQueue {
     return promise;
   }
 
-  /** To be called whenever capacity may have become free. */
+  /** Call whenever capacity may have become free. */
   dispatch(): void {
     while (this.#length > 0 && this.#serveOne());
   }

@@ -37,7 +37,7 @@ interface ActiveSchema {
   readonly headers: Readonly<Record<string, string>>;
 }
 
-/** Where a request belongs. */
+/** The flow schema and the flow of a request. */
 export interface Classification {
   readonly schema: ActiveSchema;
   readonly flow: Flow;
@@ -70,7 +70,7 @@ export class FlowControl implements Disposable {
     });
   }
 
-  /** Administrators and servers are exempt whatever the stored objects say. */
+  /** Administrators and servers are exempt regardless of the stored objects. */
   classify(requester: Requester, access: Access): Classification {
     const schemas = this.#current();
     const matched = isAlmighty(requester)
@@ -91,7 +91,7 @@ export class FlowControl implements Disposable {
     return seat === undefined ? undefined : counted(schema.counts, seat);
   }
 
-  /** For a request that `take` had no seat for. Rejects with 429. */
+  /** Queues a request for which `take` had no seat. Rejects with 429. */
   async wait({ flow, schema: { counts, level, name } }: Classification, signal: AbortSignal): Promise<Disposable> {
     const { clock } = this.#options.world;
     const startedMs = clock.monotonicMs();
@@ -135,8 +135,8 @@ export class FlowControl implements Disposable {
 }
 
 /**
- * A default that is not stored counts all the same, as when a server starts or the leader is of an earlier release. The mandatory ones
- * always have their default spec.
+ * Defaults apply even if they are not stored, as when a server starts or the leader runs an earlier release. Mandatory
+ * objects always have their default spec.
  */
 function withDefaults<T extends FlowSchema | PriorityLevelConfiguration>(
   stored: readonly T[],

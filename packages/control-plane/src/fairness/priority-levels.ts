@@ -3,7 +3,7 @@ import type { Timers } from '@berth/world';
 import { FairQueue, type WaitOutcome } from './fair-queue.ts';
 import { SharedCapacity } from './shared-capacity.ts';
 
-/** A request that has waited this long for a seat is refused. */
+/** A request that has waited this long for a seat is rejected. */
 const seatWaitMs = 15_000;
 
 /** The requests that share seats and a queue. */
@@ -25,7 +25,7 @@ export class PriorityLevel {
   lendable = 0;
   borrowed = 0;
   borrowingLimit = 0;
-  /** Requests that may wait: of one flow, and in all. Both are 0 for a level that rejects. */
+  /** The queue limits per flow and for the whole level. Both are 0 for a level that rejects instead of queuing. */
   waitingMax = { flow: 0, level: 0 };
 
   constructor(name: string, timers: Pick<Timers, 'after'>, lent: SharedCapacity) {
@@ -48,7 +48,7 @@ export class PriorityLevels {
   readonly #seats: number;
   readonly #timers: Pick<Timers, 'after'>;
   readonly #lent = new SharedCapacity(0);
-  /** Also levels that were deleted while requests waited in them. */
+  /** Includes levels that were deleted while they had queued requests. */
   readonly #waitedFor = new Set<PriorityLevel>();
   #levels: ReadonlyMap<string, PriorityLevel> = new Map();
 
@@ -92,7 +92,7 @@ export class PriorityLevels {
     return level.queue.lengthOf(flow.key) > 0 ? undefined : this.#seat(level, flow);
   }
 
-  /** For a request that `take` had no seat for. */
+  /** Queues a request for which `take` had no seat. */
   async wait(level: PriorityLevel, flow: Flow, signal: AbortSignal): Promise<Disposable | SeatRefusal> {
     const { queue, waitingMax } = level;
     if (waitingMax.level === 0) return 'concurrency-limit';

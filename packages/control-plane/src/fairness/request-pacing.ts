@@ -2,18 +2,19 @@ import { setImmediate } from 'node:timers';
 import type { Clock } from '@berth/world';
 import type { ShareHolder } from './user-shares.ts';
 
-/** Requests that arrive after one turn of the event loop has lasted this long are put off to later turns. */
+/** Requests that arrive after one turn of the event loop has lasted this long are deferred to later turns. */
 const turnMsMax = 20;
-/** Requests that were put off and are begun in one turn. */
+/** The number of deferred requests that start in one turn. */
 const requestsPerTurn = 32;
 
 const newConnection: ShareHolder = { name: 'new connection', isExempt: false };
 const unidentified: ShareHolder = { name: 'unidentified', isExempt: false };
 
 /**
- * Keeps the turns of the event loop short when thousands of requests arrive at once, so that the heartbeats of nodes are answered. Even a
- * refusal costs CPU time, and Node reads all ready sockets before it runs a timer. This comes before authentication, so a request is
- * counted for whoever sent the previous one on its connection. Users take turns, and exempt ones never wait.
+ * Keeps event loop turns short when thousands of requests arrive at once, so that node heartbeats are still handled.
+ * Even a rejection costs CPU time, and Node reads all ready sockets before it runs a timer. Pacing precedes
+ * authentication, so a request is attributed to the previous user of its connection. Users take turns, and exempt users
+ * never wait.
  */
 export class RequestPacing {
   readonly #clock: Pick<Clock, 'monotonicMs'>;

@@ -1,6 +1,9 @@
 import type { Requester } from '@berth/registry';
 
-/** Who a limit is counted for. All service accounts of a namespace are one holder, because a team can create any number of them. */
+/**
+ * The key under which a user's limits are counted. All service accounts of a namespace share one key, because a team
+ * can create any number of them.
+ */
 export function holderOf({ user }: Pick<Requester, 'user'>): string {
   return /^system:serviceaccount:[^:]+:/.exec(user)?.[0].concat('*') ?? user;
 }

@@ -7,10 +7,10 @@ import { BytesInFlight } from './bytes-in-flight.ts';
 import { HourlyBudget } from './hourly-budget.ts';
 import { SharedCapacity } from './shared-capacity.ts';
 
-/** Whom a request is counted for. */
+/** The user whose limits a request counts against. */
 export interface ShareHolder {
   readonly name: string;
-  /** Of an exempt priority level. Such users have capacities of their own, which other users cannot fill. */
+  /** Users of an exempt priority level have separate capacities, which other users cannot exhaust. */
   readonly isExempt: boolean;
 }
 
@@ -29,7 +29,7 @@ const explanationsMax = 8;
 type Direction = 'bodies' | 'answers';
 type Limit = Direction | 'long-running' | 'node-streams' | 'explanations' | 'namespace-writes';
 
-/** The limits of a server besides the seats of priority levels, each with a share per user. Every refusal is a 429. */
+/** The server's limits other than priority level seats, each with a share per user. Every rejection is a 429. */
 export class UserShares {
   readonly #options: UserSharesOptions;
   readonly #longRunning: Readonly<Record<'exempt' | 'limited', SharedCapacity>>;
@@ -53,13 +53,13 @@ export class UserShares {
     const registers = [metrics];
     this.#refusals = new Counter({
       name: 'berth_api_share_rejections_total',
-      help: 'Requests refused because a user or a namespace had its share of a limit.',
+      help: 'Requests rejected because a user or a namespace had used up its share of a limit.',
       labelNames: ['limit'],
       registers,
     });
     new Gauge({
       name: 'berth_api_bytes_in_flight',
-      help: 'Bytes reserved for large request bodies and answers.',
+      help: 'Bytes reserved for large request and response bodies.',
       labelNames: ['direction'],
       registers,
       collect() {
@@ -97,11 +97,11 @@ export class UserShares {
   takeExplanation({ isExempt, name }: ShareHolder): Disposable | undefined {
     if (isExempt) return undefined;
     const taken = this.#explanations.take(name);
-    if (taken === undefined) throw this.#refusal('explanations', `${name} waits for too many explanations`);
+    if (taken === undefined) throw this.#refusal('explanations', `${name} has too many pending scheduling explanations`);
     return taken;
   }
 
-  /** Waits until the user may hold so many more bytes in memory. */
+  /** Waits until the user may hold this many additional bytes in memory. */
   async reserveBytes(
     { isExempt, name }: ShareHolder,
     direction: Direction,
@@ -112,13 +112,13 @@ export class UserShares {
     if (typeof outcome !== 'string') return outcome;
     throw this.#refusal(
       direction,
-      `${name} has too many large ${direction === 'bodies' ? 'request bodies' : 'answers'} in flight`,
+      `${name} has too many large ${direction === 'bodies' ? 'request bodies' : 'responses'} in flight`,
     );
   }
 
   /**
-   * Counts bytes that a namespace's users add to the history, or refuses them. Leases have a budget of their own, so that leader elections
-   * go on. A deletion is counted but never refused.
+   * Counts the bytes that a namespace's users add to the history, and rejects writes above the limit. Leases have a
+   * separate budget, so that leader elections continue. A deletion is counted but never rejected.
    */
   countWrite(
     namespace: string,

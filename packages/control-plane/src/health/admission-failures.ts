@@ -38,7 +38,7 @@ export class AdmissionFailures {
     this.#clock = clock;
   }
 
-  /** The same admission, with its outcomes recorded here. */
+  /** Wraps dynamic admission to record its outcomes. */
   observe(admission: DynamicAdmission): DynamicAdmission {
     return {
       inquiry: (kind, operation, subresource) => {

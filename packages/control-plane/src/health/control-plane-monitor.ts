@@ -17,9 +17,9 @@ export interface ControlPlaneMonitorOptions {
   readonly store: Pick<Store, 'range' | 'status' | 'txn'>;
   readonly self: MemberAddress;
   readonly world: Pick<World, 'clock' | 'timers'>;
-  /** Problems that this server has seen and that are about something else, such as admission. */
+  /** Problems that this server has observed in other components, such as admission. */
   observedProblems(): readonly HealthProblem[];
-  /** What another server reports of itself. Rejects when the server does not answer in time. */
+  /** Fetches another server's own problems. Rejects on a timeout. */
   askServer(server: MemberAddress): Promise<readonly HealthProblem[]>;
 }
 
@@ -27,7 +27,7 @@ const writeTimeoutMs = 5_000;
 /** The key is never written: the comparison of the test write always fails. */
 const testKey = '/berth/health/test-write';
 
-/** Checks the control plane on request. Nothing runs while nobody asks. */
+/** Checks the control plane on demand. Nothing runs in the background. */
 export class ControlPlaneMonitor {
   readonly #options: ControlPlaneMonitorOptions;
   readonly #checks: ServerCheck[] = [];
@@ -82,7 +82,7 @@ export class ControlPlaneMonitor {
       const ready = !own.some(({ code }) => code === 'ServerUnreachable' || code === 'ServerNotReady');
       return { name, state: worstState(own), ready, role, zone, apiAddress, version };
     });
-    // Without a leader no server is ready, and one problem says so.
+    // Without a leader no server is ready, which the single NoLeader problem already covers.
     const reported = reports.flat().filter(({ code }) => leader !== false || code !== 'ServerNotReady');
     const distinct = new Map(reported.map((each) => [`${each.subject.name} ${each.code} ${each.message}`, each]));
     const problems = [...writeProblems, ...(leader === false ? [] : quorumProblems(servers)), ...distinct.values()];
@@ -131,7 +131,7 @@ function quorumProblems(servers: readonly ServerHealth[]): readonly HealthProble
   return [healthProblem('QuorumAtRisk', clusterSubject, message)];
 }
 
-/** Gives problems that have no time of their own the time at which they were first seen without interruption. */
+/** Sets `since` on problems that lack it, to the time from which they have been observed continuously. */
 class FirstSeen {
   #times = new Map<string, string>();
 

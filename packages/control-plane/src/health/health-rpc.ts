@@ -31,7 +31,7 @@ export function askServerHealth(
   clients.to(gatewayAddress).checkHealth({}, new Metadata(), { deadline }, (error, response) => {
     if (error === null) resolve(JSON.parse(response.problemsJson) as readonly HealthProblem[]);
     else if (error.code === status.UNIMPLEMENTED) resolve([]);
-    else if (error.code === status.DEADLINE_EXCEEDED) reject(new Error(`no answer in ${answerTimeoutMs / 1_000} s`));
+    else if (error.code === status.DEADLINE_EXCEEDED) reject(new Error(`no response within ${answerTimeoutMs / 1_000} s`));
     else reject(new Error(error.code === status.UNAVAILABLE ? 'the connection failed' : error.details));
   });
   return promise;

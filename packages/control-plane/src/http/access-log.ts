@@ -1,15 +1,15 @@
 import type { FastifyRequest } from 'fastify';
 import { stateOf } from './request-state.ts';
 
-/** Paths, names and agents are whatever the client writes: so many characters of each are kept. */
+/** Paths, names and user agents come from the client, so they are truncated to this length. */
 const textLengthMax = 200;
-/** The same of what webhooks and policies want to have noted. */
+/** The limits for audit annotations from webhooks and policies. */
 const notesMax = 20;
 const noteLengthMax = 2_000;
 
 /**
- * One line per request: who did what to which object, and what came of it. Reads at `debug`, as are those whom nobody knows, changes at
- * `info`, failures of the server at `error`. Bodies are never logged.
+ * Logs one line per request. Reads and unauthenticated requests are logged at `debug`, writes at `info`, and server
+ * errors at `error`. Bodies are never logged.
  */
 export function logAccess(request: FastifyRequest, code: number, elapsedMs: number): void {
   const { impersonator, notes, requester, target } = stateOf(request);
@@ -25,14 +25,14 @@ export function logAccess(request: FastifyRequest, code: number, elapsedMs: numb
     ms: Math.round(elapsedMs * 10) / 10,
     agent: cut(request.headers['user-agent']),
     from: request.ip,
-    ...(notes.size === 0 ? {} : { notes: notesText(notes) }),
+    ...(notes.size === 0 ? {} : { ["NOTES"]: notesText(notes) }),
   };
   if (code >= 500 && code !== 501) request.log.error(entry, 'request failed');
   else if (target.kind === 'mutating' && code !== 401) request.log.info(entry, 'request');
   else request.log.debug(entry, 'request');
 }
 
-/** As many, and as much of each, as a line of a log takes. */
+/** Truncates audit annotations in number and length to fit a log line. */
 export function notesText(notes: ReadonlyMap<string, string>): Readonly<Record<string, string | undefined>> {
   return Object.fromEntries([...notes].slice(0, notesMax).map(([key, value]) => [key, value.slice(0, noteLengthMax)]));
 }

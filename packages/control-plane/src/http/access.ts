@@ -2,28 +2,31 @@ import type { TLSSocket } from 'node:tls';
 import type { Access } from '@berth/api';
 import type { Requester } from '@berth/registry';
 
-/** What a request brings to prove who sends it. */
+/** The credentials of a request. */
 export interface Credentials {
   /** The connection, for its client certificate; undefined in requests injected by tests. */
   readonly socket: TLSSocket | undefined;
   /** The Authorization header as sent. */
   readonly authorization: string | undefined;
-  /** What is asked for, without the query. */
+  /** The request path, without the query. */
   readonly path: string;
-  /** What a browser was given when it was let in, sent by a page of this very server. */
+  /** The browser session, if the request comes from one of this server's own pages. */
   readonly session?: string | undefined;
 }
 
-/** Says who asks; undefined is answered with 401. Rejects with an `ApiError` when it can say why not, or cannot know. */
+/**
+ * Identifies the requester. Undefined results in 401. Rejects with an `ApiError` if there is a specific reason, or if
+ * the identity cannot be determined.
+ */
 export type Authenticate = (credentials: Credentials) => Promise<Requester | undefined>;
 
 export interface Decision {
   readonly allowed: boolean;
-  /** Of a refusal, shown to the client after the sentence that says what was refused. */
+  /** The reason for a denial, appended to the Forbidden message. */
   readonly reason?: string;
-  /** Only a RoleBinding allows it. Such a right does not reach back before the creation of its namespace. */
+  /** Only a RoleBinding allows it. Such a permission does not cover history from before the namespace was created. */
   readonly isNamespaced?: true;
 }
 
-/** A refusal is normally confirmed against the newest state of the cluster. With `cached`, the roles that this server has read decide. */
+/** A denial is normally confirmed against the latest cluster state. With `cached`, only the cached roles are used. */
 export type Authorize = (requester: Requester, access: Access, freshness?: 'cached') => Promise<Decision>;

@@ -1,4 +1,4 @@
-/** How many requests are being answered, so that closing the server can wait for them. */
+/** Counts in-flight requests, so that shutdown can wait for them. */
 export class ActiveRequests {
   readonly #idle = new Set<() => void>();
   #count = 0;
@@ -14,7 +14,7 @@ export class ActiveRequests {
     this.#idle.clear();
   }
 
-  /** Resolves when nothing is at work; it may begin again afterwards. */
+  /** Resolves when no request is in flight. New requests may start afterwards. */
   whenIdle(): Promise<void> {
     if (this.#count === 0) return Promise.resolve();
     const { promise, resolve } = Promise.withResolvers<void>();

@@ -2,7 +2,7 @@ import { parseAccept } from './media-type.ts';
 
 export type MetaVersion = 'v1' | 'v1beta1';
 
-/** How an object, a list or a watch is written in the answer. */
+/** The format of an object, a list or a watch in a response. */
 export type AnswerForm =
   | { readonly kind: 'object'; readonly encoding: Encoding }
   | { readonly kind: 'table'; readonly encoding: Encoding; readonly version: MetaVersion }
@@ -15,7 +15,7 @@ export const contentTypes: Readonly<Record<Encoding, string>> = {
   yaml: 'application/yaml',
 };
 
-/** Also what a 406 lists. */
+/** The supported media types, which a 406 response lists. */
 export const answerMediaTypes: readonly string[] = Object.values(contentTypes);
 
 const encodingByType: Readonly<Record<string, Encoding>> = {
@@ -32,8 +32,8 @@ const kindByTransformation: Readonly<Record<string, 'table' | 'metadata'>> = {
 };
 
 /**
- * The first form the client names that is served; undefined when none is, which is answered with 406. `transformed: false`
- * for answers that are no objects of a kind and have neither table nor metadata form.
+ * Selects the first supported format in the Accept header. Undefined results in 406. Pass `transformed: false` for
+ * responses that have no Table or metadata form.
  */
 export function chooseForm(accept: string | undefined, served = { transformed: true }): AnswerForm | undefined {
   for (const { type, parameters } of parseAccept(accept)) {

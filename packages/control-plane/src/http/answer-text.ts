@@ -1,12 +1,12 @@
 import type { IncomingMessage } from 'node:http';
 
-/** The whole text that another server answers. Rejects when it is longer than `bytesMax`. */
+/** Reads the whole response body from another server. Rejects if it exceeds `bytesMax`. */
 export async function answerText(message: IncomingMessage, bytesMax: number): Promise<string> {
   const parts: Buffer[] = [];
   let length = 0;
   for await (const part of message as AsyncIterable<Buffer>) {
     length += part.length;
-    if (length > bytesMax) throw new Error(`the answer is longer than ${bytesMax} bytes`);
+    if (length > bytesMax) throw new Error(`the response is longer than ${bytesMax} bytes`);
     parts.push(part);
   }
   return Buffer.concat(parts).toString();

@@ -1,6 +1,6 @@
 import type { ApiError } from '@berth/api';
 
-/** What a handler answers. `streamed` means that it has written the response itself. */
+/** The result of a handler. `streamed` means that the handler has written the response itself. */
 export type Answer =
   | {
       readonly kind: 'whole';
@@ -11,7 +11,7 @@ export type Answer =
     }
   | { readonly kind: 'streamed' };
 
-/** Ends with a line feed, as with Kubernetes: texts are put together with it. */
+/** Ends with a newline, as in Kubernetes, so that responses can be concatenated. */
 export function jsonBytes(value: unknown): Buffer {
   return Buffer.from(`${JSON.stringify(value)}\n`);
 }
@@ -20,7 +20,7 @@ function jsonAnswer(value: unknown, code = 200): Answer {
   return { kind: 'whole', code, contentType: 'application/json', body: jsonBytes(value) };
 }
 
-/** A refusal as every client of Kubernetes understands it: always JSON, whatever was accepted. */
+/** An error as a Kubernetes `Status`. It is always JSON, regardless of the Accept header. */
 export function statusAnswer(error: ApiError): Answer {
   const retryAfterSeconds = error.status.details?.retryAfterSeconds;
   return {
@@ -29,7 +29,7 @@ export function statusAnswer(error: ApiError): Answer {
   };
 }
 
-/** `Success`, for what has no object to show. */
+/** A `Success` status, for operations that return no object. */
 export function successAnswer(
   code: number,
   details?: { readonly name: string; readonly group?: string; readonly kind: string; readonly uid?: string },

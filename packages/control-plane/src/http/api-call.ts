@@ -8,7 +8,7 @@ import type { ReadScope } from './read-scope.ts';
 import type { ResourcePath } from './resource-path.ts';
 import type { ServerParts } from './server-parts.ts';
 
-/** One request for a resource, identified and permitted. */
+/** An authenticated and authorized resource request. */
 export interface ApiCall {
   readonly server: ServerParts;
   readonly kind: Kind;
@@ -19,22 +19,22 @@ export interface ApiCall {
   readonly scope: ReadScope;
   readonly request: FastifyRequest;
   readonly reply: FastifyReply;
-  /** The state of the past that is asked for, and shown as it looked then. */
+  /** The point in history to read, for a time-travel request. */
   readonly moment?: Moment;
-  /** Of a body that was read before the call, since it is large. */
+  /** The text of a large body, which was decoded before the call. */
   readonly largeText?: BodyText;
-  /** Shown by the client on its error output. */
+  /** Adds a `Warning` header, which clients print to stderr. */
   warn(message: string): void;
 }
 
-/** How the client wants objects written; 406 when no form it accepts is served. */
+/** The response format that the client accepts. Throws 406 if none is supported. */
 export function formOf(call: ApiCall): AnswerForm {
   const form = chooseForm(acceptAsJson(call) ?? call.request.headers.accept);
   if (form === undefined) throw notAcceptable(answerMediaTypes);
   return form;
 }
 
-/** The same for what is never a table, such as a Scale. */
+/** Like `formOf`, for responses that are never a table, such as a Scale. */
 export function plainEncodingOf(call: ApiCall): AnswerForm['encoding'] {
   const form = chooseForm(acceptAsJson(call) ?? call.request.headers.accept, { transformed: false });
   if (form === undefined) throw notAcceptable(answerMediaTypes);

@@ -28,22 +28,22 @@ import { timelineRoutes } from './timeline-routes.ts';
 import { routeUpgrades } from './upgrade.ts';
 
 export interface ApiServer extends AsyncDisposable {
-  /** Takes requests without a connection, which is how tests ask. */
+  /** Lets tests inject requests without a connection. */
   readonly app: FastifyInstance;
-  /** `port` 0 takes a free one. */
+  /** Port 0 selects a free port. */
   listen(host: string, port: number): Promise<{ readonly host: string; readonly port: number }>;
-  /** From the next connection on; open ones keep what they have. */
+  /** Applies to new connections. Open connections keep their certificate. */
   replaceCertificate(tls: TlsOptions): void;
 }
 
-/** What is at work when the server closes is given this long to end. */
+/** The grace period for in-flight requests at shutdown. */
 const closingGraceMs = 2_000;
-/** Connections that are open still after so long are cut. */
+/** Connections that are still open after this time are destroyed. */
 const closingLimitMs = closingGraceMs + 500;
 /** Connections that wait to be accepted; the kernel caps it at `somaxconn`. Node's default of 511 resets clients that connect in a burst. */
 const listenBacklog = 65_535;
 
-/** The HTTPS edge: every route of the API on one listener. */
+/** Creates the HTTPS server with all API routes on one listener. */
 export async function createApiServer(options: ApiServerOptions): Promise<ApiServer> {
   const limits: ServerLimits = { ...defaultLimits, ...options.limits };
   const app = listeningApp(options, limits);
@@ -114,7 +114,7 @@ export async function createApiServer(options: ApiServerOptions): Promise<ApiSer
     },
     replaceCertificate: (tls) => (app.server as unknown as TlsServer).setSecureContext(secureContext(tls)),
     async [Symbol.asyncDispose]() {
-      // Again and again: on a busy machine the port may be open for longer.
+      // Repeat, because on a busy machine the port may stay open and accept more connections.
       using _limit = options.world.timers.every(closingLimitMs, () => connections.cutAll());
       await app.close();
     },
@@ -125,14 +125,14 @@ function isRefusal(error: unknown): boolean {
   return error instanceof ApiError && (error.status.code === 401 || error.status.code === 403);
 }
 
-/** For everybody, without a credential. */
+/** Routes that need no credentials. */
 async function openRoutes(app: FastifyInstance, options: ApiServerOptions): Promise<void> {
   healthRoutes(app, options.readiness);
   app.get('/version', (_request, reply) => reply.header('content-type', 'application/json').send(versionBytes));
   await options.extend?.open?.(app);
 }
 
-/** Only for those who are known and permitted. */
+/** Routes that require authentication and authorization. */
 async function guardedRoutes(
   app: FastifyInstance,
   options: ApiServerOptions,
@@ -160,7 +160,7 @@ async function guardedRoutes(
   await app.register(scoped(async (resources) => resourceRoutes(resources, server)));
 }
 
-/** Routes with hooks and body parsers of their own. */
+/** Wraps routes in a Fastify plugin, so that they have their own hooks and body parsers. */
 function scoped(routes: (app: FastifyInstance) => Promise<void>): FastifyPluginCallback {
   return (app, _options, done) => {
     routes(app).then(() => done(), done);

@@ -5,16 +5,16 @@ import { type ApiCall, nameOf } from './api-call.ts';
 import { readBody } from './sub-resource-body.ts';
 import { writeContext } from './write-context.ts';
 
-/** `POST …/pods/NAME/binding`: how schedulers place pods. */
+/** `POST …/pods/NAME/binding`: binds a pod to a node. */
 export function bindNamed(call: ApiCall): Promise<Answer> {
   return bind(call, readBody(call, bindingKind, writeContext(call)), nameOf(call));
 }
 
-/** `POST …/bindings`: the same with the pod's name in the body. */
+/** `POST …/bindings`: binds the pod that the body names. */
 export function bindPosted(call: ApiCall): Promise<Answer> {
   const binding = readBody(call, bindingKind, writeContext(call));
   const name = binding.metadata?.name;
-  if (name === undefined) throw badRequest('metadata.name: the pod must be named');
+  if (name === undefined) throw badRequest('metadata.name: the name of the pod is required');
   return bind(call, binding, name);
 }
 

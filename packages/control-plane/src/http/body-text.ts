@@ -5,15 +5,15 @@ import { parseYaml } from './yaml-text.ts';
 
 export type TextFormat = 'json' | 'yaml';
 
-/** The text of a body once it is known to be bounded. */
+/** A request body as JSON text that is within the size limits. */
 export interface BodyText {
-  /** Not known to be valid JSON yet when the client sent JSON. */
+  /** If the client sent JSON, its syntax has not been checked yet. */
   readonly json: string;
-  /** Absent when no key stood twice in one map of the text. */
+  /** Absent if the text has no duplicate keys. */
   readonly repeatedKeys?: RepeatedKeys;
 }
 
-/** Everything about a text that takes long, and needs no knowledge of what it should be. Throws an `ApiError` of 400. */
+/** Does the expensive, schema-independent part of decoding a body. Throws an `ApiError` with status 400. */
 export function readBodyText(format: TextFormat, bytes: Uint8Array): BodyText {
   if (format === 'json') {
     const json = jsonText(bytes);

@@ -4,7 +4,7 @@ import { keepCompiledCode } from '@berth/world';
 import { type BodyText, readBodyText } from './body-text.ts';
 import type { BodyQuestion, BodyReply } from './large-bodies.ts';
 
-/** The thread of `LargeBodies`: one reply to each question, in their order. */
+/** The worker thread of `LargeBodies`. It replies to each request in order. */
 function serve(port: NonNullable<typeof parentPort>): void {
   port.on('message', ({ bytes, format, id }: BodyQuestion) => {
     const reply = replyTo(id, () => ({ text: readBodyText(format, bytes), bytes }));

@@ -9,7 +9,10 @@ export interface ConnectionRequest {
   warn?(message: string): void;
 }
 
-/** Asks webhooks and policies whether somebody may be connected with a program; `options` is what Kubernetes makes of the query, e.g. PodExecOptions. */
+/**
+ * Runs admission webhooks and policies for a CONNECT request. `options` is the query in its Kubernetes form, such as
+ * PodExecOptions.
+ */
 export async function confirmConnection(
   { path, requester, server, warn }: ConnectionRequest,
   options: Readonly<Record<string, unknown>> & { readonly kind: string },

@@ -24,7 +24,7 @@ const orphaningKinds: readonly Kind[] = [resources.jobs, resources.replicationCo
 const orphanWarning =
   'child pods are preserved by default when jobs are deleted; set propagationPolicy=Background to remove them or set propagationPolicy=Orphan to suppress this warning';
 
-/** How to delete, from the body when there is one, else from the query. */
+/** Reads DeleteOptions from the body if there is one, otherwise from the query. */
 export function deleteOptions(call: ApiCall): { readonly request: DeleteRequest; readonly dryRun: readonly string[] } {
   const value =
     bodyBytes(call).length > 0 ? withoutVersion(parsedBody(call, optionsKind).value) : fromQuery(call.query);
@@ -36,7 +36,7 @@ export function deleteOptions(call: ApiCall): { readonly request: DeleteRequest;
   return { request: { ...request, defaultPropagation: 'Orphan' }, dryRun };
 }
 
-/** Clients send delete options under the version of whatever they delete. */
+/** Clients send DeleteOptions with the apiVersion of the object that they delete. */
 function withoutVersion(value: unknown): unknown {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
   const { apiVersion: _version, ...options } = value as Readonly<Record<string, unknown>>;

@@ -8,18 +8,18 @@ import {
   withExtensionGroups,
 } from '../aggregation/extension-discovery.ts';
 
-/** What the server says of the kinds it serves, in the three forms that clients have asked for over the years. */
+/** The discovery documents for the served kinds, in the legacy and the two aggregated formats. */
 export interface DiscoveryDocuments {
-  /** `/api` and `/apis` in one document each: kubectl from 1.26 on. */
+  /** Aggregated discovery for `/api` or `/apis`, which kubectl uses since 1.26. */
   aggregated(root: 'api' | 'apis', version: 'v2' | 'v2beta1'): unknown;
   apiVersions(serverAddress: string): unknown;
   groupList(): unknown;
-  /** Undefined for groups that are not served; the same below. */
+  /** Returns undefined if the group is not served, as does `resourceList`. */
   group(name: string): unknown;
   resourceList(group: string, version: string): unknown;
 }
 
-/** `extensions` tells what other servers serve. */
+/** `extensions` returns the aggregated APIs. */
 export function discoveryDocuments(
   kinds: readonly Kind[],
   extensions: () => readonly ExtensionApi[] = () => [],
@@ -130,13 +130,16 @@ function resourceEntry(kind: Kind): unknown {
   };
 }
 
-/** By it clients see that objects are stored in another version now. Made as Kubernetes makes it. */
+/** Lets clients detect a change of the storage version. Computed as in Kubernetes. */
 function storageVersionHash(kind: Kind): string {
   const { group, kind: name, version } = storedKind(kind);
   return createHash('sha256').update(`${group}/${version}/${name}`).digest().subarray(0, 8).toString('base64');
 }
 
-/** `drain` reads group and version of `pods/eviction` here, and deletes pods past every budget when it does not find them. */
+/**
+ * `kubectl drain` looks up the group and version of `pods/eviction` here. Without them, it deletes pods and ignores
+ * disruption budgets.
+ */
 function subEntry(kind: Kind, { name, body, verbs }: Subresource): unknown {
   return {
     name: `${kind.plural}/${name}`,

@@ -21,7 +21,7 @@ const fixedPaths = [
   '/version',
 ];
 
-/** Which kinds there are, and where. Short-lived on purpose: nothing of it may be cached beyond the client's own rules. */
+/** The discovery routes. They deliberately set no caching headers, so only the client's own cache rules apply. */
 export function discoveryRoutes(
   app: FastifyInstance,
   kinds: KindDirectory,
@@ -67,7 +67,7 @@ function json(reply: FastifyReply, document: unknown, contentType = 'application
   return reply.header('content-type', contentType).send(jsonBytes(document));
 }
 
-/** The first aggregated form the client names before plain JSON; undefined when it wants the old documents. */
+/** The first aggregated discovery version that the client prefers to plain JSON, or undefined for the legacy format. */
 function aggregatedVersion(accept: string | undefined): 'v2' | 'v2beta1' | undefined {
   for (const { type, parameters } of parseAccept(accept)) {
     if (type !== 'application/json' && type !== '*/*') continue;

@@ -6,11 +6,11 @@ import { type Answer, statusAnswer } from './answer.ts';
 import { bodyMediaTypes } from './request-body.ts';
 import { discardBody } from './unwanted-body.ts';
 
-/** Refusals of the HTTP framework itself, which must reach the client as a Status too. */
+/** Fastify's own errors, which must also reach the client as a Status. */
 const frameworkRefusals: Readonly<Record<string, (bodyBytesMax: number) => ApiError>> = {
   FST_ERR_CTP_BODY_TOO_LARGE: requestEntityTooLarge,
   FST_ERR_CTP_INVALID_MEDIA_TYPE: () => unsupportedMediaType(bodyMediaTypes),
-  FST_ERR_CTP_INVALID_CONTENT_LENGTH: () => badRequest('the body is not as long as its Content-Length says'),
+  FST_ERR_CTP_INVALID_CONTENT_LENGTH: () => badRequest('the length of the body does not match the Content-Length header'),
   FST_ERR_CTP_EMPTY_JSON_BODY: () => badRequest('the body must not be empty'),
   FST_ERR_CTP_INVALID_JSON_BODY: () => badRequest('the body is not valid JSON'),
   FST_ERR_BAD_URL: () => badRequest('the path is not a valid URL'),
@@ -21,7 +21,7 @@ export interface ErrorAnswerParts {
   readonly timers: Timers;
 }
 
-/** Any failure of a request as a Status; faults of ours go to the log with their cause, never to the client. */
+/** Sends any request failure as a Status. The cause of an internal error is logged and never sent to the client. */
 export async function answerError(
   error: unknown,
   request: FastifyRequest,
@@ -35,11 +35,11 @@ export async function answerError(
   if (refusal.reason === 'InternalError') request.log.error({ err: refusal.cause ?? error }, refusal.message);
   if (refusal.reason === 'RequestEntityTooLarge') await discardBody(request.raw, timers);
   send(reply, statusAnswer(refusal));
-  // Hooks may still be at work on the answer: without this the framework sends a second one, and logs that it could not.
+  // Hooks may still be processing the response. Without this, Fastify tries to send a second one and logs an error.
   return reply;
 }
 
-/** Writes an answer, unless its handler has done so itself. Nothing of the API may be cached on the way. */
+/** Sends a response unless the handler has streamed it. Proxies must not cache API responses. */
 export function send(reply: FastifyReply, answer: Answer): void {
   if (answer.kind === 'streamed') return;
   const { code, contentType, body, headers = {} } = answer;

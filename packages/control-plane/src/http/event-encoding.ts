@@ -1,22 +1,25 @@
 import type { Transition } from '@berth/registry';
 import type { StoreEvent } from '@berth/store';
 
-/** Writes one change in one form, e.g. as JSON bytes or as a table of one row. */
+/** Encodes a watch event in one format, such as JSON or a one-row table. */
 export interface EventForm {
-  /** Distinguishes forms that write the same change differently. */
+  /** Distinguishes formats that encode the same event differently. */
   readonly key: string;
   encode(transition: Transition): Buffer;
 }
 
-/** Changes whose encodings are kept; watchers hear of a change within one turn of the event loop, so few are enough. */
+/**
+ * The number of events whose encodings are cached. All watchers receive an event in the same event loop turn, so few
+ * are enough.
+ */
 const eventsKept = 64;
 
-/** Encodes each change once per form, however many watchers there are. */
+/** Encodes each event once per format, regardless of the number of watchers. */
 export class EventEncodings {
   readonly #kept = new Map<StoreEvent, Map<string, Buffer>>();
   #encoded = 0;
 
-  /** Encodings made so far: what a test of sharing looks at. */
+  /** The number of encodings so far, for tests. */
   get encoded(): number {
     return this.#encoded;
   }

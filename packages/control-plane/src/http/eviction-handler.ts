@@ -5,7 +5,7 @@ import { objectNameOf } from './object-handlers.ts';
 import { readBody } from './sub-resource-body.ts';
 import { writeContext } from './write-context.ts';
 
-/** `POST …/pods/NAME/eviction`: a deletion that respects disruption budgets; what `kubectl drain` sends. */
+/** `POST …/pods/NAME/eviction`: a deletion that respects disruption budgets, used by `kubectl drain`. */
 export async function evict(call: ApiCall): Promise<Answer> {
   const context = writeContext(call);
   await call.server.registry.evict(objectNameOf(call), readBody(call, evictionKind, context), context);

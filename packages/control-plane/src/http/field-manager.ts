@@ -5,13 +5,13 @@ import { fromHeaderValue } from './header-text.ts';
 
 const nameBytesMax = 128;
 
-/** Who writes, as managedFields will name it: what the query says, else the program that asks. */
+/** The field manager of a write: the `fieldManager` parameter, or else the program name from the User-Agent. */
 export function fieldManagerOf(call: ApiCall): { readonly name: string; readonly subresource: string } {
   const name = checkedName(queryText(call.query, 'fieldManager') ?? '');
   return { name: name === '' ? programOf(call) : name, subresource: call.path.subresource ?? '' };
 }
 
-/** An apply must name its manager, who owns what it says until it says something else. */
+/** Server-side apply requires an explicit field manager, which owns the applied fields. */
 export function applierOf(call: ApiCall): { readonly manager: string; readonly force: boolean } {
   const manager = checkedName(queryText(call.query, 'fieldManager') ?? '');
   if (manager === '') throw faulty((faults) => faults.required('fieldManager', 'is required for apply patch'));

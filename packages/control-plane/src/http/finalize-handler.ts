@@ -4,7 +4,7 @@ import { objectAnswer } from './object-answer.ts';
 import { parsedBody } from './request-body.ts';
 import { writeContext } from './write-context.ts';
 
-/** `PUT …/namespaces/NAME/finalize`: who has finished with a namespace takes its finalizer off here. */
+/** `PUT …/namespaces/NAME/finalize`: removes finalizers from the spec of a namespace. */
 export async function finalize(call: ApiCall): Promise<Answer> {
   const { value, ...text } = parsedBody(call, call.kind);
   const context = { ...writeContext(call), ...text };

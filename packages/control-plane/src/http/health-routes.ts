@@ -7,13 +7,16 @@ import type { ApiCall } from './api-call.ts';
 import { listAnswer, objectAnswer } from './object-answer.ts';
 import type { HealthCheck, Readiness } from './readiness.ts';
 
-/** Answered to everybody: probes carry no credentials. `?verbose` lists the checks, `?exclude=NAME` leaves some out. */
+/**
+ * Served without authentication, because probes carry no credentials. `?verbose` lists the checks, and `?exclude=NAME`
+ * skips one.
+ */
 export function healthRoutes(app: FastifyInstance, readiness: Readiness): void {
   for (const [path, checksNow] of Object.entries(probes(readiness))) {
     app.get(`/${path}`, (request, reply) => answer(path, checksNow(), request, reply));
     app.get<{ Params: { check: string } }>(`/${path}/:check`, (request, reply) => {
       const { check } = request.params;
-      // Probes made for Kubernetes ask for the store by this name.
+      // Probes written for Kubernetes use this name for the store check.
       const found = check === 'etcd' ? [storeCheck(readiness)] : checksNow().filter(({ name }) => name === check);
       if (found.length === 0) throw routeNotFound();
       return answer(path, found, request, reply);
@@ -31,7 +34,7 @@ function storeCheck(readiness: Readiness): HealthCheck {
   return { ok: true, ...readiness.ready().find(({ name }) => name === 'store-has-leader'), name: 'etcd' };
 }
 
-/** `/metrics/slis`: the same checks for Prometheus. It needs a permission. */
+/** `/metrics/slis`: the same checks in Prometheus format. It requires authorization. */
 export function healthMetricsRoute(app: FastifyInstance, readiness: Readiness): void {
   app.get('/metrics/slis', (_request, reply) => {
     const series = Object.entries(probes(readiness)).flatMap(([type, checksNow]) =>
@@ -45,7 +48,7 @@ export function healthMetricsRoute(app: FastifyInstance, readiness: Readiness): 
 /** `kubectl get componentstatuses`. The scheduler and the controllers run on the leader of the store, so all three share one check. */
 export async function componentStatuses(call: ApiCall): Promise<Answer> {
   const { ok } = storeCheck(call.server.readiness);
-  const health = ok ? { status: 'True', message: 'ok' } : { status: 'False', error: 'this server knows no leader' };
+  const health = ok ? { status: 'True', message: 'ok' } : { status: 'False', error: 'this server has no leader' };
   const { apiVersion, kind, plural } = componentStatus;
   const { name } = call.path;
   const { selects } = selectionOf(call.kind, parseListOptions(call.query));

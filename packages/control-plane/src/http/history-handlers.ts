@@ -25,7 +25,7 @@ const changesDefault = 50;
 const changesMax = 500;
 const apiVersion = 'berth.dev/v1';
 
-/** `?history=true`: what happened to an object or to the objects of a list, newest first, also when they are gone. */
+/** `?history=true`: the changes of an object or a collection, newest first, including deleted objects. */
 export async function changeHistory(call: ApiCall): Promise<Answer> {
   const { path, query, scope, server } = call;
   await reserveAnswer(call, foundBytesMax);
@@ -47,7 +47,10 @@ export async function changeHistory(call: ApiCall): Promise<Answer> {
   return whole(await changeList(server, query, filter));
 }
 
-/** `?causes=true`: the last change of an object, and what it followed from. Of objects that the user may not read only the kind is shown. */
+/**
+ * `?causes=true`: the last change of an object and the chain of its causes. For objects that the user may not read,
+ * only the kind is shown.
+ */
 export async function objectCauses(call: ApiCall, name: ObjectName): Promise<Answer> {
   const { kind, query, requester, scope, server } = call;
   await reserveAnswer(call, foundBytesMax);
@@ -72,9 +75,9 @@ export async function objectCauses(call: ApiCall, name: ObjectName): Promise<Ans
 export interface ChangeList {
   readonly kind: 'ChangeList';
   readonly apiVersion: string;
-  /** Where the kept history begins. */
+  /** The start of the retained history. */
   readonly oldest?: { readonly revision: number; readonly time: string };
-  /** There may be more before this revision: ask again with `before`. */
+  /** There may be more changes before this revision. Pass it as `before` to get the next page. */
   readonly before?: number;
   readonly items: readonly ToldChange[];
 }
@@ -91,10 +94,13 @@ export interface ChangeFilter {
   readonly selects?: Selects;
 }
 
-/** Changes as the query wants them: `limit`, `by` a kind of writer, `before` a revision, `since` and `until` a revision or time. */
+/**
+ * Lists changes according to the query: `limit`, `by` (writer type), `before` (revision), `since` and `until` (revision
+ * or time).
+ */
 export async function changeList(server: ServerParts, query: Query, filter: ChangeFilter): Promise<ChangeList> {
   const limit = queryInteger(query, 'limit') ?? changesDefault;
-  if (limit < 1 || limit > changesMax) throw badRequest(`limit: wanted 1 to ${changesMax}, got ${limit}`);
+  if (limit < 1 || limit > changesMax) throw badRequest(`limit: must be between 1 and ${changesMax}, got ${limit}`);
   const { since, until } = await boundsOf(server, query);
   const by = queryText(query, 'by');
   const after = revision(Math.max(since?.revision ?? 0, revisionBefore(filter.firstRevision)));
@@ -158,24 +164,24 @@ async function keptChanges(
   return { items, ...next };
 }
 
-/** One end of the period that a query asks for. A time before the kept history has no revision. */
+/** One end of the requested period. A time before the retained history has no revision. */
 interface Bound {
   readonly revision?: Revision;
   readonly wallMs?: number;
-  /** The answer to a request for the state at that moment, if it is before the kept history. */
+  /** The error for a read at that moment, if it is before the retained history. */
   readonly expired?: ApiError;
 }
 
-/** The revision of `until` is the first one that is not wanted. */
+/** The revision of `until` is exclusive. */
 async function boundsOf(
   { registry: { past } }: ServerParts,
   query: Query,
 ): Promise<{ readonly since: Bound | undefined; readonly until: Bound | undefined }> {
   const fresh = readConsistency(query);
   const [since, until, before] = ['since', 'until', 'before'].map((name) => queryText(query, name));
-  if (until !== undefined && before !== undefined) throw badRequest('before: goes with since, not with until');
+  if (until !== undefined && before !== undefined) throw badRequest('before: cannot be combined with until');
   if (before !== undefined && !/^[0-9]{1,15}$/.test(before))
-    throw badRequest(`before: wanted a revision, got ${JSON.stringify(before)}`);
+    throw badRequest(`before: must be a revision, got ${JSON.stringify(before)}`);
   const boundAt = async (text: string, offset: number): Promise<Bound> => {
     try {
       return { revision: revision((await past.moment(text, fresh)).revision + offset) };

@@ -10,7 +10,7 @@ const authenticated = 'system:authenticated';
 const unauthenticated = 'system:unauthenticated';
 const serviceAccountPattern = /^system:serviceaccount:([^:]+):([^:]+)$/;
 
-/** Whom a request wants to be taken for, by its headers; as `kubectl --as` sends them. */
+/** The identity in the `Impersonate-*` headers, as `kubectl --as` sends them. */
 interface Wish {
   readonly user: string;
   readonly groups: readonly string[];
@@ -19,8 +19,8 @@ interface Wish {
 }
 
 /**
- * Who asks from here on: whoever may `impersonate` the user, each group and all else that the headers name, counts as that one, with no right of his own.
- * Throws an `ApiError` when he may not.
+ * Returns the effective requester. A user who may `impersonate` everything that the headers name acts as that identity,
+ * without their own permissions. Throws an `ApiError` otherwise.
  */
 export async function impersonated(
   authorize: Authorize,
@@ -52,13 +52,13 @@ export async function impersonated(
   };
 }
 
-/** Everybody is known or a stranger; `--as system:anonymous` asks what a stranger may do. */
+/** Adds `system:authenticated`, or `system:unauthenticated` for `--as system:anonymous`. */
 function withStanding(user: string, groups: readonly string[]): readonly string[] {
   const standing = user === 'system:anonymous' || groups.includes(unauthenticated) ? unauthenticated : authenticated;
   return groups.includes(standing) ? groups : [...groups, standing];
 }
 
-/** Every right that it takes. */
+/** The resources on which the `impersonate` verb is required. */
 function neededFor({ extra, groups, uid, user }: Wish): readonly AccessedResource[] {
   const [, namespace, name] = serviceAccountPattern.exec(user) ?? [];
   const core = { group: '', version: 'v1' } as const;
@@ -90,7 +90,7 @@ function wishOf(headers: IncomingHttpHeaders): Wish | undefined {
   };
 }
 
-/** A header that stands several times arrives as one text. */
+/** Node joins repeated headers into one comma-separated value. */
 function valuesOf(header: string | readonly string[] | undefined): readonly string[] {
   return [header ?? []].flat().flatMap((text) => fromHeaderValue(text).split(', '));
 }

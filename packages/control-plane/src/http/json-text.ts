@@ -3,12 +3,12 @@ import { badRequest, endOfString, parseExactJson } from '@berth/api';
 const utf8 = new TextDecoder('utf-8', { fatal: true });
 
 /**
- * What a body may hold, in JSON, YAML or protobuf. No object of the API comes near: recursion over a deeper one would end in a full stack, and one
- * with more maps, lists and values, or more keys in one map, would keep everybody else waiting.
+ * The limits for JSON, YAML and protobuf bodies, far above any real API object. Deeper nesting would overflow the
+ * stack, and more entries or keys would block the event loop.
  */
 export const bodyBounds = { depth: 500, entries: 100_000, keys: 30_000 };
 
-/** Bytes as text; 400 when they are not UTF-8. */
+/** Decodes UTF-8. Throws 400 for invalid bytes. */
 function decodeText(bytes: Uint8Array): string {
   try {
     return utf8.decode(bytes);
@@ -17,7 +17,7 @@ function decodeText(bytes: Uint8Array): string {
   }
 }
 
-/** The text of a JSON body; 400 when it holds more than any object. */
+/** Decodes a JSON body. Throws 400 if it exceeds `bodyBounds`. */
 export function jsonText(bytes: Uint8Array): string {
   return boundedJson(decodeText(bytes));
 }
@@ -28,7 +28,7 @@ export function boundedJson(text: string): string {
   return text;
 }
 
-/** Such a text as plain values; `what` says in the message what it should have been. */
+/** Parses JSON text. `what` is the prefix of the error message. */
 export function parseJson(text: string, what: string): unknown {
   try {
     return parseExactJson(text);
@@ -37,11 +37,11 @@ export function parseJson(text: string, what: string): unknown {
   }
 }
 
-/** What a text has too much of, found without making anything of it. */
+/** Returns the limit that the text exceeds, if any, without parsing it. */
 function excessOf(text: string): string | undefined {
   let depth = 0;
   let entries = 0;
-  /** By depth: the keys that the map there has so far; less than none for a list. */
+  /** The number of keys so far in the map at each depth. Negative for a list. */
   const keys = new Int32Array(bodyBounds.depth + 1);
   for (let at = 0; at < text.length; at++) {
     switch (text.charCodeAt(at)) {

@@ -4,14 +4,17 @@ import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 
-/** To encrypt and write this much takes a millisecond or two. */
+/** Encrypting and writing a chunk of this size takes one or two milliseconds. */
 const pieceBytes = 256 * 1024;
 
-/** Smaller answers travel in a few packets anyway. */
+/** Smaller responses fit in a few packets anyway. */
 const zippedFromBytes = 16 * 1024;
 const zip = promisify(gzip);
 
-/** A hook before an answer is sent: browsers, which may be far away, get large ones with gzip. Programs are near, and would wait for the packing. */
+/**
+ * An `onSend` hook that compresses large responses for browsers, which may be remote. Other clients are usually close,
+ * so compression would only add latency.
+ */
 export async function zipForBrowsers(request: FastifyRequest, reply: FastifyReply, payload: unknown): Promise<unknown> {
   const { 'accept-encoding': accepted = '', 'sec-fetch-mode': mode } = request.headers;
   const isBrowser = mode !== undefined && /\bgzip\b/.test(String(accepted));
@@ -21,7 +24,7 @@ export async function zipForBrowsers(request: FastifyRequest, reply: FastifyRepl
   return await zip(payload, { level: 1 });
 }
 
-/** A hook before an answer is sent: a large one is written piece by piece, and whoever else waits for this thread has a turn between two of them. */
+/** An `onSend` hook that writes a large response in chunks and yields to the event loop between them. */
 export async function sendInPieces(_request: FastifyRequest, reply: FastifyReply, payload: unknown): Promise<unknown> {
   if (!(payload instanceof Uint8Array) || payload.length <= pieceBytes) return payload;
   reply.header('content-length', payload.length);

@@ -16,18 +16,21 @@ export type BodyReply = { readonly id: number } & (
   | { readonly fault: string }
 );
 
-/** A text that was read, and its bytes again. */
+/** A decoded body, with its bytes transferred back from the worker. */
 export interface ReadBody {
   readonly text: BodyText;
   readonly bytes: Buffer;
 }
 
-/** Smaller texts are read at once: that takes less than a millisecond or two. */
+/** Smaller bodies are decoded on the main thread, which takes at most one or two milliseconds. */
 export const largeBytes: number = 64 * 1024;
-/** After this long without a large body its memory is given back, and the thread ends. */
+/** After this long without a large body, the worker stops and its memory is released. */
 const idleMs = 10_000;
 
-/** Reads large texts in a thread of its own, one after the other, so that nobody else waits for them. The thread is there only while it is needed. */
+/**
+ * Decodes large bodies one at a time in a worker thread, so that they do not block other requests. The worker runs only
+ * while it is needed.
+ */
 export class LargeBodies implements AsyncDisposable {
   readonly #timers: Timers;
   readonly #waiting = new Map<number, PromiseWithResolvers<ReadBody>>();
@@ -40,7 +43,7 @@ export class LargeBodies implements AsyncDisposable {
     this.#timers = timers;
   }
 
-  /** Somebody has a large body in hand, of whatever form, until the result is disposed of. */
+  /** Marks a large body of any format as in use until the result is disposed of. */
   begin(): Disposable {
     this.#idle?.[Symbol.dispose]();
     this.#underWay += 1;
@@ -52,7 +55,10 @@ export class LargeBodies implements AsyncDisposable {
     };
   }
 
-  /** Takes the bytes away from the caller until the text is read. Rejects with what `readBodyText` throws, and keeps them then. */
+  /**
+   * Transfers the bytes to the worker and back. Rejects with the error of `readBodyText`, and then does not return the
+   * bytes.
+   */
   read(format: TextFormat, bytes: Uint8Array<ArrayBuffer>): Promise<ReadBody> {
     this.#thread ??= this.#start();
     const id = ++this.#questions;
@@ -76,7 +82,7 @@ export class LargeBodies implements AsyncDisposable {
       else answer?.reject(badRequest(reply.fault));
     });
     thread.on('error', (error) => this.#lose(thread, error));
-    thread.on('exit', (code) => this.#lose(thread, new Error(`the thread that reads bodies ended with code ${code}`)));
+    thread.on('exit', (code) => this.#lose(thread, new Error(`the body decoding worker exited with code ${code}`)));
     return thread;
   }
 
@@ -87,7 +93,7 @@ export class LargeBodies implements AsyncDisposable {
     collectGarbage();
   }
 
-  /** The next large body gets another thread. */
+  /** The next large body starts a new worker. */
   #lose(thread: Worker, error: unknown): void {
     if (this.#thread !== thread) return;
     this.#thread = undefined;
@@ -96,7 +102,7 @@ export class LargeBodies implements AsyncDisposable {
   }
 }
 
-/** A thread that has little to do collects late, and would keep what large bodies have left for minutes. Takes some 50 ms. */
+/** An idle thread collects garbage late and would keep the memory of large bodies for minutes. Takes about 50 ms. */
 function collectGarbage(): void {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as (options: {

@@ -7,22 +7,22 @@ import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify, 
 import { stateOf } from './request-state.ts';
 import type { ApiServerOptions, ServerLimits, TlsOptions } from './server-options.ts';
 
-/** A connection that says nothing may stay, half a request may not: this is the time for the headers, and again for the body. */
+/** The timeout for the headers, and again for the body. It does not apply to idle connections. */
 const requestTimeoutMs = 60_000;
-/** The URL and all headers together, as in Kubernetes. More is answered with 431. */
+/** The limit for the URL and all headers together, as in Kubernetes. Larger requests get 431. */
 const headerBytesMax = 1024 * 1024;
 /** Longer than the 90 s of Go's clients: a write that is sent just as the server closes is lost, and not sent again. */
 const keepAliveMs = 120_000;
-/** Peers that vanished without a word are found by TCP. */
+/** TCP keepalive detects peers that disappeared without closing the connection. */
 const tcpKeepAliveMs = 30_000;
 
-/** The HTTP framework, set up for the API, without routes. */
+/** Creates the Fastify instance for the API, without routes. */
 export function listeningApp(options: ApiServerOptions, limits: ServerLimits): FastifyInstance {
   const app = createApp(options, limits);
   // With HTTP/2 offered, Node reads these from the server for its HTTP/1 connections.
   Object.assign(app.server, { headersTimeout: requestTimeoutMs, requestTimeout: 0, maxHeaderSize: headerBytesMax });
   app.addHook('onRequest', (request, reply, done) => {
-    // An empty type means none, which the framework would answer with 415.
+    // An empty Content-Type means none, but Fastify would respond with 415.
     if (request.headers['content-type'] === '') delete request.headers['content-type'];
     limitBodyTime(request, reply, options.world.timers);
     done();
@@ -30,7 +30,10 @@ export function listeningApp(options: ApiServerOptions, limits: ServerLimits): F
   return app;
 }
 
-/** Ends a request whose body is incomplete after the timeout. An upload through a proxy or of an image may take as long as its target keeps reading it. */
+/**
+ * Aborts a request whose body is incomplete after the timeout. Proxied uploads and image uploads may continue while
+ * their target keeps reading.
+ */
 function limitBodyTime(request: FastifyRequest, reply: FastifyReply, timers: Timers): void {
   const { headers, raw } = request;
   if (
@@ -56,7 +59,7 @@ function limitBodyTime(request: FastifyRequest, reply: FastifyReply, timers: Tim
     timer[Symbol.dispose]();
     socket.off('close', stop);
   };
-  // After its answer, a request is no longer told when the connection closes.
+  // After the response is sent, the request no longer emits an event when the connection closes.
   const { socket } = raw;
   raw.once('end', stop).once('close', stop);
   if (raw.httpVersionMajor === 1) socket.once('close', stop);
@@ -69,7 +72,7 @@ function createApp(options: ApiServerOptions, limits: ServerLimits): FastifyInst
     logController: new LogController({ disableRequestLogging: true }),
     bodyLimit: limits.bodyBytes,
     forceCloseConnections: true,
-    // Node's limit would also cut uploads through a proxy; see `limitBodyTime`.
+    // Node's limit would also abort uploads through a proxy; see `limitBodyTime`.
     requestTimeout: 0,
     keepAliveTimeout: keepAliveMs,
     exposeHeadRoutes: false,
@@ -79,7 +82,7 @@ function createApp(options: ApiServerOptions, limits: ServerLimits): FastifyInst
   if (tls === undefined) return fastify(common) as unknown as FastifyInstance;
   const https = {
     ...secureContext(tls),
-    // Who joins has no certificate yet: authentication refuses what TLS cannot vouch for.
+    // Joining machines have no certificate yet, so unverified clients are rejected by authentication and not by TLS.
     requestCert: true,
     rejectUnauthorized: false,
     keepAlive: true,
@@ -111,10 +114,7 @@ export function secureContext({ key, cert, ca }: TlsOptions): {
   };
 }
 
-/**
- * HTTP/2 sessions stay open by themselves, and a server with one never closes: they are noted, and ended when asked. Without HTTP/2
- * there are none.
- */
+/** Tracks HTTP/2 sessions so that shutdown can close them. An open session would keep the server from closing. */
 export function trackSessions(app: FastifyInstance): { endAll(): void } {
   const sessions = new Set<ServerHttp2Session>();
   const server = app.server as unknown as Http2SecureServer | Http2Server;

@@ -2,7 +2,7 @@ import { FaultList, formatTime, invalid, parseTime } from '@berth/api';
 import { type Query, queryFlag, queryInteger, queryText } from '@berth/registry';
 import type { LogsTunnel } from './tunnel-port.ts';
 
-/** What of a log is wanted; the same names as Kubernetes' PodLogOptions. `nowMs` turns `sinceSeconds` into a time. */
+/** Parses the query as Kubernetes' PodLogOptions. `nowMs` converts `sinceSeconds` into a time. */
 export function logOptions(
   query: Query,
   podName: string,

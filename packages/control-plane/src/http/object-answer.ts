@@ -13,7 +13,7 @@ import { type AnswerForm, contentTypes, type Encoding } from './answer-form.ts';
 import { type ApiCall, formOf, includedObject } from './api-call.ts';
 import { partialOf, rowOf, tableOf } from './object-table.ts';
 
-/** One stored object in the form the client accepts; plain JSON is the stored bytes. */
+/** One stored object in the format that the client accepts. Plain JSON uses the stored bytes. */
 export function objectAnswer(call: ApiCall, bytes: StoredBytes, code = 200): Answer {
   const form = formOf(call);
   if (form.kind === 'object' && form.encoding === 'json')
@@ -38,7 +38,7 @@ function shaped(call: ApiCall, form: AnswerForm, object: StoredObject): unknown 
   }
 }
 
-/** A page of a list in the form the client accepts; plain JSON is a concatenation of stored bytes. */
+/** A page of a list in the format that the client accepts. Plain JSON concatenates the stored bytes. */
 export function listAnswer(call: ApiCall, page: ObjectPage): Answer {
   const form = formOf(call);
   const metadata = {
@@ -48,7 +48,7 @@ export function listAnswer(call: ApiCall, page: ObjectPage): Answer {
   };
   const { listKind, apiVersion } = call.kind;
   const head = { kind: listKind, apiVersion, ...metadata };
-  // Clients without a type for it read members of custom lists by what they say of themselves, as Kubernetes has them.
+  // As in Kubernetes, items of custom resource lists include kind and apiVersion, which untyped clients need.
   const namesKinds = call.kind.isCustom === true;
   const glance = queryFlag(call.query, 'glance') === true ? glanceFor(call.kind.kind) : undefined;
   if (form.kind === 'object' && glance !== undefined) {
@@ -62,7 +62,7 @@ export function listAnswer(call: ApiCall, page: ObjectPage): Answer {
   return whole(call, form, write(value, form.encoding), 200, page.revision);
 }
 
-/** Lists of custom resources say of the last page, too, where the next one begins. */
+/** Custom resource lists have an empty `continue` field on the last page. */
 function continuation({ kind }: ApiCall, form: AnswerForm, page: ObjectPage): { readonly continue?: string } {
   const next = page.continue ?? (kind.isCustom === true && form.kind === 'object' ? '' : undefined);
   return next === undefined ? {} : { continue: next };
@@ -101,12 +101,12 @@ function shapedList(
   }
 }
 
-/** Inside a list the list says it. */
+/** Items omit kind and apiVersion, because the list has them. */
 function withoutKind({ kind: _kind, apiVersion: _apiVersion, ...object }: StoredObject): object {
   return object;
 }
 
-/** A value that is no stored object, such as a Scale. */
+/** A response for a value that is not a stored object, such as a Scale. */
 export function valueAnswer(value: unknown, encoding: Encoding, code = 200): Answer {
   return { kind: 'whole', code, contentType: contentTypes[encoding], body: write(value, encoding) };
 }
@@ -120,12 +120,12 @@ function write(value: unknown, encoding: Encoding): Buffer {
   return encoding === 'json' ? jsonBytes(value) : Buffer.from(formatYaml(value));
 }
 
-/** Who asks for something else of the same moment names its revision. */
+/** Gives clients the revision with which to read other objects at the same point in history. */
 function momentHeader({ moment }: ApiCall): Readonly<Record<string, string>> {
   return moment === undefined ? {} : { 'berth-moment': `${moment.revision} ${new Date(moment.wallMs).toISOString()}` };
 }
 
-/** Ages are those of the moment that is shown. */
+/** Ages are relative to the requested point in history. */
 function nowMs(call: ApiCall): number {
   return call.moment?.wallMs ?? call.server.world.clock.wallMs();
 }

@@ -35,7 +35,10 @@ import { reserveAnswer } from './request-shares.ts';
 import { stateOf } from './request-state.ts';
 import { writeContext } from './write-context.ts';
 
-/** The verbs that every kind has, on its objects and collections. Parts other than `object` are those of `/status`. */
+/**
+ * The handlers for the standard verbs on objects and collections. Subresources such as `/status` use them with another
+ * part.
+ */
 
 export async function getObject(call: ApiCall): Promise<Answer> {
   const { kind, query, server } = call;
@@ -130,12 +133,12 @@ function versioned(kind: Kind, name: string, sent: unknown): unknown {
   throw invalid(kind, name, faults.faults);
 }
 
-/** The version that such an object names is that of one that is gone: it does not count, as with Kubernetes. */
+/** Creates an object on PUT. As in Kubernetes, the resourceVersion of the deleted object is ignored. */
 async function createMissing(call: ApiCall, sent: unknown, context: WriteContext, missing: ApiError): Promise<Answer> {
   const name = nameOf(call);
   const { metadata = {}, ...rest } = (sent ?? {}) as { readonly metadata?: ObjectMeta };
   const { resourceVersion: _version, ...given } = metadata ?? {};
-  // Only the object of this uid was meant.
+  // With a uid, the request refers only to that deleted object.
   if ((given.uid ?? '') !== '') throw missing;
   if ((given.name ?? name) !== name)
     throw badRequest(`the name of the object (${given.name}) does not match the name on the URL (${name})`);
@@ -161,7 +164,7 @@ export function patchObject(part: SentPart) {
   };
 }
 
-/** Server-side apply: the body is all that its manager wants of the object. */
+/** Server-side apply: the body is the field manager's complete intent for the object. */
 async function applyPatch(call: ApiCall, part: SentPart): Promise<Answer> {
   const { kind, server } = call;
   const { context, patch } = applyOf(call);
@@ -176,7 +179,10 @@ async function applyPatch(call: ApiCall, part: SentPart): Promise<Answer> {
   return isNew ? createdAnswer(call, written) : objectAnswer(call, written);
 }
 
-/** The object when it stays for a while; when it is gone, the object or a Success, as the kind has it. */
+/**
+ * Returns the object if it is only marked for deletion. Otherwise returns the object or a Success status, depending on
+ * the kind.
+ */
 export async function deleteObject(call: ApiCall): Promise<Answer> {
   const { request, dryRun } = deleteOptions(call);
   const outcome = await call.server.registry.delete(call.kind, objectNameOf(call), request, writeContext(call, dryRun));
@@ -187,7 +193,7 @@ export async function deleteObject(call: ApiCall): Promise<Answer> {
   return successAnswer(200, { name: nameOf(call), ...(group === '' ? {} : { group }), kind: plural, uid });
 }
 
-/** Kubernetes marks a pod for deletion even when it removes it at once, and the answer shows that. */
+/** Kubernetes marks a pod for deletion even when it removes it immediately, and the response shows that. */
 function asDeleted({ kind, server }: ApiCall, written: Written): StoredBytes {
   const object = written.object();
   const { deletionGracePeriodSeconds, deletionTimestamp, generation } = object.metadata;
@@ -201,7 +207,7 @@ function asDeleted({ kind, server }: ApiCall, written: Written): StoredBytes {
   return { value: encodeObject(kind, { ...object, metadata }), modRevision: written.modRevision };
 }
 
-/** Deletes what is selected, one by one, and answers what was there. */
+/** Deletes the selected objects one by one and returns them. */
 export async function deleteCollection(call: ApiCall): Promise<Answer> {
   const options = parseListOptions(call.query);
   const { request, dryRun } = deleteOptions(call);

@@ -29,7 +29,7 @@ export function rowOf(
   return { ...tableRow(kind, object, nowMs, 'None'), object: partialOf(object, version) };
 }
 
-/** The metadata of an object under a kind of its own: what clients ask for that follow many objects. */
+/** The PartialObjectMetadata form, which metadata-only informers request. */
 export function partialOf(object: StoredObject, version: MetaVersion): PartialObject {
   return { kind: 'PartialObjectMetadata', apiVersion: `meta.k8s.io/${version}`, metadata: object.metadata };
 }

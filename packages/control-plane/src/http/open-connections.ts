@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net';
 
 /**
- * What a listener has accepted. Node closes a listener only when all its connections have ended, and neither fastify nor grpc-js ends those
- * that are still in their handshake, or whose peer hangs and never closes its side.
+ * The connections of a listener. Node closes a listener only after all its connections have closed, and neither Fastify
+ * nor grpc-js closes those that are still in the handshake or whose peer hangs.
  */
 export class OpenConnections {
   readonly #sockets = new Set<Socket>();

@@ -1,13 +1,16 @@
-/** Everything that is answered without an end of its own: watches and followed logs. Closing the server ends them. */
+/** The open long-running responses, such as watches and followed logs. Shutdown closes them. */
 export class OpenStreams {
-  /** By the response it belongs to. */
+  /** Keyed by response. */
   readonly #ends = new Map<object, Set<() => void>>();
 
   get size(): number {
     return [...this.#ends.values()].reduce((sum, ends) => sum + ends.size, 0);
   }
 
-  /** `end` is called once when the server closes, or when the client may go on no longer; dispose when the stream has ended by itself. */
+  /**
+   * `end` is called once at shutdown or when the client loses access. Dispose of the result when the stream ends
+   * normally.
+   */
   add(response: object, end: () => void): Disposable {
     const ends = this.#ends.get(response) ?? new Set();
     this.#ends.set(response, ends.add(end));
@@ -19,7 +22,7 @@ export class OpenStreams {
     };
   }
 
-  /** False when nothing is open that could end orderly. */
+  /** Returns false if the response has no stream that can be closed gracefully. */
   end(response: object): boolean {
     const ends = [...(this.#ends.get(response) ?? [])];
     for (const end of ends) end();

@@ -24,8 +24,9 @@ interface Documents {
 }
 
 /**
- * `/openapi/v3`: an index, and one document per group and version; `kubectl` validates, patches and explains by it. The address in the
- * index carries the document's hash, so clients may keep a document as long as they like. `/openapi/v2` is one document for older clients.
+ * `/openapi/v3` is an index with one document per group version, which `kubectl` uses to validate, patch and explain.
+ * Each URL contains the document's hash, so clients can cache it indefinitely. `/openapi/v2` is a single document for
+ * older clients.
  */
 export function openApiRoutes(app: FastifyInstance, kinds: KindDirectory, extensions?: ExtensionApis): void {
   const documents = kinds.derived(makeDocuments);
@@ -50,7 +51,7 @@ export function openApiRoutes(app: FastifyInstance, kinds: KindDirectory, extens
   });
 }
 
-/** Made when they are first asked for: a server should be up before it describes itself. */
+/** Generated on the first request, so that startup is not delayed. */
 function makeDocuments(kinds: readonly Kind[]): Documents {
   const byPath = new Map<string, Document>();
   for (const [path, members] of Map.groupBy(kinds, pathOf)) byPath.set(path, documentOf(members));
@@ -58,7 +59,7 @@ function makeDocuments(kinds: readonly Kind[]): Documents {
   return { byPath, paths, index: Buffer.from(JSON.stringify({ paths })) };
 }
 
-/** What other servers serve, they describe themselves. */
+/** Extension API servers provide their own OpenAPI documents. */
 function indexOf({ index, paths }: Documents, extensions: readonly ExtensionApi[]): Buffer {
   const described = extensions.flatMap(({ group, openApiUrl, version }) =>
     openApiUrl === undefined ? [] : [[`apis/${group}/${version}`, { serverRelativeURL: openApiUrl }] as const],

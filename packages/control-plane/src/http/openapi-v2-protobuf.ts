@@ -1,6 +1,9 @@
 import type { OpenApiV2Document } from './openapi-v2.ts';
 
-/** What clients accept that want OpenAPI v2 in protobuf: gnostic's `openapi.v2.Document`, whose field numbers these are. */
+/**
+ * The media type of OpenAPI v2 in protobuf. The field numbers in this file are those of gnostic's
+ * `openapi.v2.Document`.
+ */
 export const openApiV2Protobuf = 'application/com.github.proto-openapi.spec.v2.v1.0+protobuf';
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -18,7 +21,9 @@ export function openApiV2Message({ definitions, info, paths, swagger }: OpenApiV
   ]);
 }
 
-/** Names of JSON with the number and form of each, and `extensions` for all that begins with `x-`. */
+/**
+ * Builds an encoder from the field number and type of each JSON key. `extensions` is the field number for `x-` keys.
+ */
 function fields(
   numbers: Readonly<Record<string, readonly [number, Encode]>>,
   extensions: number,
@@ -49,7 +54,7 @@ const double: Encode = (field, value) => [
   varint(field * 8 + 1),
   new Uint8Array(new Float64Array([Number(value)]).buffer),
 ];
-/** Any value, as YAML; JSON is that. */
+/** Encodes any value as YAML, of which JSON is a subset. */
 const any: Encode = (field, value) => message(field, text(2, JSON.stringify(value)));
 
 const schema: (value: Fields) => Part = fields(
@@ -126,7 +131,7 @@ const parameter: Encode = (field, value) => {
   return delimited(field, bytes);
 };
 
-/** Wrapped in what else could stand in its place. */
+/** Wraps a parameter in the oneof messages for its location. */
 function parameterKind(facts: Fields): Part {
   return facts['in'] === 'body'
     ? message(1, bodyParameter(facts))
@@ -166,7 +171,7 @@ const pathItem = fields(
   10,
 );
 
-/** Members of an object as a list of names with values. */
+/** Encodes an object as a list of name and value pairs. */
 function byName(field: number, members: Readonly<Record<string, Fields>>, encode: (value: Fields) => Part): Part {
   return Object.entries(members).map(([name, value]) => message(field, [text(1, name), message(2, encode(value))]));
 }

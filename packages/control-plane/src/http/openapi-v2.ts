@@ -2,7 +2,7 @@ import { type Kind, openApiDocument } from '@berth/api';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** A Swagger 2.0 document: what clients and code generators read that are older than OpenAPI v3. */
+/** A Swagger 2.0 document, for clients and code generators that predate OpenAPI v3. */
 export interface OpenApiV2Document {
   readonly swagger: '2.0';
   readonly info: { readonly title: string; readonly version: string };
@@ -10,7 +10,7 @@ export interface OpenApiV2Document {
   readonly definitions: Readonly<Record<string, Fields>>;
 }
 
-/** The documents of all groups and versions as one, in the words of the older format. */
+/** Merges the v3 documents of all group versions and converts them to v2. */
 export function openApiV2Document(kinds: readonly Kind[]): OpenApiV2Document {
   const documents = [...Map.groupBy(kinds, ({ apiVersion }) => apiVersion).values()].map(openApiDocument);
   const paths = documents.flatMap((document) => Object.entries(document.paths));
@@ -55,7 +55,7 @@ function answerSchema(content: Content['content'] = {}): Fields {
   return answered === undefined ? {} : { schema: olderSchema(answered.schema) };
 }
 
-/** Most operations share theirs, and so do their older forms. */
+/** Most operations share parameter objects, so the converted ones are shared too. */
 const olderParameters = new WeakMap<Fields, Fields>();
 
 function parameter(newer: Fields): Fields {
@@ -67,13 +67,13 @@ function parameter(newer: Fields): Fields {
   return older;
 }
 
-/** Conditions that the older format lacks, and defaults, which its readers take for the client's task; the server says what they refuse. */
+/** Keywords that v2 lacks, and `default`, which v2 clients would apply themselves. The server still enforces them. */
 const unknownWords: ReadonlySet<string> = new Set(['allOf', 'anyOf', 'default', 'not', 'nullable', 'oneOf']);
 
-/** Readers of the older format refuse null and unknown fields wherever they are told a type, items or properties. */
+/** Where these keywords are present, v2 clients reject null and unknown fields. */
 const openWords: ReadonlySet<string> = new Set(['items', 'properties', 'type']);
 
-/** A reference may stand beside other facts here, and a value has one type or none. */
+/** In v2, `$ref` may have sibling keywords, and a value has at most one type. */
 function olderSchema({ allOf, ...schema }: Fields): Fields {
   const [only] = (allOf ?? []) as readonly Fields[];
   if (only !== undefined && '$ref' in only) return { ...olderSchema(schema), ...olderSchema(only) };
@@ -90,7 +90,7 @@ function olderSchema({ allOf, ...schema }: Fields): Fields {
   return { ...(isTextOrNumber(schema) ? { type: 'string' } : {}), ...Object.fromEntries(entries) };
 }
 
-/** Nothing when the older format has no word for it. */
+/** Returns undefined if v2 cannot express the keyword. */
 function olderFact(word: string, fact: unknown, { properties = {} }: Fields): unknown {
   const named = properties as Readonly<Record<string, Fields>>;
   switch (word) {
@@ -103,7 +103,7 @@ function olderFact(word: string, fact: unknown, { properties = {} }: Fields): un
     case 'properties':
       return Object.fromEntries(Object.entries(named).map(([name, property]) => [name, olderSchema(property)]));
     case 'required': {
-      // To readers of the older format, null is a missing value.
+      // v2 clients treat null as a missing value.
       const needed = (fact as readonly string[]).filter((name) => named[name]?.['nullable'] !== true);
       return needed.length === 0 ? undefined : needed;
     }
@@ -112,7 +112,7 @@ function olderFact(word: string, fact: unknown, { properties = {} }: Fields): un
   }
 }
 
-/** A quantity, or a port by number or name: older readers know them as texts. */
+/** Quantities and IntOrString values are strings in v2. */
 function isTextOrNumber({ oneOf = [] }: Fields): boolean {
   const choices = oneOf as readonly Fields[];
   return choices.length > 0 && choices.every(({ type }) => type !== undefined);

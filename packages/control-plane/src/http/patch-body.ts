@@ -15,12 +15,12 @@ const typeByContent: Readonly<Record<string, PatchType>> = {
 
 const applyType = 'application/apply-patch+yaml';
 
-/** Whether the body is what a manager wants of an object, and no change of it. */
+/** Whether the request is a server-side apply. */
 export function isApply(call: ApiCall): boolean {
   return parseMediaType(call.request.headers['content-type'] ?? '').type === applyType;
 }
 
-/** The patch in the body; 415 for types that are not served. */
+/** Parses the patch in the body. Throws 415 for unsupported patch types. */
 export function patchOf(call: ApiCall): ObjectPatch & Pick<ParsedBody, 'repeatedKeys'> {
   const sent = parseMediaType(call.request.headers['content-type'] ?? '').type;
   const served = patchMediaTypes(call.kind);

@@ -7,14 +7,14 @@ import { stateOf } from './request-state.ts';
 import type { ServerParts } from './server-parts.ts';
 import { Visibility } from './visibility.ts';
 
-/** Nodes told of in full, if nothing else is asked for. */
+/** The default number of nodes that are reported in detail. */
 const nodesDefault = 20;
 const movesDefault = 10;
 const copiesDefault = 1_000;
-/** A tenth of the whole scale of a score: less is not worth ending a pod for. */
+/** A tenth of the score range. A smaller gain is not worth evicting a pod. */
 const gainDefault = 100;
 
-/** What `berth explain` and `berth rebalance --plan` speak. Reads that change nothing; behind the authorisation of the API. */
+/** The read-only routes for `berth explain` and `berth rebalance --plan`. They require authorization. */
 export function placementRoutes(app: FastifyInstance, server: ServerParts, questions: PlacementQuestions): void {
   app.get<{ Params: { namespace: string; name: string } }>('/berth/v1/explain/:namespace/:name', async (request) => {
     const { params, query } = request;
@@ -68,7 +68,7 @@ async function visibleSuggestions(
   return suggestions.map((suggestion) => withVisiblePods(suggestion, (uid) => names.get(uid)));
 }
 
-/** The best nodes, or the nearest misses; what the others are is in the counts. */
+/** Returns the best nodes or the nearest misses in detail. The others appear only in the counts. */
 function told({ nodes, node, state, suggestions }: Explanation, nodesMax: number) {
   const reasons = new Map<string, number>();
   for (const { refusals } of nodes)
@@ -90,6 +90,6 @@ function countIn(query: unknown, name: string, otherwise: number): number {
   if (text === undefined) return otherwise;
   const count = typeof text === 'string' && text !== '' ? Number(text) : Number.NaN;
   if (!Number.isSafeInteger(count) || count < 0)
-    throw badRequest(`${name}: must be a whole number from 0, got ${JSON.stringify(text)}`);
+    throw badRequest(`${name}: must be a non-negative integer, got ${JSON.stringify(text)}`);
   return count;
 }

@@ -1,6 +1,9 @@
 import { badRequest, internalError, type Pod } from '@berth/api';
 
-/** The one named, the one the pod names as its default, or the only one. Init and debugging containers must be named. */
+/**
+ * Selects the requested container, the pod's default container, or its only one. Init and ephemeral containers must be
+ * named.
+ */
 export function chosenContainer({ metadata, spec }: Pod, asked: string | undefined): string {
   const podName = metadata.name ?? '';
   const names = spec.containers.map((container) => container.name);

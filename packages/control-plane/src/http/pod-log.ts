@@ -10,13 +10,16 @@ import { chosenContainer } from './pod-container.ts';
 import { getConsistency } from './read-consistency.ts';
 import { takeNodeStream } from './request-shares.ts';
 
-/** Of clients that want the log in messages. */
+/** The WebSocket subprotocols for logs. */
 const protocols = ['binary.k8s.io', 'base64.binary.k8s.io', ''];
 
-/** Of a pod without a node: whoever asks for the logs of several pods is not refused because one of them still waits. */
+/**
+ * The response for an unscheduled pod, so that requesting the logs of several pods does not fail because one is
+ * pending.
+ */
 const nothingYet: Answer = { kind: 'whole', code: 204, contentType: 'text/plain', body: Buffer.alloc(0) };
 
-/** `pods/log`: the output of one container, from the node that runs it, as long as it lasts when followed. */
+/** `pods/log`: streams the output of one container from its node. */
 export async function podLog(call: ApiCall): Promise<Answer> {
   const { registry, openTunnel, world } = call.server;
   const pod = (await registry.read(resources.pods, objectNameOf(call), getConsistency(call.query))).object();
@@ -35,7 +38,7 @@ export async function podLog(call: ApiCall): Promise<Answer> {
   return { kind: 'streamed' };
 }
 
-/** Headers go out at once: a follower may wait long for the first line. A stream that breaks off cuts the connection. */
+/** Sends the headers immediately, because the first line may take long. An interrupted stream aborts the connection. */
 async function relay(call: ApiCall, output: AsyncIterable<Uint8Array>, left: AbortSignal): Promise<void> {
   const response = await openResponse(call, { contentType: 'text/plain', protocols, messages: 'binary' });
   try {
@@ -46,7 +49,7 @@ async function relay(call: ApiCall, output: AsyncIterable<Uint8Array>, left: Abo
       response.end();
       return;
     }
-    call.request.log.warn({ err: toApiError(error, 'read') }, 'a log stream broke off');
+    call.request.log.warn({ err: toApiError(error, 'read') }, 'a log stream was interrupted');
     response.abort();
   }
 }

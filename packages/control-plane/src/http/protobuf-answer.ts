@@ -5,14 +5,14 @@ import type { ApiCall } from './api-call.ts';
 import { encoded, field, inEnvelope } from './protobuf-writer.ts';
 import type { WatchForm } from './watch-form.ts';
 
-// Objects are stored as JSON, so a client that accepts JSON gets that. For the others, the JSON answer is converted.
+// Objects are stored as JSON, so a client that accepts JSON gets that. For other clients, the JSON is converted.
 
 const protobufType = 'application/vnd.kubernetes.protobuf';
 export const protobufWatchType: string = `${protobufType};stream=watch`;
 
 type Asked = Pick<ApiCall, 'kind' | 'request'>;
 
-/** For a client that accepts nothing but protobuf: its `Accept` header with JSON in that place. Undefined for all others. */
+/** If the client accepts only protobuf, returns its `Accept` header with JSON substituted. Otherwise undefined. */
 export function acceptAsJson({ kind, request }: Asked): string | undefined {
   const { accept = '' } = request.headers;
   if (kind.jsonOnly === true || !accept.includes(protobufType) || chooseForm(accept) !== undefined) return undefined;
@@ -21,7 +21,7 @@ export function acceptAsJson({ kind, request }: Asked): string | undefined {
   return entries.join(',').replaceAll(protobufType, 'application/json');
 }
 
-/** The answer in protobuf if the client needs that and the answer is an object of the API. */
+/** Converts a response to protobuf if the client requires that and the response is an API object. */
 export function inAcceptedEncoding(call: Asked, answer: Answer): Answer {
   if (answer.kind !== 'whole' || answer.contentType !== 'application/json' || acceptAsJson(call) === undefined)
     return answer;

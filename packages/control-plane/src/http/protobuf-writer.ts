@@ -22,7 +22,7 @@ export function field(number: number, bytes: Uint8Array): Buffer {
   return Buffer.concat([varint(number * 8 + 2), varint(bytes.length), bytes]);
 }
 
-/** Negative numbers are two-complement. */
+/** Negative numbers use two's complement. */
 function varint(value: Int64): Buffer {
   const bytes: number[] = [];
   for (let left = BigInt.asUintN(64, BigInt(value)); ; left >>= 7n) {
@@ -47,7 +47,7 @@ export function encoded({ fieldList }: Message, value: object): Buffer {
   return assembled(placed);
 }
 
-/** Fields that JSON has directly may stand in messages of their own in protobuf: `within` are the numbers on the way. */
+/** Fields that are inline in JSON may be nested messages in protobuf. `within` is the path of field numbers. */
 interface PlacedBytes {
   readonly within: readonly number[];
   readonly bytes: readonly Buffer[];
@@ -97,7 +97,7 @@ function fieldOf(number: number, type: NamedField['type'], value: unknown): Buff
     case 'list':
       return field(number, Buffer.concat((value as readonly unknown[]).map((element) => fieldOf(1, type.of, element))));
     case 'map':
-      throw new Error('a map cannot stand inside a list or map');
+      throw new Error('a map cannot be nested in a list or map');
     default:
       return type satisfies never;
   }

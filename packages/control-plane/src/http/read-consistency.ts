@@ -3,9 +3,9 @@ import { parseResourceVersion, type Query, queryText } from '@berth/registry';
 import type { Consistency } from '@berth/store';
 
 /**
- * Berth's own word on how fresh a read must be, beside Kubernetes' `resourceVersion`: `consistency=linearizable` (the default),
- * `stale` (this server's state, also without a leader), or `bounded`, which is answered linearizable: never older than any
- * bound. `minRevision=N` waits until this server has seen N.
+ * Berth's read consistency parameters, in addition to `resourceVersion`. `consistency` is `linearizable` (the default),
+ * `stale` (this server's state, even without a leader) or `bounded` (served as linearizable, which satisfies any
+ * bound). `minRevision=N` waits until this server has applied revision N.
  */
 export function readConsistency(query: Query): Consistency {
   const atLeast = parseResourceVersion(queryText(query, 'minRevision'));
@@ -22,7 +22,7 @@ export function readConsistency(query: Query): Consistency {
   }
 }
 
-/** Of a read of one object: Kubernetes' `resourceVersion` counts first. */
+/** The consistency of a GET of one object. `resourceVersion` takes precedence. */
 export function getConsistency(query: Query): Consistency {
   const version = parseResourceVersion(queryText(query, 'resourceVersion'));
   if (version === undefined) return readConsistency(query);

@@ -25,7 +25,7 @@ export interface AllowedAccess {
   readonly decision: Decision;
 }
 
-/** The oldest state that a user may read, and the answer to a request for an older one. */
+/** The oldest revision that a user may read, and the error for a request for an older one. */
 export interface PastLimit {
   readonly revision: Revision;
   readonly refusal: ApiError;
@@ -70,7 +70,10 @@ export class ReadScope {
     return { ...selection, isReadableAt: async (at) => (await this.limitAfter(at)) === undefined };
   }
 
-  /** The first revision whose changes may be shown: for a right from a RoleBinding, the creation of the present namespace. */
+  /**
+   * The first revision whose changes are visible. For a permission from a RoleBinding, it is the creation of the
+   * current namespace.
+   */
   firstRevision(): Promise<Revision> {
     this.#firstRevision ??= this.#beginningFor(this.#allowed.decision);
     return this.#firstRevision;

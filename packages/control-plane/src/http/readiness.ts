@@ -1,14 +1,14 @@
-/** One thing that must hold, as `/livez`, `/readyz` and `/healthz` list it. */
+/** One check of `/livez`, `/readyz` and `/healthz`. */
 export interface HealthCheck {
   /** In kebab-case, e.g. `store-has-leader`. */
   readonly name: string;
   readonly ok: boolean;
-  /** Why not, for the log; clients only see that it failed, unless it is meant for everybody. */
+  /** Why the check failed. Clients see the reason only if `disclosed` is set. */
   readonly reason?: string;
   readonly disclosed?: true;
 }
 
-/** Asked anew for every probe; cheap and without waiting. */
+/** Evaluated for every probe, so the methods must be cheap and non-blocking. */
 export interface Readiness {
   /** Fails when only a restart helps. */
   live(): readonly HealthCheck[];

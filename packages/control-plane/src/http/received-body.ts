@@ -5,8 +5,8 @@ import { largeBytes } from './large-bodies.ts';
 type Done = (error: Error | null, body?: Buffer) => void;
 
 /**
- * Parses the content of no type: passes on the bytes that a client sends. Those of a large body are put in their place as they come, so that none
- * of them is moved again at the end, in memory of their own that can be handed to the thread which reads them.
+ * A content type parser that returns the raw bytes. A large body is written in place as it arrives, which avoids a
+ * final copy, into its own buffer, which can be transferred to the worker thread.
  */
 export function receiveBody(bytesMax: number) {
   return (request: FastifyRequest, sent: Readable, done: Done): void => {
@@ -37,7 +37,7 @@ export function receiveBody(bytesMax: number) {
 
 const ownBytes = (length: number): Buffer => Buffer.allocUnsafeSlow(length);
 
-/** Always a copy: a chunk may be part of what the socket reads into again. */
+/** Always copies, because the socket may reuse the memory of a chunk. */
 function joined(chunks: readonly Buffer[], length: number): Buffer {
   if (length <= largeBytes) return Buffer.concat(chunks, length);
   const body = ownBytes(length);

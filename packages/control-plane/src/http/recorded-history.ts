@@ -16,7 +16,7 @@ export interface RecordedChangesRequest {
   readonly limit: number;
 }
 
-/** What users changed before the kept history begins, newest first. `before` says where to go on if there is more. */
+/** The changes by users from before the retained history, newest first. `before` is set if there is another page. */
 export async function recordedChanges(
   { registry, store, world }: ServerParts,
   request: RecordedChangesRequest,

@@ -9,15 +9,15 @@ import { parseMediaType } from './media-type.ts';
 import { stateOf } from './request-state.ts';
 import type { ServerParts } from './server-parts.ts';
 
-/** What the body should be: its name for messages, its schema for binary bodies. */
+/** The expected type of a body: its name for error messages, and its schema for protobuf. */
 interface ExpectedBody {
   readonly kind: string;
   readonly message: Message<object>;
-  /** There is no binary form. */
+  /** The type has no protobuf encoding. */
   readonly jsonOnly?: true;
 }
 
-/** A body as plain values, of no known type yet. */
+/** A parsed body that has not been validated yet. */
 export interface ParsedBody {
   readonly value: unknown;
   readonly repeatedKeys?: RepeatedKeys | undefined;
@@ -39,12 +39,12 @@ const parsers: Readonly<Record<string, BodyParser>> = {
   }),
 };
 
-/** Content types of bodies that are objects; also what a 415 lists. */
+/** The supported content types for objects, which a 415 response lists. */
 export const bodyMediaTypes: readonly string[] = Object.keys(parsers);
 
 /**
- * The text of a body that is so large that reading it at once would keep others waiting; undefined when it is no text. What it holds may be parsed
- * at once afterwards.
+ * Decodes a large JSON or YAML body in the worker thread. Resolves to undefined for other formats. The result is safe
+ * to parse on the main thread.
  */
 export async function largeText(server: ServerParts, request: FastifyRequest): Promise<BodyText | undefined> {
   const { body, headers } = request;
@@ -65,7 +65,7 @@ export function isLarge({ body }: FastifyRequest): boolean {
   return Buffer.isBuffer(body) && body.length > largeBytes;
 }
 
-/** The text of the body, read beforehand where it is large. */
+/** The body as JSON text. A large body has already been decoded. */
 export function textOf(call: ApiCall, format: TextFormat): BodyText {
   const text = call.largeText ?? readBodyText(format, bodyBytes(call));
   stateOf(call.request).sentJson = text.json;
@@ -77,7 +77,7 @@ export function bodyBytes(call: ApiCall): Uint8Array {
   return Buffer.isBuffer(body) ? body : Buffer.alloc(0);
 }
 
-/** The body as plain values, of whichever content type. kubectl sends some bodies without one: they are JSON. */
+/** Parses a body of any supported content type. kubectl sends some JSON bodies without a content type. */
 export function parsedBody(call: ApiCall, expected: ExpectedBody): ParsedBody {
   const contentType = call.request.headers['content-type'] ?? '';
   const type = contentType === '' ? 'application/json' : parseMediaType(contentType).type;
@@ -86,6 +86,6 @@ export function parsedBody(call: ApiCall, expected: ExpectedBody): ParsedBody {
     throw unsupportedMediaType(
       bodyMediaTypes.filter((each) => expected.jsonOnly !== true || !each.endsWith('protobuf')),
     );
-  if (bodyBytes(call).length === 0) throw badRequest(`the body must be a ${expected.kind}, it is empty`);
+  if (bodyBytes(call).length === 0) throw badRequest(`the body must be a ${expected.kind}, but it is empty`);
   return parse(call, expected);
 }

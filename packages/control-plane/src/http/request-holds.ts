@@ -1,6 +1,6 @@
 /**
- * What a request holds of the server's limits. It is released when the response is closed and the handler has finished: a client that
- * disconnects must not get a new seat while its old request is still being served.
+ * The seats and other limited resources that a request holds. They are released when the response is closed and the
+ * handler has finished, so that a client that disconnects cannot get a new seat while its old request is still running.
  */
 export class RequestHolds {
   #held: Disposable[] = [];

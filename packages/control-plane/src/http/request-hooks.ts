@@ -26,9 +26,12 @@ import type { ClusterInfo, ServerLimits } from './server-options.ts';
 import type { StandingAccess } from './standing-access.ts';
 
 export interface RequestHooks {
-  /** First of all: notes what the request is about, and counts and logs it when its response is closed, hijacked or not. */
+  /**
+   * The first hook. It records the request's target, and updates metrics and logs when the response closes, even if
+   * hijacked.
+   */
   begin(request: FastifyRequest, reply: FastifyReply): Promise<void>;
-  /** Establishes who asks and whether they may; refuses with 401, 403, or 429 when too much is going on. */
+  /** Authenticates, authorizes and applies flow control. Rejects with 401, 403 or 429. */
   admit(request: FastifyRequest, reply: FastifyReply): Promise<void>;
   inflight(): Readonly<Record<'mutating' | 'readOnly', number>>;
 }
@@ -103,10 +106,10 @@ export function requestHooks(options: RequestHooksOptions): RequestHooks {
       using _admission = target.kind === 'longRunning' ? seat : undefined;
       if (target.kind !== 'longRunning') holds.add(counted(inflight, target.kind, seat));
       state.decision = await permit(options.authorize, requester, target);
-      if (holds.isClosed) throw serviceUnavailable('the client has left');
+      if (holds.isClosed) throw serviceUnavailable('the client disconnected');
       if (target.kind !== 'longRunning') return await reserveBody(options, request, holder);
       holds.add(shares.takeLongRunning(holder));
-      // Such a handler writes its own headers, past the framework.
+      // Long-running handlers write their own headers, bypassing Fastify.
       for (const [name, value] of Object.entries(classification.schema.headers)) reply.raw.setHeader(name, value);
       options.audit?.started(request);
       keepAdmitted(options, own, request, reply);
@@ -141,7 +144,7 @@ async function reserveBody(
   holds.add(await shares.reserveBytes(holder, 'bodies', bytes, holds.signal));
 }
 
-/** Who sends a request, and whom he counts as. */
+/** Returns the authenticated user and the effective user after impersonation. */
 async function sender(
   { authenticate, authorize }: RequestHooksOptions,
   request: FastifyRequest,
@@ -150,7 +153,7 @@ async function sender(
   return { own, requester: await impersonated(authorize, own, request.headers) };
 }
 
-/** A request without an end of its own goes on as long as it would still be admitted. */
+/** Keeps a long-running request open only while it would still be authorized. */
 function keepAdmitted(
   options: RequestHooksOptions,
   own: Requester,
@@ -166,7 +169,7 @@ function keepAdmitted(
       await permit(options.authorize, requester, stateOf(request).target);
     },
     end() {
-      request.log.info('a stream ends: who opened it may not have it any more');
+      request.log.info('closing a stream because its user no longer has access');
       if (!streams.end(raw)) raw.destroy();
     },
   });
@@ -179,7 +182,7 @@ function isServed(kinds: KindDirectory, { group, version, plural, subresource }:
   return kind.subresources.some(({ name }) => name === subresource);
 }
 
-/** Who answered, under which id it stands in the log, and whether this server has a leader to ask. */
+/** Sets headers with the audit id, this server's name, and whether it has a leader. */
 function describeServer(
   { store, clusterInfo }: RequestHooksOptions,
   request: FastifyRequest,
@@ -244,7 +247,7 @@ function connectionOf(request: FastifyRequest): object {
   return session ?? request.raw.socket ?? request;
 }
 
-/** HTTP/2 keeps the connection one level deeper; injected requests have none. */
+/** With HTTP/2, the socket belongs to the session. Injected requests have none. */
 export function tlsSocket(request: FastifyRequest): TLSSocket | undefined {
   const stream = (request.raw as { readonly stream?: { readonly session?: { readonly socket?: TLSSocket } } }).stream;
   const socket = stream?.session?.socket ?? (request.raw.socket as TLSSocket | undefined);

@@ -1,6 +1,6 @@
 import { Counter, Gauge, Histogram, type Registry as MetricsRegistry } from 'prom-client';
 
-/** What a finished request is counted under; empty texts where a label does not apply. */
+/** The metric labels of a request. Labels that do not apply are empty. */
 export interface RequestLabels {
   readonly verb: string;
   readonly group: string;
@@ -12,17 +12,17 @@ export interface RequestLabels {
 
 export type RequestKind = 'mutating' | 'readOnly';
 
-/** Metrics of the edge under the names that dashboards for Kubernetes' API server know. */
+/** Request metrics, with the names that kube-apiserver dashboards expect. */
 export interface RequestMetrics {
   finished(labels: RequestLabels, code: number, seconds: number): void;
-  /** For requests that end by themselves: the time without waits that the server is not responsible for. */
+  /** Records the latency of a request that is not long-running, excluding waits that the server does not cause. */
   served(labels: RequestLabels, seconds: number): void;
-  /** Sampled when metrics are read; the same below. */
+  /** Sampled at each scrape, as is `observeObjects`. */
   observeInflight(sample: () => Readonly<Record<RequestKind, number>>): void;
-  /** Objects per resource, as this server knows them. */
+  /** Objects per resource in this server's cache. */
   observeObjects(sample: () => ReadonlyMap<string, number>): void;
   longRunning(labels: RequestLabels, change: 1 | -1): void;
-  /** To be asked for once per watch: the returned function adds to the count. */
+  /** Call once per watch. The returned function adds to the count. */
   watchEventCounter(kind: {
     readonly group: string;
     readonly version: string;
@@ -41,20 +41,20 @@ export function createRequestMetrics(registry: MetricsRegistry): RequestMetrics 
   const registers = [registry];
   const total = new Counter({
     name: 'apiserver_request_total',
-    help: 'Requests answered.',
+    help: 'Completed API requests.',
     labelNames: [...requestLabels, 'code'],
     registers,
   });
   const duration = new Histogram({
     name: 'apiserver_request_duration_seconds',
-    help: 'Time to answer; without watches and followed logs.',
+    help: 'Request latency in seconds, excluding watches and followed logs.',
     labelNames: requestLabels,
     buckets: secondsBuckets,
     registers,
   });
   const sliDuration = new Histogram({
     name: 'apiserver_request_sli_duration_seconds',
-    help: 'Time to answer, without waits in queues and for webhooks; not for watches and other streams.',
+    help: 'Request latency in seconds, excluding time in queues and webhooks. Watches and other streams are not counted.',
     labelNames: [...requestLabels, 'component'],
     buckets: sliBuckets,
     registers,
@@ -86,7 +86,7 @@ export function createRequestMetrics(registry: MetricsRegistry): RequestMetrics 
     observeInflight(sample) {
       new Gauge({
         name: 'apiserver_current_inflight_requests',
-        help: 'Requests at work: mutating, readOnly.',
+        help: 'Requests in flight, by kind: mutating or readOnly.',
         labelNames: ['request_kind'],
         registers,
         collect() {
@@ -97,7 +97,7 @@ export function createRequestMetrics(registry: MetricsRegistry): RequestMetrics 
     observeObjects(sample) {
       new Gauge({
         name: 'apiserver_storage_objects',
-        help: 'Stored objects, as this server knows them.',
+        help: 'Stored objects in the cache of this server.',
         labelNames: ['resource'],
         registers,
         collect() {

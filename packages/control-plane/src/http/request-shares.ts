@@ -4,7 +4,7 @@ import { largeBytes } from './large-bodies.ts';
 import { stateOf } from './request-state.ts';
 import type { ServerParts } from './server-parts.ts';
 
-/** A client that takes nothing of a large answer for this long is disconnected, so that the memory is free again. */
+/** A client that reads nothing of a large response for this long is disconnected, to free the memory. */
 const stalledAnswerMs = 60_000;
 
 /** A request that is being served. */
@@ -20,18 +20,18 @@ export function shareHolderOf(request: FastifyRequest): ShareHolder {
   return holder;
 }
 
-/** Waits until the user may have an answer of this size in memory. It stays reserved until the client has taken it. */
+/** Waits until the user may hold a response of this size in memory. It stays reserved until the client has read it. */
 export async function reserveAnswer({ reply, request, server }: ServedRequest, bytes: number): Promise<void> {
   if (bytes <= largeBytes) return;
   const { holds } = stateOf(request);
   const holder = shareHolderOf(request);
   holds.add(await server.shares.reserveBytes(holder, 'answers', bytes, holds.signal));
   reply.raw.setTimeout(stalledAnswerMs, () => reply.raw.destroy());
-  // Large answers are encoded one at a time, so that node heartbeats and small requests are served between them.
+  // Large responses are encoded one at a time, so that node heartbeats and small requests are served between them.
   if (!holder.isExempt) await server.registry.steps.next(bytes);
 }
 
-/** The same for the initial objects of a watch, which are sent one by one. Dispose when they are sent. */
+/** Reserves memory for the initial objects of a watch, which are sent one by one. Dispose when they are sent. */
 export async function reserveInitialEvents(
   { request, server }: ServedRequest,
   objects: readonly { readonly value: Uint8Array }[],

@@ -8,28 +8,28 @@ import type { RequestTarget } from './request-target.ts';
 /** Times of the monotonic clock. */
 export interface Wait {
   readonly fromMs: number;
-  /** Absent while the wait goes on. */
+  /** Absent while the wait is in progress. */
   toMs?: number;
 }
 
-/** What the hooks know of a request and hand on to its handler. */
+/** The per-request state that the hooks pass to the handler. */
 export interface RequestState {
   readonly startedMs: number;
   readonly target: RequestTarget;
   requester: Requester | undefined;
   /** The result of authorization, once the request is allowed. */
   decision?: Decision;
-  /** Who sent the request, when he asked to be taken for somebody else. */
+  /** The authenticated user, if the request uses impersonation. */
   impersonator?: Requester;
-  /** What webhooks and policies want to have noted. */
+  /** Audit annotations from webhooks and policies. */
   readonly notes: Map<string, string>;
   /** Waits that the server is not responsible for: in a flow control queue, and for webhooks. They may overlap. */
   readonly waits: Wait[];
   /** The body, once its handler has read it as text. Not known to be valid. */
   sentJson?: string;
-  /** Of an object that is to be created: its path has none. Not known to be valid. */
+  /** The name in the body of a create request, whose path has none. Not validated. */
   sentName?: unknown;
-  /** Whom the request is counted for, once it is classified. */
+  /** The user whose limits the request counts against. Set after classification. */
   holder?: ShareHolder;
   readonly holds: RequestHolds;
 }
@@ -42,11 +42,11 @@ export function setState(request: FastifyRequest, state: RequestState): void {
 
 export function stateOf(request: FastifyRequest): RequestState {
   const state = states.get(request);
-  if (state === undefined) throw new Error(`the request for ${request.url} has passed no hook`);
+  if (state === undefined) throw new Error(`the request for ${request.url} has no state because the onRequest hook did not run`);
   return state;
 }
 
-/** The time during which at least one of the waits went on. */
+/** The total time during which at least one of the waits was in progress. */
 export function waitedMs(waits: readonly Wait[], nowMs: number): number {
   let total = 0;
   let countedToMs = Number.NEGATIVE_INFINITY;

@@ -3,23 +3,23 @@ import { type Query, queryFlag, queryText } from '@berth/registry';
 import type { RequestKind, RequestLabels } from './request-metrics.ts';
 import { parseResourcePath, type ResourcePath } from './resource-path.ts';
 
-/** What a request is about, told from its method and address alone: for access, limits, metrics and the log. */
+/** The target of a request, derived from its method and URL, for authorization, limits, metrics and logging. */
 export interface RequestTarget {
   readonly attributes: Access;
   /** A permission on a resource that allows this path too, besides a permission on the path itself. */
   readonly equivalent?: Access;
   readonly path?: ResourcePath;
   readonly labels: RequestLabels;
-  /** `longRunning`: has no end of its own, and its duration says nothing. */
+  /** `longRunning` requests have no natural end, so their duration is meaningless. */
   readonly kind: RequestKind | 'longRunning';
 }
 
 const longRunningSubresources = new Set(['log', 'exec', 'attach', 'portforward', 'proxy']);
 
 export interface ServedPaths {
-  /** Whether a path names a kind and sub-resource of ours: only those become labels of metrics. */
+  /** Whether a path names a served kind and subresource. Only those become metric labels. */
   isServed(path: ResourcePath): boolean;
-  /** Whether another server serves a version: its sub-resources may have paths of their own. */
+  /** Whether a group version is aggregated. Its subresources may have additional path segments. */
   isPassedOn(group: string, version: string): boolean;
 }
 
@@ -42,7 +42,7 @@ export function requestTarget(
   };
 }
 
-/** As far as it names a sub-resource: what comes behind that does not matter for access. */
+/** Parses an aggregated API path up to the subresource. The rest does not affect authorization. */
 function parseLongPath(path: string, isPassedOn: ServedPaths['isPassedOn']): ResourcePath | undefined {
   const segments = path.split('/');
   const [, root, group = '', version = '', first] = segments;
@@ -51,8 +51,8 @@ function parseLongPath(path: string, isPassedOn: ServedPaths['isPassedOn']): Res
 }
 
 /**
- * As roles see it: a namespace lies in itself, so that whoever has a role in it may look at it, and who asks for the one object of a name
- * needs the right to that one alone.
+ * The resource as RBAC sees it. A Namespace counts as being in itself, so that a role in it can read it. A list or
+ * watch that selects one name needs only the permission for that name.
  */
 function accessed(path: ResourcePath, verb: string, query: Query): AccessedResource {
   if (path.plural === 'namespaces' && path.group === '' && path.name !== undefined)
@@ -68,7 +68,7 @@ function selectedName(selector: string | undefined): string | undefined {
     return parseFieldQuery(selector).find(({ field, operator }) => field === 'metadata.name' && operator === '=')
       ?.value;
   } catch {
-    // Refused with a sentence of its own later.
+    // The handler rejects the selector later with a specific error.
     return undefined;
   }
 }

@@ -1,4 +1,4 @@
-/** What a path below `/api` or `/apis` names. */
+/** A parsed path below `/api` or `/apis`. */
 export interface ResourcePath {
   /** Empty for the core group. */
   readonly group: string;
@@ -8,19 +8,19 @@ export interface ResourcePath {
   readonly namespace?: string;
   readonly name?: string;
   readonly subresource?: string;
-  /** The path began with `watch/`, as clients asked before there was `?watch=true`: for one object or all of a collection. */
+  /** Set for the legacy `watch/` path prefix, for one object or a whole collection. */
   readonly watched?: { readonly name?: string };
 }
 
-/** `/namespaces/NAME/status` is the namespace's own; every other third word is a kind inside the namespace. */
+/** Subresources of a Namespace. Any other segment after `/namespaces/NAME` is a resource in the namespace. */
 const namespaceSubresources = new Set(['status', 'finalize']);
 
-/** What stands behind it is a path of its own, for whoever is asked through the server. */
+/** The segments after this subresource are a path on the proxy target. */
 const proxy = 'proxy';
 
 /**
- * `/api/v1/namespaces/default/pods/web-1/log` and its like. Undefined when the path has no such form; whether the kind
- * exists is not asked here.
+ * Parses a path such as `/api/v1/namespaces/default/pods/web-1/log`. Returns undefined for other paths. It does not
+ * check that the kind exists.
  */
 export function parseResourcePath(path: string): ResourcePath | undefined {
   const segments = decodeSegments(beforeProxied(path));
@@ -31,7 +31,7 @@ export function parseResourcePath(path: string): ResourcePath | undefined {
   return undefined;
 }
 
-/** Behind `proxy` follows the path of another program, which is not ours to read. */
+/** Removes the part after `proxy`, which belongs to the proxy target. */
 function beforeProxied(path: string): string {
   const segments = path.split('/');
   const place = segments[3] === 'namespaces' ? 7 : 5;

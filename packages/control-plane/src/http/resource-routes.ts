@@ -37,7 +37,7 @@ import { watchObjects } from './watch-handler.ts';
 type Handler = (call: ApiCall) => Promise<Answer>;
 type Handlers = Readonly<Partial<Record<string, Handler>>>;
 
-/** What can be done with `…/pods`, by verb. */
+/** The handlers for a collection such as `…/pods`, by verb. */
 const collection: Handlers = {
   list: listObjects,
   watch: watchObjects,
@@ -45,7 +45,7 @@ const collection: Handlers = {
   deletecollection: deleteCollection,
 };
 
-/** What can be done with `…/pods/web-1`. */
+/** The handlers for an object such as `…/pods/web-1`. */
 const object: Handlers = {
   get: getObject,
   update: updateObject('object'),
@@ -53,7 +53,7 @@ const object: Handlers = {
   delete: deleteObject,
 };
 
-/** What can be done with `…/pods/web-1/NAME`, for those sub-resources that a kind lists. */
+/** The handlers for `…/pods/web-1/NAME`, used if the kind lists the subresource. */
 const subresources: Readonly<Record<string, Handlers>> = {
   status: { get: getObject, update: updateObject('status-and-labels'), patch: patchObject('status-and-labels') },
   approval: { get: getObject, update: updateObject('status-and-labels'), patch: patchObject('status-and-labels') },
@@ -74,7 +74,7 @@ const subresources: Readonly<Record<string, Handlers>> = {
   token: { create: createToken },
 };
 
-/** All kinds of the table below `/api` and `/apis`, found by their path at the time of the request. */
+/** Serves all kinds below `/api` and `/apis`. The kind is looked up for each request. */
 export function resourceRoutes(app: FastifyInstance, server: ServerParts): void {
   app.removeAllContentTypeParsers();
   app.addContentTypeParser('*', receiveBody(server.limits.bodyBytes));
@@ -123,7 +123,7 @@ function kindAt(server: ServerParts, path: ResourcePath): Kind {
   return kind;
 }
 
-/** Manifests outlive versions: who asks for one that Kubernetes has dropped learns which one to use. */
+/** Tells a client that requests a version which Kubernetes has removed which version to use. */
 function otherVersion({ registry }: ServerParts, { group, plural, version }: ResourcePath): string | undefined {
   const served = registry.kinds.all.find(
     (kind) => kind.plural === plural && (kind.group === group || group === 'extensions'),

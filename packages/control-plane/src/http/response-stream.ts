@@ -1,23 +1,23 @@
 import type { ServerResponse } from 'node:http';
 import type { Http2ServerResponse } from 'node:http2';
 
-/** The two kinds of response that fastify hands out, as far as streaming needs them. */
+/** Fastify's raw HTTP/1 or HTTP/2 response. */
 export type RawResponse = ServerResponse | Http2ServerResponse;
 
-/** Given to a client that stopped reading before its connection is cut. */
+/** The grace period for a client that has stopped reading, before its connection is destroyed. */
 export const lingerMs = 5_000;
 
-/** A response that stays open and is written piece by piece, bounded: nobody's slowness costs more than its limit. */
+/** A streamed response with a bounded buffer, so that a slow client cannot use unlimited memory. */
 export interface StreamedResponse {
-  /** Whether the client has left, perhaps before anybody listened for it. */
+  /** Whether the client has disconnected, possibly before a listener was attached. */
   readonly isGone: boolean;
-  /** Pieces that belong together, in one go. False when more than the limit is waiting to be sent; nothing is added then. */
+  /** Writes the chunks together. Returns false and writes nothing if the buffer is over its limit. */
   offer(...pieces: readonly Uint8Array[]): boolean;
-  /** Waits until the client has taken enough; false when it is gone. */
+  /** Writes and waits for the buffer to drain. Resolves to false if the client is gone. */
   send(bytes: Uint8Array): Promise<boolean>;
-  /** Ends orderly; what is waiting is still sent. */
+  /** Ends the response gracefully, after sending the buffered data. */
   end(): void;
-  /** Cuts the connection, so that the client cannot take what it has for the whole. */
+  /** Destroys the connection, so that the client cannot mistake a partial response for a complete one. */
   abort(): void;
 }
 
@@ -36,7 +36,7 @@ export class ResponseStream implements StreamedResponse {
     return 'stream' in this.#raw ? this.#raw.stream.destroyed : this.#raw.destroyed;
   }
 
-  /** Sends the headers at once: a client may wait for them long before the first byte of the body. */
+  /** Sends the headers immediately, because the first byte of the body may come much later. */
   open(headers: Readonly<Record<string, string>>): void {
     (this.#raw as ServerResponse).writeHead(200, { ...headers });
     (this.#raw as ServerResponse).flushHeaders();

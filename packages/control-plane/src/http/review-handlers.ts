@@ -21,7 +21,10 @@ import { valueAnswer } from './object-answer.ts';
 import { readBody } from './sub-resource-body.ts';
 import { writeContext } from './write-context.ts';
 
-/** Questions about who may do what, and who somebody is. They are posted like objects, answered at once and never stored. */
+/**
+ * The authentication and authorization review kinds. They are posted like objects, evaluated immediately and never
+ * stored.
+ */
 export const reviewKinds: readonly Kind[] = [
   localSubjectAccessReview,
   selfSubjectAccessReview,
@@ -65,7 +68,7 @@ export const reviewHandlers: Readonly<Record<string, (call: ApiCall) => Promise<
     const status =
       verdict?.kind === 'accepted'
         ? { authenticated: true, user: userInfoOf(verdict.requester), audiences: verdict.audiences }
-        : { authenticated: false, error: verdict?.reason ?? 'this token is not one of this cluster, or has ended' };
+        : { authenticated: false, error: verdict?.reason ?? 'the token has expired or was not issued by this cluster' };
     return answer(call, { spec, status });
   },
 };
@@ -99,7 +102,7 @@ function accessOf({ nonResourceAttributes, resourceAttributes }: AskedAttributes
   };
 }
 
-/** The entries that say something. */
+/** Drops empty and undefined entries. */
 function given<K extends string>(texts: Readonly<Record<K, string | undefined>>): Readonly<Partial<Record<K, string>>> {
   return Object.fromEntries(Object.entries(texts).filter(([, text]) => text !== undefined && text !== '')) as Readonly<
     Partial<Record<K, string>>

@@ -23,7 +23,7 @@ export interface ApiServerOptions {
   readonly authenticate: Authenticate;
   readonly authorize: Authorize;
   readonly rulesOf: RulesOf;
-  /** Whom a bearer token stands for, whoever sends it. */
+  /** Identifies the user of a bearer token, regardless of who presents it. */
   readonly judgeToken: JudgeToken;
   readonly tokens: ServiceAccountTokens;
   /** Absent only in tests that inject requests. */
@@ -35,20 +35,23 @@ export interface ApiServerOptions {
   readonly world: World;
   readonly log: Logger;
   readonly clusterInfo: ClusterInfo;
-  /** APIs that services of the cluster serve; absent only in tests that need none. */
+  /** The aggregated APIs. Absent only in tests that need none. */
   readonly extensions?: ExtensionApis;
-  /** Absent: nothing is written down of requests but the access log. */
+  /** If absent, requests appear only in the access log. */
   readonly audit?: AuditTrail;
-  /** Adds routes beside the API before the server listens. */
+  /** Adds further routes before the server listens. */
   readonly extend?: RouteExtension;
   readonly limits?: Partial<ServerLimits>;
 }
 
-/** Routes of others. Bodies are parsed as JSON; thrown `ApiError`s are answered as Status, all else as internal error. */
+/**
+ * Additional routes. Bodies are parsed as JSON. A thrown `ApiError` becomes a Status, and any other error an internal
+ * error.
+ */
 export interface RouteExtension {
-  /** Answered to everybody: the route itself must establish who asks (join, renewal). */
+  /** Routes without authentication. They must identify the client themselves (join, renewal). */
   open?(app: FastifyInstance): void | Promise<void>;
-  /** Behind authentication and authorisation, by path. */
+  /** Routes behind authentication and path-based authorization. */
   guarded?(app: FastifyInstance, server: ServerParts): void | Promise<void>;
 }
 
@@ -56,7 +59,7 @@ export interface RouteExtension {
 export interface TlsOptions {
   readonly key: string;
   readonly cert: string;
-  /** Certificates that client certificates must come from. */
+  /** The CAs that client certificates must chain to. */
   readonly ca: string;
   /** Offers HTTP/2 by ALPN beside HTTP/1.1. Default false. */
   readonly http2?: boolean;
@@ -70,21 +73,27 @@ export interface ClusterInfo {
 }
 
 export interface ServerLimits {
-  /** Of a request body; more is answered 413. */
+  /** The size limit of a request body. Larger bodies get 413. */
   readonly bodyBytes: number;
   /** Requests served at once, long-running and exempt ones aside. The priority levels divide them. */
   readonly requestSeats: number;
-  /** Watches, followed logs and streams at once. Exempt users have as many again, and so of the next two. */
+  /**
+   * Concurrent watches, followed logs and streams. Exempt users have a separate limit of the same size, also for the
+   * next two.
+   */
   readonly longRunningRequests: number;
-  /** Of large request bodies that are being received or stored; more wait. */
+  /** Bytes of large request bodies that are being received or stored. Further requests wait. */
   readonly bodyBytesInFlight: number;
-  /** Of large answers that clients have not taken yet; more wait. */
+  /** Bytes of large responses that clients have not read yet. Further requests wait. */
   readonly answerBytesInFlight: number;
-  /** What may be stored in one namespace by permissions from its RoleBindings; more is answered 429. Infinity: no limit. */
+  /**
+   * Bytes that users may write to a namespace with permissions from its RoleBindings. Further writes get 429. Infinity
+   * disables the limit.
+   */
   readonly namespaceWriteBytesPerHour: number;
-  /** Waiting to be sent to one watcher; at more the watch is closed. */
+  /** The send buffer of one watch. The watch is closed when it overflows. */
   readonly watchBufferBytes: number;
-  /** A watch without `timeoutSeconds` ends after a random time between this and its double. */
+  /** A watch without `timeoutSeconds` ends after a random time between this value and twice this value. */
   readonly watchSecondsMin: number;
 }
 

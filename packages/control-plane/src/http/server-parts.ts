@@ -5,7 +5,7 @@ import type { OpenStreams } from './open-streams.ts';
 import type { RequestMetrics } from './request-metrics.ts';
 import type { ApiServerOptions, ServerLimits } from './server-options.ts';
 
-/** What handlers share. */
+/** The dependencies of the handlers. */
 export interface ServerParts
   extends Pick<
     ApiServerOptions,

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { sourceCommit } from './source-commit.ts';
 
-/** What `GET /version` answers; `major` and `minor` are whole numbers. */
+/** The response of `GET /version`. `major` and `minor` contain only digits. */
 export interface ServerVersion {
   readonly major: string;
   readonly minor: string;

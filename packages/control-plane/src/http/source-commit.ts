@@ -1,12 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/**
- * The commit that this program was checked out at, read from the files of git; `unknown` where it came some other way, as in a package.
- * `root` is the folder of the whole checkout.
- */
+/** The checked-out commit, read from `.git`, or `unknown` for an installed package. `root` is the repository root. */
 export function sourceCommit(root: string): string {
-  // Built elsewhere, the folder may be somebody's home with a repository of its own.
+  // In an installed package, this directory could be a home directory with an unrelated repository.
   if (!existsSync(join(root, 'packages', 'control-plane'))) return 'unknown';
   try {
     const git = join(root, '.git');

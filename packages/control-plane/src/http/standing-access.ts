@@ -2,11 +2,11 @@ import { resources } from '@berth/api';
 import type { ObjectCache, ObjectChange, Requester } from '@berth/registry';
 import type { World } from '@berth/world';
 
-/** An admitted request that has no end of its own. */
+/** An authorized long-running request. */
 export interface StandingRequest {
-  /** Who sent it. */
+  /** The authenticated user. */
   readonly sender: Requester;
-  /** Rejects when he may not have it any more. */
+  /** Rejects if the user no longer has access. */
   readonly admit: () => Promise<unknown>;
   readonly end: () => void;
 }
@@ -14,7 +14,7 @@ export interface StandingRequest {
 export interface StandingAccessOptions {
   readonly cache: Pick<ObjectCache, 'onChange'>;
   readonly world: Pick<World, 'timers'>;
-  /** Whether a failure says that somebody is refused, not that nobody can tell at the moment. */
+  /** Whether an error is a definite denial and not a temporary failure. */
   isRefusal(error: unknown): boolean;
 }
 
@@ -25,17 +25,17 @@ const rolesAndBindings = new Set(
 const podNameKey = 'authentication.kubernetes.io/pod-name';
 const tokenSecret = 'kubernetes.io/service-account-token';
 
-/** A binding that is replaced is gone for a moment; many changes at once are looked at together. */
+/** A replaced binding is briefly absent, so changes are batched for this long. */
 const lookAfterMs = 250;
 
 /**
- * Who was admitted once may go on as long as he still would be: watches, logs and streams are admitted again when roles change, and those of a service account
- * when something goes that its token may have been made for. Whoever is refused then is cut off.
+ * Closes watches, logs and streams whose user has lost access. All are reauthorized when roles change, and those of a
+ * service account when an object that its token may be bound to is deleted.
  */
 export class StandingAccess implements Disposable {
   readonly #options: StandingAccessOptions;
   readonly #requests = new Set<StandingRequest>();
-  /** What tokens stood and fell with, and is gone. */
+  /** Deleted objects that tokens may be bound to. */
   readonly #gone = new Set<string>();
   readonly #following: Disposable;
   #isEverybodyDoubtful = false;
@@ -46,7 +46,7 @@ export class StandingAccess implements Disposable {
     this.#following = options.cache.onChange((change) => this.#take(change));
   }
 
-  /** Dispose when the request has ended by itself. */
+  /** Dispose of the result when the request ends normally. */
   add(request: StandingRequest): Disposable {
     this.#requests.add(request);
     return { [Symbol.dispose]: () => this.#requests.delete(request) };
@@ -87,7 +87,7 @@ export class StandingAccess implements Disposable {
       if (!this.#requests.has(request)) return;
       if (this.#options.isRefusal(error)) request.end();
       else {
-        // Without a quorum nobody knows; it is asked again until somebody does.
+        // Without a quorum there is no decision, so retry until there is one.
         this.#isEverybodyDoubtful = true;
         this.#look ??= this.#options.world.timers.after(lookAfterMs, () => void this.#lookAtAll());
       }
@@ -95,7 +95,7 @@ export class StandingAccess implements Disposable {
   }
 }
 
-/** What the token of a service account may have been made for: its account, a pod, a Secret of its namespace. */
+/** The objects that a service account token may be bound to: the account, a pod, or a Secret in its namespace. */
 function groundsOf({ extra = {}, user }: Requester): readonly string[] {
   const [, namespace, name] = /^system:serviceaccount:([^:]+):([^:]+)$/.exec(user) ?? [];
   if (namespace === undefined) return [];

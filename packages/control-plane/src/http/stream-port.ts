@@ -34,8 +34,8 @@ export interface ConnectStream {
 export type StreamRequest = ExecStream | AttachStream | ConnectStream | LogsTunnel;
 
 /**
- * Runs a request on a node with streams in both directions, whichever server holds the session of its agent: the agent connects to this server.
- * Resolves when it runs; rejects with an `ApiError` when the node cannot be reached or refuses. What it says then ends with a Status. Aborting the
- * signal ends both sides.
+ * Opens a bidirectional stream to a node. The agent connects to this server, regardless of which server holds its
+ * session. Rejects with an `ApiError` if the node is unreachable or rejects the request. The stream ends with a Status.
+ * Aborting the signal closes both sides.
  */
 export type OpenStream = (nodeName: string, request: StreamRequest, signal: AbortSignal) => Promise<ChannelEnd>;

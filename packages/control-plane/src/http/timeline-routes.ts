@@ -8,14 +8,14 @@ import { stateOf } from './request-state.ts';
 import type { ServerParts } from './server-parts.ts';
 import { Visibility } from './visibility.ts';
 
-/** Written all the time, and about something else that has its own history. */
+/** Omitted by default: they change constantly and describe other objects, which have their own history. */
 const unasked = new Set(['events', 'leases.coordination.k8s.io', 'endpoints', 'endpointslices.discovery.k8s.io']);
 
-/** `GET /berth/v1/history`: what happened to all objects of all kinds, of those that the asker may list. */
+/** `GET /berth/v1/history`: the changes of all objects that the user may list. */
 export function timelineRoutes(app: FastifyInstance, server: ServerParts): void {
   app.get('/berth/v1/history', async (request, reply): Promise<ChangeList> => {
     const { holds, requester } = stateOf(request);
-    if (requester === undefined) throw new Error('the timeline is asked for by nobody');
+    if (requester === undefined) throw new Error('the timeline route was reached without authentication');
     using _work = holds.retain();
     await reserveAnswer({ server, request, reply }, foundBytesMax);
     const query = request.query as Query;
@@ -52,11 +52,11 @@ async function firstVisible(
   return revision(first);
 }
 
-/** `kinds=pods,deployments.apps`; undefined: all that are worth a line. */
+/** Parses `kinds=pods,deployments.apps`. Undefined selects the default kinds. */
 function wantedKinds({ registry }: ServerParts, query: Query): ReadonlySet<string> | undefined {
   const asked = queryText(query, 'kinds')?.split(',');
   const unknown = asked?.find((resource) => !registry.kinds.all.some((kind) => kind.resource === resource));
   if (unknown !== undefined)
-    throw badRequest(`kinds: wanted resources such as pods or deployments.apps, got ${JSON.stringify(unknown)}`);
+    throw badRequest(`kinds: must be resources such as pods or deployments.apps, got ${JSON.stringify(unknown)}`);
   return asked === undefined ? undefined : new Set(asked);
 }

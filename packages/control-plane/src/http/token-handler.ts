@@ -29,7 +29,7 @@ const tokenRequestKind: BodyKind<TokenRequest> = {
 
 const fresh = { kind: 'linearizable' } as const;
 
-/** `POST …/serviceaccounts/NAME/token`: what `kubectl create token` sends. */
+/** `POST …/serviceaccounts/NAME/token`, used by `kubectl create token`. */
 export async function createToken(call: ApiCall): Promise<Answer> {
   const { metadata, spec } = readBody(call, tokenRequestKind, writeContext(call));
   const { registry, tokens } = call.server;
@@ -57,7 +57,7 @@ export async function createToken(call: ApiCall): Promise<Answer> {
 
 type Bound = NonNullable<TokenRequest['spec']['boundObjectRef']>;
 
-/** The object with which the token is to end; it must be there, and a pod must run as the account. */
+/** Resolves the object that the token is bound to. It must exist, and a pod must run as the service account. */
 async function boundTo(call: ApiCall, { kind = '', name = '', uid }: Bound): Promise<Partial<AccountClaims>> {
   if (kind === '' || name === '') throw badRequest('spec.boundObjectRef: must name an object by kind and name');
   if (kind === 'Node') return { node: identified(await readBound(call, resources.nodes, name, uid)) };

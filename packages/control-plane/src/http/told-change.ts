@@ -7,7 +7,7 @@ export function toldChange({ cause, event, revision, wallMs }: PastChange): Told
   const before = event.previous === undefined ? undefined : decodeStored(event.previous);
   const after = event.kind === 'put' ? decodeStored(event.kv) : undefined;
   const shown = after ?? before;
-  if (shown === undefined) throw new Error(`the change at revision ${revision} has neither a before nor an after`);
+  if (shown === undefined) throw new Error(`the change at revision ${revision} has neither an old nor a new object`);
   const { kind, name, trigger } = parseCause(cause);
   const client = kind === 'user' && after !== undefined ? clientOf(before, after) : undefined;
   const isChange = before !== undefined && after !== undefined;
@@ -30,13 +30,13 @@ export function toldChange({ cause, event, revision, wallMs }: PastChange): Told
   };
 }
 
-/** For who may not read the object: when something of its kind changed, and what kind of writer did it. */
+/** Redacts a change for a user who may not read the object, leaving the time, the kind and the type of writer. */
 export function withheld({ by, object, revision, time, type }: ToldChange): ToldChange {
   const { apiVersion, kind } = object;
   return { revision, time, type, object: { apiVersion, kind }, by: { kind: by.kind }, fields: [], moreFields: 0 };
 }
 
-/** Whoever changed fields stands in `managedFields` with what is theirs since. */
+/** The field manager of a change is the one whose `managedFields` entry changed. */
 function clientOf(before: StoredObject | undefined, after: StoredObject): string | undefined {
   const known = before?.metadata.managedFields ?? [];
   return after.metadata.managedFields?.findLast((entry) => !known.some((other) => deepEqual(other, entry)))?.manager;

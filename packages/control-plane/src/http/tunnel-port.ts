@@ -16,9 +16,9 @@ export interface LogsTunnel {
 export type TunnelRequest = LogsTunnel;
 
 /**
- * Runs a request on a node and streams what comes back, whichever server holds the session of its agent. Rejects with an
- * `ApiError` when the node cannot be reached or refuses; the stream throws one when it breaks off. Aborting the
- * signal ends both sides.
+ * Runs a request on a node and streams its output, regardless of which server holds the agent's session. Rejects with
+ * an `ApiError` if the node is unreachable or rejects the request, and the stream throws one if it is interrupted.
+ * Aborting the signal closes both sides.
  */
 export type OpenTunnel = (
   nodeName: string,

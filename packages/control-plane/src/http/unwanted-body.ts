@@ -1,13 +1,13 @@
 import type { IncomingMessage } from 'node:http';
 import type { Timers } from '@berth/world';
 
-/** A client that sends more than this is cut off after all. */
+/** A client that sends more than this is disconnected. */
 const discardedBytesMax = 32 << 20;
 const discardingMsMax = 2_000;
 
 /**
- * Reads on what a client sends although its body was refused before its end. Closing the connection under a client that still writes
- * would show it a broken pipe instead of the refusal. Resolves when the client has sent everything, is gone, or has had its chance.
+ * Drains the rest of a rejected body. Closing the connection while the client is writing would give it a broken pipe
+ * instead of the error. Resolves when the client finishes, disconnects or reaches a limit.
  */
 export async function discardBody(request: IncomingMessage, timers: Timers): Promise<void> {
   if (request.readableEnded || request.destroyed) return;

@@ -2,26 +2,26 @@ import { type IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
 
-/** A connection that its client wants to use for something else than HTTP, as it is before it was answered. */
+/** A connection whose client has requested a protocol upgrade that has not been accepted yet. */
 export interface Upgrade {
   readonly request: IncomingMessage;
   readonly socket: Duplex;
-  /** What came behind the request already. */
+  /** The bytes that were already received after the request. */
   readonly head: Buffer;
 }
 
 const protocols: ReadonlySet<string> = new Set(['websocket', 'spdy/3.1', 'berth-stream']);
 const upgrades = new WeakMap<object, Upgrade>();
 
-/** What the server of the HTTP framework is besides its declared type. */
+/** Members of Fastify's server that its declared type lacks. */
 interface UpgradingServer {
   shouldUpgradeCallback: (request: IncomingMessage) => boolean;
   on(event: 'upgrade', listener: (request: IncomingMessage, socket: Duplex, head: Buffer) => void): unknown;
 }
 
 /**
- * Requests for another protocol take the way of all others, with the same hooks: a handler asks `upgradeOf` and takes the connection over, or
- * answers as ever. Protocols that nobody here speaks are passed over, as HTTP wants it.
+ * Routes upgrade requests through the normal hooks. A handler calls `upgradeOf` to take over the connection, or
+ * responds normally. Unsupported protocols are ignored, as HTTP requires.
  */
 export function routeUpgrades(app: FastifyInstance): void {
   const server = app.server as unknown as UpgradingServer;
@@ -32,7 +32,7 @@ export function routeUpgrades(app: FastifyInstance): void {
     const response = new ServerResponse(request);
     response.shouldKeepAlive = false;
     response.assignSocket(socket as Parameters<ServerResponse['assignSocket']>[0]);
-    // The parser of HTTP has left this connection: it ends with its answer.
+    // The HTTP parser has detached from this connection, so it closes after the response.
     response.once('finish', () => socket.end());
     app.routing(
       request as Parameters<FastifyInstance['routing']>[0],
@@ -46,7 +46,7 @@ export function upgradeOf(raw: object): Upgrade | undefined {
   return upgrades.get(raw);
 }
 
-/** Writes the answer 101, after which the connection belongs to the caller. */
+/** Writes the 101 response, after which the caller owns the connection. */
 export function switchProtocols({ socket, head }: Upgrade, headers: Readonly<Record<string, string>>): Duplex {
   const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
   socket.write(`HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\n${lines.join('')}\r\n`);

@@ -5,15 +5,15 @@ import { ReadScope, type ScopeParts } from './read-scope.ts';
 type VisibilityParts = ScopeParts & { readonly registry: { readonly kinds: KindDirectory } };
 
 /**
- * Authorizes the objects that an answer mentions besides the one that was asked for: with `get` each by its name, with `list` by kind and
- * namespace. One instance serves one request, and asks each question once.
+ * Authorizes the other objects that a response mentions: by name for `get`, by kind and namespace for `list`. An
+ * instance serves one request and caches its decisions.
  */
 export class Visibility {
   readonly #parts: VisibilityParts;
   readonly #requester: Requester;
   readonly #verb: 'get' | 'list';
   readonly #scopes = new Map<string, Promise<ReadScope | undefined>>();
-  /** The first refusal has brought the roles up to date, so further ones need no quorum read. */
+  /** The first denial has brought the roles up to date, so further ones need no quorum read. */
   #freshness: 'cached' | undefined;
 
   constructor(parts: VisibilityParts, requester: Requester, verb: 'get' | 'list') {

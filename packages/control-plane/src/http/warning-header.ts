@@ -1,7 +1,7 @@
 import type { FastifyReply } from 'fastify';
 import { toHeaderValue } from './header-text.ts';
 
-/** More help nobody, and headers have limits too. */
+/** More warnings are not useful, and header size is limited. */
 const warningsMax = 20;
 const lengthMax = 400;
 

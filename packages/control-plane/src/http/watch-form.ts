@@ -6,7 +6,7 @@ import type { AnswerForm, MetaVersion } from './answer-form.ts';
 import type { EventForm } from './event-encoding.ts';
 import { partialOf, rowOf, tableOf } from './object-table.ts';
 
-/** How a watch is written: its changes, its bookmarks, its end by an error. One JSON document per line. */
+/** Encodes the events, bookmarks and final error of a watch, as one JSON document per line. */
 export interface WatchForm extends EventForm {
   bookmark(revision: number, annotations?: Readonly<Record<string, string>>): Buffer;
   /** An ERROR event with a Status, after which the watch ends. */
@@ -57,7 +57,7 @@ function metadataForm(version: MetaVersion): WatchForm {
   };
 }
 
-/** Every line carries the columns: then all watchers can share it, whichever is their first. */
+/** Every line includes the column definitions, so that watchers can share it even as their first event. */
 function tableForm(kind: Kind, version: MetaVersion, included: IncludeObject, world: World): WatchForm {
   const encode = (transition: Transition): Buffer => {
     const object = transition.object();

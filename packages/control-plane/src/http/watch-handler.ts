@@ -20,11 +20,11 @@ import { type WatchForm, watchForm } from './watch-form.ts';
 import { startWatch, type WatchStart } from './watch-start.ts';
 import { WatchStream } from './watch-stream.ts';
 
-/** Bookmarks tell an idle client how far it has come, so that it can resume there after hours of silence. */
+/** Bookmarks give an idle client a recent revision, so that it can resume after hours without events. */
 const bookmarkIntervalMs = 30_000;
 const initialEventsEnd = { 'k8s.io/initial-events-end': 'true' } as const;
 
-/** Answers changes as they happen, until the client leaves, its time is up or the server closes. */
+/** Streams changes until the client disconnects, the watch times out or the server shuts down. */
 export async function watchObjects(call: ApiCall): Promise<Answer> {
   const { server, kind, query, request, scope } = call;
   const options = parseWatchOptions(query);
@@ -111,7 +111,7 @@ async function followUntilEnd(
   if (reason.kind === 'slow') cutIfStuck(call, response);
 }
 
-/** The state so far, as fast as the client takes it; false when it left meanwhile. */
+/** Sends the initial objects with backpressure. Resolves to false if the client disconnected. */
 async function sendState(response: StreamedResponse, form: WatchForm, start: WatchStart): Promise<boolean> {
   for (const kv of start.initial) {
     const line = form.encode({ type: 'ADDED', bytes: kv, object: () => decodeStored(kv) });
@@ -120,13 +120,13 @@ async function sendState(response: StreamedResponse, form: WatchForm, start: Wat
   return start.announceEnd ? response.send(form.bookmark(start.revision, initialEventsEnd)) : true;
 }
 
-/** A client that does not even take what is already on its way holds memory for nothing. */
+/** Disconnects a client that does not read the buffered data, to free the memory. */
 function cutIfStuck(call: ApiCall, response: StreamedResponse): void {
   const timer = call.server.world.timers.after(lingerMs, () => response.abort());
   call.reply.raw.once('close', () => timer[Symbol.dispose]());
 }
 
-/** Spread over time, so that the clients of a restarted server do not all come back at once. */
+/** Randomized, so that the clients of a restarted server do not all reconnect at once. */
 function watchMs({ server: { world } }: ApiCall, { timeoutSeconds }: WatchOptions, secondsMin: number): number {
   return (timeoutSeconds ?? secondsMin + world.random.integer(secondsMin)) * 1000;
 }

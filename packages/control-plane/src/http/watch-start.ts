@@ -7,18 +7,18 @@ import { type Consistency, type KeyValue, type Revision, type Store, StoreError 
 export interface WatchStart {
   /** Sent as ADDED before anything else. */
   readonly initial: readonly KeyValue[];
-  /** The state the client has once it got `initial`; changes follow from the next revision on. */
+  /** The revision of `initial`. Events follow from the next revision. */
   readonly revision: Revision;
   /** The client waits for a bookmark that says that the initial state is complete. */
   readonly announceEnd: boolean;
-  /** The client has named the revision, which may lie far back. */
+  /** The client specified the revision, which may be old. */
   readonly resumes: boolean;
 }
 
 /**
- * Without a version a watch begins with the present state, with 0 with any state, with a version with what came after it.
- * `sendInitialEvents` asks for the state explicitly. Rejects before anything was sent: 410 when the history is gone, 504 when the
- * version does not exist yet.
+ * Without a resourceVersion, a watch starts with the current state; with 0, with any state; otherwise, with the changes
+ * after that version. `sendInitialEvents` requests the state explicitly. Rejects before anything is sent: 410 if the
+ * history is compacted, 504 if the version does not exist yet.
  */
 export async function startWatch(
   store: Store,

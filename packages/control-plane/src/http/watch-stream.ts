@@ -11,20 +11,23 @@ export interface WatchStreamOptions {
   readonly form: WatchForm;
   readonly selects: Selects | undefined;
   readonly bookmarks: boolean;
-  /** What the client has already. */
+  /** The revision that the client already has. */
   readonly start: Revision;
   /** The user may not see changes up to this revision. If there is one, the watch ends with 410 and the client lists again. */
   readonly hiddenUpTo?: number;
   /** Counts what was sent. */
   onSent(events: number): void;
-  /** Last call. */
+  /** Called once, when the watch ends. */
   onEnd(reason: WatchEnd): void;
 }
 
-/** Feeds one client from the watch of the store: selects, encodes (once for all watchers), and never lets it fall far behind. */
+/**
+ * Feeds one client from a store watch: filters events, encodes them once for all watchers, and drops a client that
+ * falls behind.
+ */
 export class WatchStream implements WatchSink {
   readonly #options: WatchStreamOptions;
-  /** How far the client has come. */
+  /** The last revision that the client has been sent. */
   #place: Revision;
   #isExpired = false;
 
@@ -34,8 +37,8 @@ export class WatchStream implements WatchSink {
   }
 
   /**
-   * Changes of one revision go in one piece: a client that had half of them when its connection broke could not ask for the other half, since all
-   * have the same resourceVersion.
+   * Writes the events of one revision together. They share a resourceVersion, so a client that received only some could
+   * not resume the rest.
    */
   events(events: readonly StoreEvent[], revision: Revision): boolean {
     const { response, encodings, form, selects, hiddenUpTo = 0, onSent } = this.#options;
@@ -57,7 +60,7 @@ export class WatchStream implements WatchSink {
     return bookmarks ? response.offer(form.bookmark(revision)) : true;
   }
 
-  /** Tells a client whose time is up where to go on. */
+  /** Tells a client whose watch has timed out where to resume. */
   sayPlace(): void {
     this.bookmark(this.#place);
   }
@@ -69,14 +72,14 @@ export class WatchStream implements WatchSink {
   }
 }
 
-/** What the client is told before the stream ends; nothing when the server closes or the client was too slow to be told anything. */
+/** The error event that ends the stream. There is none at shutdown or for a client that is too slow. */
 function refusalOf(reason: WatchEnd): ApiError | undefined {
   switch (reason.kind) {
     case 'compacted':
       return expired();
     case 'failed':
       if (reason.error instanceof HistoryGoneError) return expired();
-      return internalError('the watch broke off; watch again from the last resourceVersion seen', reason.error);
+      return internalError('the watch was interrupted; watch again from the last resourceVersion seen', reason.error);
     case 'slow':
     case 'closed':
       return undefined;

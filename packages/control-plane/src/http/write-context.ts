@@ -10,7 +10,7 @@ const fieldValidations = ['Ignore', 'Warn', 'Strict'] as const;
 /** The store keeps at most 256 bytes with a revision. */
 const causeLengthMax = 200;
 
-/** What the query says about how a write is to be done. `bodyDryRun` is that of delete options. */
+/** Builds the write options from the query. `bodyDryRun` comes from DeleteOptions. */
 export function writeContext(call: ApiCall, bodyDryRun: readonly string[] = []): WriteContext {
   const { query, requester } = call;
   const asked = [query['dryRun'] ?? [], bodyDryRun].flat().filter((value) => value !== '');

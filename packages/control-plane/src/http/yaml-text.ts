@@ -1,11 +1,11 @@
 import { badRequest, decodeYamlText, readYaml, type YamlDocument, YamlError } from '@berth/api';
 import { bodyBounds } from './json-text.ts';
 
-/** One document as plain values, and a sentence for each key that stands twice in one map (the last one counts). */
+/** Parses one YAML document. Also returns a message for each duplicate key, of which the last one wins. */
 export function parseYaml(bytes: Uint8Array): { readonly value: unknown; readonly repeated: readonly string[] } {
   const [document, second] = documentsIn(bytes);
   if (document === undefined) throw badRequest('error parsing YAML: the body is empty');
-  if (second !== undefined) throw badRequest('error parsing YAML: one document is wanted, got several');
+  if (second !== undefined) throw badRequest('error parsing YAML: expected one document, got several');
   const sentence = ({ key, place }: YamlDocument['duplicates'][number]): string =>
     `line ${place.line}: key ${JSON.stringify(key)} already set in map`;
   return { value: document.value, repeated: document.duplicates.map(sentence) };

@@ -3,7 +3,7 @@ import { type DestinationStream, type Logger, pino } from 'pino';
 export const logLevels = ['trace', 'debug', 'info', 'warn', 'error', 'silent'] as const;
 export type LogLevel = (typeof logLevels)[number];
 
-/** Places where a credential could slip into a line. */
+/** Log fields that could contain credentials and are redacted. */
 const secretPaths: readonly string[] = [
   'authorization',
   'token',
@@ -25,11 +25,11 @@ const secretPaths: readonly string[] = [
 export interface LogOptions {
   readonly level: LogLevel;
   readonly serverName: string;
-  /** Default: standard output, written at once, so that no line is lost when the process dies. */
+  /** Defaults to stdout, written synchronously so that no line is lost in a crash. */
   readonly destination?: DestinationStream;
 }
 
-/** JSON lines, one logger for the process; parts take children of it. */
+/** Creates the JSON logger of the process. Components use child loggers. */
 export function openLog({ level, serverName, destination }: LogOptions): Logger {
   return pino(
     {

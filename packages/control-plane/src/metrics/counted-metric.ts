@@ -1,7 +1,7 @@
 import type { Metric, Registry } from 'prom-client';
 
-// prom-client counts by itself; these show what was counted elsewhere, e.g. in the consensus thread. It asks a metric for `get` and
-// prints what comes back, so no more than that is needed.
+// Metrics whose values are counted outside prom-client, for example in the Raft thread. prom-client only calls `get` on
+// a metric and prints the result, so nothing else is implemented.
 
 interface Sample {
   readonly labels: Readonly<Record<string, string | number>>;

@@ -8,48 +8,48 @@ type Peer = Core['status']['peers'][number];
 
 /** Scalars of the store on the main thread. */
 const storeGauges: Readonly<Record<string, { readonly help: string; read(metrics: Metrics): number }>> = {
-  berth_store_keys: { help: 'Keys in the present state.', read: ({ keys }) => keys },
-  berth_store_history_bytes: { help: 'Size of the kept history on disk.', read: ({ historyBytes }) => historyBytes },
+  berth_store_keys: { help: 'Keys in the current state.', read: ({ keys }) => keys },
+  berth_store_history_bytes: { help: 'Size of the retained history on disk.', read: ({ historyBytes }) => historyBytes },
   berth_store_backlog_bytes: {
-    help: 'Applied in memory, not yet handed to the disk.',
+    help: 'Bytes that are applied in memory but not yet written to disk.',
     read: ({ backlogBytes }) => backlogBytes,
   },
   berth_store_watchers: {
-    help: "Open watches, those of the server's own parts included.",
+    help: 'Open watches, including those of the server itself.',
     read: ({ watchers }) => watchers,
   },
   berth_store_sessions: {
-    help: 'Write sessions that are remembered against double application.',
+    help: 'Write sessions that are tracked to prevent a write from being applied twice.',
     read: ({ sessions }) => sessions,
   },
   berth_store_pending_writes: {
-    help: 'Writes of this server that wait for their answer.',
+    help: 'Writes from this server that are waiting for a result.',
     read: ({ pendingWrites }) => pendingWrites,
   },
   berth_store_damaged_files: {
-    help: 'Files found damaged since the start; restart the server, and the others make them good.',
+    help: 'Files found damaged since the server started. Restart the server to repair them from its peers.',
     read: ({ scrub }) => scrub.damage.length,
   },
-  berth_store_pending_reads: { help: 'Linearizable reads that wait.', read: ({ pendingReads }) => pendingReads },
+  berth_store_pending_reads: { help: 'Pending linearizable reads.', read: ({ pendingReads }) => pendingReads },
 };
 
-/** Scalars of the consensus thread; up to a second old. */
+/** Gauges from the Raft thread. They are up to a second old. */
 const coreGauges: Readonly<Record<string, { readonly help: string; read(core: Core): number }>> = {
-  berth_raft_term: { help: 'Present term.', read: ({ status }) => status.term },
+  berth_raft_term: { help: 'Current Raft term.', read: ({ status }) => status.term },
   berth_raft_is_leader: { help: '1 on the leader.', read: ({ status }) => Number(status.role === 'leader') },
   berth_raft_leader_id: { help: 'Member id of the leader, 0 without one.', read: ({ status }) => status.leader ?? 0 },
   berth_raft_commit_index: { help: 'Last committed entry.', read: ({ status }) => status.commitIndex },
   berth_raft_applied_index: { help: 'Last applied entry.', read: ({ status }) => status.appliedIndex },
-  berth_raft_durable_index: { help: 'Last entry that is synced here.', read: ({ status }) => status.durableIndex },
+  berth_raft_durable_index: { help: 'Last entry synced to disk.', read: ({ status }) => status.durableIndex },
   berth_raft_last_index: { help: 'Last entry of the log.', read: ({ status }) => status.lastIndex },
   berth_raft_base_index: { help: 'The log begins after this entry.', read: ({ status }) => status.baseIndex },
   berth_raft_feature_level: { help: 'Feature level of the log.', read: ({ status }) => status.featureLevel },
   berth_raft_quarantined: {
-    help: '1 while this member may not vote, since it lost what it had promised.',
+    help: '1 while this member may not vote because it has lost acknowledged state.',
     read: ({ status }) => Number(status.quarantinedUpTo !== undefined),
   },
   berth_raft_uncommitted_bytes: {
-    help: 'Appended and not committed, on the leader.',
+    help: 'On the leader: bytes that are appended but not committed.',
     read: ({ status }) => status.uncommittedBytes,
   },
   berth_raft_loop_lag_seconds: {
@@ -57,7 +57,7 @@ const coreGauges: Readonly<Record<string, { readonly help: string; read(core: Co
     read: ({ loopLagMs }) => loopLagMs / 1000,
   },
   berth_raft_loop_lag_p99_seconds: {
-    help: 'Delay of a tick that 99 of 100 stayed below in the last ten seconds.',
+    help: '99th percentile of the tick delay in the last ten seconds.',
     read: ({ loopLagMsP99 }) => loopLagMsP99 / 1000,
   },
   berth_raft_free_bytes: { help: 'Free space on the disk of the log.', read: ({ freeBytes }) => freeBytes },
@@ -71,11 +71,11 @@ const coreSums: Readonly<Record<string, { readonly help: string; read(core: Core
     read: ({ messagesDropped }) => messagesDropped,
   },
   berth_raft_lag_abdications_total: {
-    help: 'Times this leader has handed over because its thread lagged.',
+    help: 'Leadership transfers caused by event loop lag in the Raft thread.',
     read: ({ lagAbdications }) => lagAbdications,
   },
   berth_raft_messages_bad_total: {
-    help: 'Messages of peers that made no sense.',
+    help: 'Invalid messages from peers.',
     read: ({ messagesBad }) => messagesBad,
   },
 };
@@ -87,12 +87,12 @@ const peerGauges: Readonly<Record<string, { readonly help: string; read(peer: Pe
   },
   berth_raft_peer_next_index: { help: 'On the leader: next entry to send to the member.', read: ({ next }) => next },
   berth_raft_peer_inflight_bytes: {
-    help: 'On the leader: sent to the member, not acknowledged.',
+    help: 'On the leader: bytes sent to the member but not yet acknowledged.',
     read: ({ inflightBytes }) => inflightBytes,
   },
 };
 
-/** What the embedded engine knows of itself beyond the contract of all stores; read when somebody scrapes. */
+/** Metrics that are specific to the embedded store, collected at each scrape. */
 export function embeddedStoreMetrics(registry: Registry, store: Pick<EmbeddedStore, 'metrics'>): void {
   const registers = [registry];
   const core = (): Core | undefined => store.metrics().core;
@@ -131,7 +131,7 @@ export function embeddedStoreMetrics(registry: Registry, store: Pick<EmbeddedSto
   new CountedSum(
     registry,
     'berth_raft_notices_total',
-    'Elections and other news, e.g. "campaign-started timeout", "stepped-down no-quorum".',
+    'Elections and other Raft events, e.g. "campaign-started timeout", "stepped-down no-quorum".',
     () => Object.entries(core()?.notices ?? {}).map(([notice, value]) => ({ labels: { notice }, value })),
   );
   new CountedHistogram(

@@ -1,7 +1,7 @@
 import type { World } from '@berth/world';
 import { collectDefaultMetrics, Gauge, Registry } from 'prom-client';
 
-/** The registry of one server: never the library's global one, as several servers may share a process. */
+/** Creates the registry of one server. The global registry is not used, because several servers may share a process. */
 export function createMetrics(world: World): Registry {
   const registry = new Registry();
   collectDefaultMetrics({ register: registry });

@@ -1,7 +1,7 @@
 import type { Store } from '@berth/store';
 import { Gauge, type Registry } from 'prom-client';
 
-/** What every engine can tell; read when somebody scrapes. */
+/** Metrics that every store engine provides, collected at each scrape. */
 export function storeMetrics(registry: Registry, store: Pick<Store, 'status'>): void {
   const registers = [registry];
   new Gauge({
@@ -22,7 +22,7 @@ export function storeMetrics(registry: Registry, store: Pick<Store, 'status'>): 
   });
   new Gauge({
     name: 'berth_store_has_leader',
-    help: '1 while this server knows a leader.',
+    help: '1 while this server has a leader.',
     registers,
     collect() {
       this.set(store.status().leadership.kind === 'leaderless' ? 0 : 1);
@@ -30,7 +30,7 @@ export function storeMetrics(registry: Registry, store: Pick<Store, 'status'>): 
   });
   new Gauge({
     name: 'berth_store_is_leader',
-    help: '1 on the server that leads.',
+    help: '1 on the leader.',
     registers,
     collect() {
       this.set(store.status().leadership.kind === 'leader' ? 1 : 0);

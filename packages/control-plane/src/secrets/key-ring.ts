@@ -2,14 +2,14 @@ import { join } from 'node:path';
 import { readFileIfPresent, setAside, unlessUnreadable, writeSecretFile } from '../security/secret-file.ts';
 import { type SecretKey, secretKey } from './sealed-value.ts';
 
-/** How keys lie on a disk, and travel to a server that joins. */
+/** The format of the keys on disk and in the join response. */
 export interface KeyRingFile {
   readonly version: 1;
-  /** Id of the key that encrypts what is written; absent as long as there is a server that could not read it. */
+  /** The id of the key that encrypts new writes. Absent while some server could not decrypt them. */
   readonly writing?: string;
   /** Base64. */
   readonly keys: readonly string[];
-  /** Ids of keys that nobody has any more, as an operator has said. */
+  /** The ids of keys that an administrator has declared lost. */
   readonly lost?: readonly string[];
 }
 
@@ -35,7 +35,10 @@ export async function readKeyRing(dataDir: string): Promise<KeyRingFile> {
   throw new Error(`${keyRingPath(dataDir)} has version ${file.version}: it was written by a newer Berth`);
 }
 
-/** For a server that can fetch the keys from other servers. Resolves to where a damaged file is kept; undefined when it is not damaged. */
+/**
+ * For a server that can fetch the keys from its peers. Renames a damaged file and resolves to its new path, or
+ * undefined if it is intact.
+ */
 export async function setAsideDamagedKeyRing(dataDir: string): Promise<string | undefined> {
   const text = await readFileIfPresent(keyRingPath(dataDir));
   return text === undefined || parseKeyRing(text) !== undefined ? undefined : await setAside(keyRingPath(dataDir));
@@ -51,7 +54,7 @@ function parseKeyRing(text: string): KeyRingFile | undefined {
   });
 }
 
-/** The keys that this server encrypts Secrets with. Every change is on disk before it counts. */
+/** This server's encryption keys for Secrets. Every change is written to disk before it takes effect. */
 export class KeyRing {
   readonly #dataDir: string;
   #file: KeyRingFile;
@@ -68,12 +71,12 @@ export class KeyRing {
     return new KeyRing(dataDir, await readKeyRing(dataDir));
   }
 
-  /** Encrypts what is written from now on; undefined while nothing is encrypted yet. */
+  /** The key for new writes, or undefined while encryption is not enabled yet. */
   get writing(): SecretKey | undefined {
     return this.key(this.#file.writing ?? '');
   }
 
-  /** For a server that joins. */
+  /** The keys to send to a joining server. */
   get file(): KeyRingFile {
     return this.#file;
   }
@@ -86,7 +89,7 @@ export class KeyRing {
     return this.#file.lost?.includes(id) === true;
   }
 
-  /** From then on values that it encrypted can be read. */
+  /** Adds a key for decryption. */
   learn(key: SecretKey): Promise<void> {
     return this.#change((file) => {
       if (this.#keys.has(key.id)) return file;
@@ -94,7 +97,7 @@ export class KeyRing {
     });
   }
 
-  /** What is written from now on is encrypted with this key, which is there already. */
+  /** Selects an existing key for new writes. */
   writeWith(id: string): Promise<void> {
     return this.#change((file) => (file.writing === id ? file : { ...file, writing: id }));
   }

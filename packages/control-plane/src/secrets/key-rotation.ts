@@ -9,53 +9,54 @@ import { countSecrets, resealSecrets, type SecretCount } from './secret-rewritin
 import type { SecretSealing } from './secret-sealing.ts';
 
 /**
- * - `spreading`: every server learns the key. Nothing is encrypted with it yet.
- * - `rewriting`: what is written is encrypted with it; then the leader rewrites the Secrets that are not.
- * - `resting`: all Secrets are. Former keys stay as long as the history or a snapshot may need them.
+ * - `spreading`: the key is distributed to all servers. Nothing is encrypted with it yet.
+ * - `rewriting`: new writes use the key, and the leader re-encrypts the existing Secrets.
+ * - `resting`: all Secrets use the key. Old keys are kept while the history or a snapshot may need them.
  */
 export type KeyPhase = 'spreading' | 'rewriting' | 'resting';
 
 interface KeyRecord {
   readonly phase: KeyPhase;
-  /** Ids of keys. */
+  /** The id of the current key. `former` has the ids of old keys. */
   readonly key: string;
   readonly former: readonly string[];
   readonly startedMs: number;
-  /** When no Secret needed a former key any more. */
+  /** When the last Secret was re-encrypted. */
   readonly rewritten?: { readonly revision: number; readonly atMs: number };
 }
 
 export interface KeyStatus extends KeyRecord {
-  /** Servers that have not come as far yet: away, or of a version that cannot read encrypted Secrets. */
+  /** Servers that have not reached this phase: they are down, or run a version that cannot read encrypted Secrets. */
   readonly waitingFor: readonly string[];
   readonly secrets: SecretCount;
 }
 
 export interface KeyRotationOptions extends SharedRecordOptions {
-  /** In which Secrets lie as they are stored. */
+  /** The underlying store, in which Secrets are encrypted. */
   readonly store: Store;
   readonly world: World;
   readonly ring: KeyRing;
   readonly sealing: SecretSealing;
   readonly log: Pick<Logger, 'info' | 'warn' | 'debug'>;
-  /** How long a former key is kept at least, for the snapshots that are saved regularly. */
+  /** The minimum time for which an old key is kept, for scheduled snapshots. */
   readonly formerKeyMs: number;
-  /** Asks the other servers for a key; undefined when none of them has it. */
+  /** Fetches a key from the other servers. Resolves to undefined if none has it. */
   fetchKey(id: string): Promise<SecretKey | undefined>;
 }
 
-/** How often it is looked whether the history still needs a former key. */
+/** How often to check whether the history still needs an old key. */
 const formerLookMs = 60_000;
 
 /**
- * Brings the key that encrypts Secrets to every server and keeps it there, and replaces it while the cluster runs. It goes from server to server, never into the store. A cluster of an earlier version gets its first key
- * the same way, once all servers can read what it encrypts.
+ * Distributes and rotates the encryption key for Secrets while the cluster runs. Keys are sent from server to server
+ * and never written to the store. An upgraded cluster gets its first key the same way, once all servers support
+ * encryption.
  */
 export class KeyRotation implements AsyncDisposable {
   readonly #options: KeyRotationOptions;
   readonly #shared: SharedRecord<KeyRecord>;
   readonly #following: Disposable;
-  /** Of a rotation that is about to begin: in no record yet. */
+  /** The id of a new key that is not in the record yet. */
   #coming: string | undefined;
 
   constructor(options: KeyRotationOptions) {
@@ -65,7 +66,7 @@ export class KeyRotation implements AsyncDisposable {
     this.#shared.follow(
       () => this.#step(),
       (error) => {
-        if (String(error) !== told) options.log.warn({ err: error }, 'the key of the Secrets waits');
+        if (String(error) !== told) options.log.warn({ err: error }, 'a step of the Secret key rotation failed and will be retried');
         told = String(error);
       },
     );
@@ -77,12 +78,15 @@ export class KeyRotation implements AsyncDisposable {
     await this.#shared[Symbol.asyncDispose]();
   }
 
-  /** Makes the next key. Again while it is still spreading: then another one, in case the first was lost with its server. */
+  /**
+   * Starts a rotation. During the `spreading` phase it starts over with another key, in case the first was lost with
+   * its server.
+   */
   async begin(): Promise<void> {
     const found = await this.#shared.read('linearizable');
     if (found.record?.phase === 'rewriting')
-      throw new ApiError('Conflict', 'the key is being replaced already: "berth secrets status" tells how far it is');
-    if (!(await this.#spread(found))) throw new ApiError('Conflict', 'somebody else has begun to replace the key');
+      throw new ApiError('Conflict', 'a key rotation is already in progress: run "berth secrets status" to see its state');
+    if (!(await this.#spread(found))) throw new ApiError('Conflict', 'another key rotation was started at the same time');
   }
 
   async status(): Promise<KeyStatus | undefined> {
@@ -107,7 +111,7 @@ export class KeyRotation implements AsyncDisposable {
     if (ring.key(record.key) === undefined && !(await this.#learn(found, record))) return 'soon';
     if (record.phase !== 'spreading' && ring.writing?.id !== record.key) {
       await ring.writeWith(record.key);
-      log.info({ key: record.key }, 'Secrets are encrypted with this key from now on');
+      log.info({ key: record.key }, 'new Secret writes are encrypted with this key');
     }
     await this.#shared.sayReached(reached(record));
     if (record.phase === 'resting') return await this.#rest(found, record);
@@ -117,7 +121,7 @@ export class KeyRotation implements AsyncDisposable {
     return 'soon';
   }
 
-  /** A new cluster writes with a key from its first moment on; one of an earlier version begins to spread one. */
+  /** A new cluster already encrypts with a key. An upgraded cluster starts to distribute its first one. */
   async #first(found: FoundRecord<KeyRecord>): Promise<void> {
     const { ring, world } = this.#options;
     const key = ring.writing?.id;
@@ -144,7 +148,7 @@ export class KeyRotation implements AsyncDisposable {
     }
   }
 
-  /** False when another key takes the place of one that was lost with the server that had made it. */
+  /** Fetches the key. Resolves to false if it was lost with the server that created it and is being replaced. */
   async #learn(found: FoundRecord<KeyRecord>, record: KeyRecord): Promise<boolean> {
     const { fetchKey, ring, servers, store } = this.#options;
     const key = await fetchKey(record.key);
@@ -158,13 +162,13 @@ export class KeyRotation implements AsyncDisposable {
         : (await countSecrets(store, record.key)).encrypted > 0;
     if (isNeeded)
       throw new Error(
-        `no server that answers has the key ${record.key}, with which Secrets are encrypted: put pki/secret-keys.json of a backup into the data directory and start the server again`,
+        `no reachable server has the key ${record.key}, with which Secrets are encrypted: restore pki/secret-keys.json from a backup into the data directory and restart the server`,
       );
     await this.#spread(found);
     return false;
   }
 
-  /** Former keys go when nothing needs them any more. */
+  /** Removes old keys once nothing needs them. */
   async #rest(found: FoundRecord<KeyRecord>, record: KeyRecord): Promise<'settled' | number> {
     const { formerKeyMs, ring, store, world } = this.#options;
     const { compactRevision, leadership } = store.status();
@@ -173,12 +177,15 @@ export class KeyRotation implements AsyncDisposable {
     if (record.former.length === 0 || leadership.kind !== 'leader') return 'settled';
     const { atMs = record.startedMs, revision = 0 } = record.rewritten ?? {};
     if (compactRevision <= revision || world.clock.wallMs() < atMs + formerKeyMs) return formerLookMs;
-    // A write whose outcome nobody knew may have come in after all.
+    // A write with an unknown outcome may have been committed with an old key.
     await this.#rewrite(found, record, { former: [] });
     return formerLookMs;
   }
 
-  /** Writes `next` down when every Secret is encrypted with the key of the record; if some were not, only when that was. */
+  /**
+   * Re-encrypts all Secrets and stores `next`. If Secrets with an old key turn up after the rotation, it only records
+   * the time.
+   */
   async #rewrite(
     { kv }: FoundRecord<KeyRecord>,
     record: KeyRecord,
@@ -189,7 +196,7 @@ export class KeyRotation implements AsyncDisposable {
     if (leadership.kind !== 'leader') return;
     const count = await resealSecrets({ store, sealing, key: record.key, fence: leadership.fence, serverName });
     const rewritten = { revision: store.status().revision, atMs: world.clock.wallMs() };
-    if (count > 0) log.info({ key: record.key, count }, 'Secrets were encrypted with the present key');
+    if (count > 0) log.info({ key: record.key, count }, 're-encrypted Secrets with the current key');
     const isLate = count > 0 && record.phase === 'resting';
     await this.#write(kv, { ...record, rewritten, ...(isLate ? {} : next) });
   }

@@ -3,7 +3,7 @@ import { KeyRing, readKeyRing, writeKeyRing } from './key-ring.ts';
 import { sealedWith } from './sealed-value.ts';
 import { secretRange } from './secret-sealing.ts';
 
-/** Ids of the keys that the Secrets of a restored state are encrypted with, and that do not lie in the data directory. */
+/** The ids of keys that the Secrets in a restored state need and that are missing from the data directory. */
 export async function missingSecretKeys(
   dataDir: string,
   valuesIn: (range: typeof secretRange) => readonly KeyValue[],
@@ -13,7 +13,7 @@ export async function missingSecretKeys(
   return [...needed].filter((id) => id !== undefined && ring.key(id) === undefined && !ring.isLost(id)) as string[];
 }
 
-/** Nobody has these keys any more: what they encrypted is shown as empty Secrets, and a new key is made. */
+/** Declares keys lost. The Secrets that they encrypted are served as empty, and a new key is created. */
 export async function giveUpSecretKeys(dataDir: string, ids: readonly string[]): Promise<void> {
   const file = await readKeyRing(dataDir);
   await writeKeyRing(dataDir, { ...file, lost: [...(file.lost ?? []), ...ids] });

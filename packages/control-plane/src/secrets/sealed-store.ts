@@ -14,8 +14,8 @@ import type {
 import { isSecretKey, type SecretSealing, secretRange } from './secret-sealing.ts';
 
 /**
- * The same store, in which Secrets lie encrypted: log, state, history and snapshots hold nothing else, and all members hold the same. Whatever
- * is no Secret passes as it is.
+ * Wraps a store to encrypt Secrets at rest. The log, state, history and snapshots contain only the ciphertext, which is
+ * the same on all members. Other values pass through unchanged.
  */
 export function sealedStore(store: Store, sealing: SecretSealing): Store {
   const events = new WeakMap<StoreEvent, StoreEvent>();
@@ -65,7 +65,7 @@ export function sealedStore(store: Store, sealing: SecretSealing): Store {
   };
 }
 
-/** A change that cannot be opened ends the watch: it is not passed over. */
+/** An event that cannot be decrypted ends the watch and is never skipped. */
 function openedWatch(
   store: Store,
   request: Parameters<Store['watch']>[0],

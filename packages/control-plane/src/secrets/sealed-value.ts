@@ -1,14 +1,14 @@
 import { createCipheriv, createDecipheriv, createHash } from 'node:crypto';
 import type { Random } from '@berth/world';
 
-/** A key for AES-256, called by the beginning of its hash: whoever has the key can tell that it is the one. */
+/** An AES-256 key. Its id is a prefix of its hash, so a key can be verified against its id. */
 export interface SecretKey {
   /** 16 hexadecimal digits. */
   readonly id: string;
   readonly bytes: Uint8Array;
 }
 
-/** No JSON begins with it, so what was stored before anything was encrypted can be told apart. */
+/** No JSON starts with this byte, which distinguishes encrypted values from older plaintext ones. */
 const formByte = 1;
 const idBytes = 8;
 const nonceBytes = 12;
@@ -32,7 +32,10 @@ export function secretKey(bytes: Uint8Array): SecretKey {
   };
 }
 
-/** Form, key, nonce, what was encrypted, tag. Bound to where it is stored: elsewhere it does not open. */
+/**
+ * Encrypts a value as format byte, key id, nonce, ciphertext and tag. The storage key is authenticated, so the value
+ * cannot be decrypted under another one.
+ */
 export function seal(place: string, value: Uint8Array, key: SecretKey, random: Pick<Random, 'bytes'>): Uint8Array {
   const nonce = random.bytes(nonceBytes);
   const sealing = createCipheriv(cipher, key.bytes, nonce).setAAD(Buffer.from(place));
@@ -40,7 +43,7 @@ export function seal(place: string, value: Uint8Array, key: SecretKey, random: P
   return Buffer.concat([head, sealing.update(value), sealing.final(), sealing.getAuthTag()]);
 }
 
-/** Throws when the value was changed, or was stored somewhere else. */
+/** Throws if the value was modified or moved to another storage key. */
 export function unseal(place: string, value: Uint8Array, key: SecretKey): Uint8Array {
   const opening = createDecipheriv(cipher, key.bytes, value.subarray(1 + idBytes, headBytes), {
     authTagLength: tagBytes,
@@ -49,7 +52,7 @@ export function unseal(place: string, value: Uint8Array, key: SecretKey): Uint8A
   return Buffer.concat([opening.update(value.subarray(headBytes, -tagBytes)), opening.final()]);
 }
 
-/** Id of the key that opens a stored value; undefined when it is not encrypted. */
+/** The id of the key that encrypted a stored value, or undefined if it is plaintext. */
 export function sealedWith(value: Uint8Array): string | undefined {
   if (value[0] !== formByte || value.length < headBytes + tagBytes) return undefined;
   return Buffer.from(value.subarray(1, 1 + idBytes)).toString('hex');

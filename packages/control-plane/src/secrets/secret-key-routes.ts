@@ -10,12 +10,12 @@ export interface SecretKeyRoutesOptions {
   readonly ring: KeyRing;
 }
 
-/** What `berth secrets` speaks, and what servers ask each other for. */
+/** The routes for `berth secrets` and for key exchange between servers. */
 export function secretKeyRoutes(app: FastifyInstance, { ring, rotation }: SecretKeyRoutesOptions): void {
   app.get('/berth/v1/secret-keys', async () => {
     const status = await rotation.status();
     if (status === undefined)
-      throw new ApiError('NotFound', 'there is no key yet: it is made as soon as there is a quorum');
+      throw new ApiError('NotFound', 'there is no encryption key yet: it is created as soon as there is a quorum');
     const { former, key, phase, secrets, startedMs, waitingFor } = status;
     return { phase, key, former, startedAt: formatTime(startedMs), waitingFor, secrets };
   });
@@ -27,7 +27,7 @@ export function secretKeyRoutes(app: FastifyInstance, { ring, rotation }: Secret
 
   app.get<{ Params: { id: string } }>('/berth/v1/secret-keys/:id', async (request) => {
     if (stateOf(request).requester?.groups.includes(groups.servers) !== true)
-      throw new ApiError('Forbidden', 'the keys of Secrets are for servers only');
+      throw new ApiError('Forbidden', 'only servers may read the encryption keys of Secrets');
     const key = ring.key(request.params.id);
     if (key === undefined) throw new ApiError('NotFound', `this server has no key ${request.params.id}`);
     return { key: Buffer.from(key.bytes).toString('base64') };

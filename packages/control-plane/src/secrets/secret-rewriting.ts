@@ -4,15 +4,15 @@ import { type SecretSealing, secretRange } from './secret-sealing.ts';
 
 export interface SecretCount {
   readonly all: number;
-  /** With the key that was asked for. */
+  /** The number of Secrets that are encrypted with the given key. */
   readonly encrypted: number;
 }
 
 export interface ResealingOptions {
-  /** In which Secrets lie as they are stored. */
+  /** The underlying store, in which Secrets are encrypted. */
   readonly store: Store;
   readonly sealing: SecretSealing;
-  /** Id of the key that everything shall be encrypted with; the one that is written with. */
+  /** The id of the target key, which must be the key for new writes. */
   readonly key: string;
   readonly fence: Fence;
   readonly serverName: string;
@@ -30,14 +30,14 @@ export async function countSecrets(store: Store, key: string): Promise<SecretCou
   return { all, encrypted };
 }
 
-/** Rewrites every Secret that is not encrypted with the key, one after the other; resolves with how many there were. */
+/** Re-encrypts, one by one, every Secret that does not use the key. Resolves to their number. */
 export async function resealSecrets({ fence, key, sealing, serverName, store }: ResealingOptions): Promise<number> {
   let count = 0;
   for await (const kv of storedSecrets(store)) {
     if (sealedWith(kv.value) === key) continue;
     count += 1;
     const { value } = sealing.open(kv);
-    // Whoever changes it meanwhile encrypts it with the same key.
+    // A failed comparison is harmless: a concurrent write uses the same key.
     await store.txn({
       compare: [{ key: kv.key, target: 'mod', is: '=', revision: kv.modRevision }],
       success: [{ kind: 'put', key: kv.key, value: sealing.seal(kv.key, value) }],

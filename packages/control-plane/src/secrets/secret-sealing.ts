@@ -12,11 +12,11 @@ export function isSecretKey(key: string): boolean {
   return key.startsWith(secretRange.from);
 }
 
-/** Encrypts Secrets on their way into the store, and opens them on their way out. */
+/** Encrypts Secrets when they are written and decrypts them when they are read. */
 export class SecretSealing {
   readonly #ring: KeyRing;
   readonly #random: Pick<Random, 'bytes'>;
-  /** Stored bytes are shared, and what is made of them as well: the same for everybody, opened once. */
+  /** Stored buffers are shared, so each is decrypted once and the plaintext is shared too. */
   readonly #opened = new WeakMap<Uint8Array, Uint8Array>();
 
   constructor(ring: KeyRing, random: Pick<Random, 'bytes'>) {
@@ -24,7 +24,7 @@ export class SecretSealing {
     this.#random = random;
   }
 
-  /** The value as it is, as long as there are servers that could not read it otherwise. */
+  /** Returns the plaintext while some server could not decrypt it. */
   seal(key: string, value: Uint8Array): Uint8Array {
     const { writing } = this.#ring;
     return writing === undefined ? value : seal(key, value, writing, this.#random);
@@ -52,11 +52,11 @@ function missingKey(key: string, id: string): ApiError {
   const { name, namespace } = parseStorageKey(key) ?? { name: key };
   return new ApiError(
     'InternalError',
-    `Secret ${namespace}/${name} is encrypted with key ${id}, which this server does not have: put pki/secret-keys.json of another server, or of a backup, into its data directory`,
+    `Secret ${namespace}/${name} is encrypted with key ${id}, which this server does not have: copy pki/secret-keys.json from another server or a backup into its data directory`,
   );
 }
 
-/** What is left of a Secret whose key is lost for good: somebody can see it, write it anew or delete it. */
+/** An empty placeholder for a Secret whose key is lost, so that users can see, rewrite or delete it. */
 function lostSecret(key: string, id: string): Uint8Array {
   const { name, namespace } = parseStorageKey(key) ?? { name: key };
   const annotations = { 'berth.dev/lost': `encrypted with key ${id}, which was lost` };

@@ -6,7 +6,7 @@ import type { AccountClaims, NamedObject, ServiceAccountTokens, VerifiedToken } 
 export interface AccountAuthenticationOptions {
   readonly cache: Pick<ObjectCache, 'of'>;
   readonly tokens: Pick<ServiceAccountTokens, 'verify' | 'issuer'>;
-  /** Brings the cache to what a quorum knows, if there is one. */
+  /** Waits until the cache is linearizable, if there is a quorum. */
   newest(): Promise<void>;
 }
 
@@ -14,12 +14,15 @@ export type TokenVerdict =
   | { readonly kind: 'accepted'; readonly requester: Requester; readonly audiences: readonly string[] }
   | { readonly kind: 'refused'; readonly reason: string };
 
-/** Whom a bearer token stands for; undefined for one that nobody here knows. Without audiences it must be meant for the API server. */
+/**
+ * Identifies the user of a bearer token. Resolves to undefined for an unknown token. Without audiences, the token must
+ * be for the API server.
+ */
 export type JudgeToken = (token: string, audiences?: readonly string[]) => Promise<TokenVerdict | undefined>;
 
 /**
- * A token is as good as what it was made for: when its service account, pod, secret or node is gone, or another one has the name, it is refused,
- * whatever time it has left.
+ * Authenticates service account tokens. A token is rejected before it expires if its service account or its bound pod,
+ * Secret or node was deleted or recreated.
  */
 export function accountAuthentication({ cache, newest, tokens }: AccountAuthenticationOptions): JudgeToken {
   return async (token, audiences = []) => {
@@ -30,7 +33,7 @@ export function accountAuthentication({ cache, newest, tokens }: AccountAuthenti
     if (met.length === 0)
       return {
         kind: 'refused',
-        reason: `this token is meant for ${verified.audiences.join(', ')}, not for ${wanted.join(', ')}`,
+        reason: `the token is for the audience ${verified.audiences.join(', ')}, not for ${wanted.join(', ')}`,
       };
     if (missing(cache, verified.claims) !== undefined) await newest();
     const reason = missing(cache, verified.claims);
@@ -41,7 +44,7 @@ export function accountAuthentication({ cache, newest, tokens }: AccountAuthenti
 
 const { nodes, pods, secrets, serviceAccounts } = resources;
 
-/** What a token needs and is not there, in a sentence. */
+/** Returns an error message if an object that the token is bound to no longer exists. */
 function missing(
   cache: Pick<ObjectCache, 'of'>,
   { namespace, node, pod, secret, serviceaccount }: AccountClaims,
@@ -50,14 +53,14 @@ function missing(
     cache.of(kind).get(key)?.metadata.uid === uid;
   const within = ({ name }: NamedObject): string => `${namespace}/${name}`;
   if (!isThere(serviceAccounts, within(serviceaccount), serviceaccount))
-    return `the service account ${within(serviceaccount)} that this token stands for is gone`;
+    return `the service account ${within(serviceaccount)} of this token no longer exists`;
   if (pod !== undefined && !isThere(pods, within(pod), pod))
-    return `the pod ${within(pod)} that this token was made for is gone`;
+    return `the pod ${within(pod)} that this token is bound to no longer exists`;
   if (secret !== undefined && !isThere(secrets, within(secret), secret))
-    return `the secret ${within(secret)} that held this token is gone`;
-  // Of a pod's token the node is told for information: it is the pod that counts.
+    return `the secret ${within(secret)} that this token is bound to no longer exists`;
+  // In a pod-bound token, the node claim is only informational.
   if (pod === undefined && node !== undefined && !isThere(nodes, node.name, node))
-    return `the node ${node.name} that this token was made for is gone`;
+    return `the node ${node.name} that this token is bound to no longer exists`;
   return undefined;
 }
 

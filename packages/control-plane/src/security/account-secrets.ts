@@ -8,13 +8,13 @@ const uidAnnotation = 'kubernetes.io/service-account.uid';
 
 export interface AccountSecretsOptions {
   readonly tokens: Pick<ServiceAccountTokens, 'issue' | 'isLasting'>;
-  /** PEM of every authority that is trusted now. */
+  /** The PEM bundle of all trusted CAs. */
   authorities(): string;
 }
 
 /**
- * The older way to a token: a Secret of the type `kubernetes.io/service-account-token` holds one that ends with the Secret. It is there as soon as the
- * Secret is written, or when its account is made after it.
+ * Fills in legacy token Secrets of the type `kubernetes.io/service-account-token`. The token is valid as long as the
+ * Secret exists. It is added when the Secret is written, or when its service account is created later.
  */
 export function accountSecrets({ authorities, tokens }: AccountSecretsOptions): AdmissionStep {
   return {
@@ -39,7 +39,7 @@ export function accountSecrets({ authorities, tokens }: AccountSecretsOptions): 
   };
 }
 
-/** A new object as its creator is shown it: a service account token Secret has no token. Other objects are unchanged. */
+/** Removes the token from the response to the creation of a token Secret. Other objects are unchanged. */
 export function withoutIssuedToken({ resource }: Kind, created: StoredBytes): StoredBytes {
   if (resource !== resources.secrets.resource) return created;
   const secret = JSON.parse(Buffer.from(created.value).toString()) as Secret;

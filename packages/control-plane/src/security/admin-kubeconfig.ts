@@ -25,16 +25,16 @@ export interface AdminKubeconfigOptions {
 
 export interface AdminKubeconfig extends AsyncDisposable {
   readonly path: string;
-  /** Resolves when the file fits what the cluster trusts now. */
+  /** Resolves when the file matches the currently trusted CAs. */
   follow(): Promise<void>;
 }
 
 const lookMs = 3_600_000;
 
 /**
- * Leaves a kubeconfig with an administrator's certificate in the data directory, where only root can read it, and looks after it every
- * hour. It is kept as long as it fits: a new one is written when the certificate is past two thirds of its life, or the server has moved, and
- * at once when it was revoked.
+ * Maintains an admin kubeconfig in the data directory, readable only by its owner, and checks it every hour. It is
+ * rewritten when the certificate is past two thirds of its lifetime or the server address changes, and immediately when
+ * it is revoked.
  */
 export async function keepAdminKubeconfig(
   options: AdminKubeconfigOptions,
@@ -50,7 +50,7 @@ export function adminKubeconfigPath(dataDir: string): string {
   return join(dataDir, 'admin.kubeconfig');
 }
 
-/** What a kubeconfig of ours says. */
+/** The parsed contents of the admin kubeconfig. */
 interface Contents {
   readonly server: string;
   readonly trusted: string;
@@ -100,7 +100,7 @@ class KeptKubeconfig implements AdminKubeconfig {
       this.#present = own;
       return;
     }
-    // The key is on record, and stays for as long as it is good: so the new file serves at once, also without a quorum.
+    // Reuse the registered key while it is valid, so that the new file works immediately, even without a quorum.
     const keys = own === undefined ? await generateKeyPair() : keyPairOf(own.privateKey);
     const identity = serversOwnAdmin(serverName);
     const certificate = await authority.issue(identity, keys.publicKey);
@@ -134,7 +134,7 @@ class KeptKubeconfig implements AdminKubeconfig {
     });
   }
 
-  /** As soon as there is a quorum. */
+  /** Registers the key as soon as there is a quorum. */
   async #record(): Promise<void> {
     const present = this.#present;
     if (present === undefined) return;
@@ -143,7 +143,10 @@ class KeptKubeconfig implements AdminKubeconfig {
     await this.#persist(() => this.#options.registrar.enter(identity, certifiedKeyHash(present.certificate), endsMs));
   }
 
-  /** Of a version that gave all servers' kubeconfigs one name: copies of it are good until they end, and can be revoked. */
+  /**
+   * Earlier versions used one name for the kubeconfigs of all servers. Registering the key keeps copies valid until
+   * they expire, and revocable.
+   */
   async #recordFormer({ certificate }: Contents): Promise<void> {
     const key = certifiedKeyHash(certificate);
     await this.#persist(() => this.#options.registrar.extend(adminIdentity, key, key));
@@ -160,7 +163,7 @@ class KeptKubeconfig implements AdminKubeconfig {
   #isGood({ certificate, identity }: Contents): boolean {
     if (identity === undefined) return false;
     const standing = this.#options.ledger.standing(identity, certifiedKeyHash(certificate));
-    // A key that is not on record yet is about to be.
+    // An unregistered key is about to be registered.
     return standing.kind === 'good' || !standing.struckOut;
   }
 
@@ -183,7 +186,7 @@ interface Kubeconfig {
   }[];
 }
 
-/** Undefined when the file is not ours, or damaged: a new one takes its place. */
+/** Returns undefined if the file is damaged or was not written by Berth, so that it is replaced. */
 function contentsOf(text: string | undefined): Contents | undefined {
   if (text === undefined) return undefined;
   try {

@@ -11,10 +11,13 @@ import type { IdentityLedger } from './identity-ledger.ts';
 import type { PresentedCertificate } from './join-service.ts';
 import { certifiedKeyHash, issuedMsOf } from './x509.ts';
 
-/** Who a connection's client is. Reading a certificate costs as much as a small request, and none changes: there is no renegotiation. */
+/**
+ * The client of a connection. It is cached, because parsing a certificate costs as much as a small request and
+ * renegotiation is disabled.
+ */
 interface Peer {
   readonly requester: Requester;
-  /** Undefined for a subject that no certificate of ours has. */
+  /** Undefined for a subject that Berth does not issue. */
   readonly identity: Identity | undefined;
   readonly keyHash: string;
   readonly issuedMs: number;
@@ -23,10 +26,13 @@ interface Peer {
   readonly certificate: Buffer;
 }
 
-/** The door of the HTTPS API. */
+/** The authenticator of the HTTPS API. */
 export interface ApiDoor extends Disposable {
   readonly authenticate: Authenticate;
-  /** Who asks over a connection that does not show the certificate by which he was let in before. It is treated like one that does. */
+  /**
+   * Authenticates a browser session by the certificate that opened it, as if the connection had presented that
+   * certificate.
+   */
   admit(certificate: Buffer, asked: Pick<Credentials, 'path' | 'socket'>): Promise<Requester | undefined>;
 }
 
@@ -38,15 +44,15 @@ export interface ApiDoorOptions {
 }
 
 /**
- * What a server tells of the servers alone, to an administrator it last knew: whoever has lost the quorum for good has to compare them, and a
- * server that was removed has to say so.
+ * Paths that work before the revocations are up to date. After permanent quorum loss an administrator must compare the
+ * servers, and a removed server must be able to report its removal.
  */
 const toldWhileBehind: ReadonlySet<string> = new Set(['/berth/v1/members', '/berth/v1/servers']);
 
 /**
- * A client is who its certificate says, as far as the TLS layer has verified it against the cluster's authority, it has not ended, and its
- * entry is good. Connections of somebody who is struck out end at once, with all that is open on them. Whoever sends a bearer token is who that
- * says, and nobody when it is not good, even beside a certificate.
+ * Authenticates a client by its certificate, which must be verified by TLS against the cluster CA, unexpired and not
+ * revoked. Revocation closes the client's connections immediately. A bearer token takes precedence: if it is invalid,
+ * the certificate is not considered.
  */
 export function openApiDoor({ clock, judgeToken, ledger, trust }: ApiDoorOptions): ApiDoor {
   const peers = new WeakMap<TLSSocket, Peer | null>();
@@ -75,7 +81,7 @@ export function openApiDoor({ clock, judgeToken, ledger, trust }: ApiDoorOptions
       for (const [socket, peer] of connected) if (refusalOf(peer, ledger) !== undefined) socket.destroy();
     }),
   );
-  // An authority that has ended vouches for nobody any more, on open connections neither.
+  // Certificates of a retired CA also become invalid on open connections.
   following.use(
     trust.onChange(() => {
       for (const [socket, { certificate }] of connected) if (!trust.vouchesFor(certificate)) socket.destroy();
@@ -115,13 +121,16 @@ function refusalOf({ identity, issuedMs, keyHash }: Peer, ledger: IdentityLedger
 
 function stillBehind(): ApiError {
   return serviceUnavailable(
-    'this server hears from no quorum, and does not know yet who was shut out: ask another one',
+    'this server cannot reach a quorum to load the list of revoked certificates: try another server',
   );
 }
 
 const clientAuthOid = '1.3.6.1.5.5.7.3.2';
 
-/** TLS checks this too, but not every certificate comes through TLS. A node's serving certificate has its name, and must not stand for it. */
+/**
+ * TLS checks this too, but not every certificate comes through TLS. A node's serving certificate has the node's name
+ * and must not authenticate it.
+ */
 function isForClients({ keyUsage }: X509Certificate): boolean {
   return (keyUsage as readonly string[] | undefined)?.includes(clientAuthOid) ?? true;
 }
@@ -143,8 +152,8 @@ function peerOf(raw: Buffer | undefined): Peer | null {
 }
 
 /**
- * The client certificate for a renewal: like any other, but it may have ended. TLS has refused to vouch for it then, so
- * its signature is verified here.
+ * The client certificate of a renewal request. It may have expired, in which case TLS has not verified it, so its
+ * signature is verified here.
  */
 export function presentedCertificate(socket: TLSSocket, authorities: string): PresentedCertificate | undefined {
   const raw = socket.getPeerCertificate().raw as Buffer | undefined;

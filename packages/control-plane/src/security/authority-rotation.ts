@@ -10,35 +10,36 @@ export interface AuthorityRotationOptions extends SharedRecordOptions {
   readonly world: World;
   readonly trust: ClusterTrust;
   readonly log: Pick<Logger, 'info' | 'debug'>;
-  /** Asks the other servers for an authority with its key; undefined when none of them has it. */
+  /** Fetches a CA and its key from the other servers. Resolves to undefined if none has it. */
   fetchAuthority(hash: string): Promise<Issuer | undefined>;
 }
 
-/** The replacement as the whole cluster knows it. */
+/** The replicated state of a CA rotation. */
 interface RotationRecord {
   readonly phase: RotationPhase;
-  /** Hashes of certificates. */
+  /** The certificate hash of the old CA. `next` is that of the new CA. */
   readonly former: string;
   readonly next: string;
   readonly startedMs: number;
-  /** Since when tokens of the next one are given out; unknown of replacements that an earlier version has led. */
+  /** Since when tokens are signed with the new CA. Absent if an earlier version ran the rotation. */
   readonly overlappingMs?: number;
 }
 
 export interface RotationStatus extends RotationRecord {
-  /** Servers that have not come as far yet. */
+  /** Servers that have not reached this phase yet. */
   readonly waitingFor: readonly string[];
 }
 
-/** What follows once every server has come as far. From `overlapping` an administrator leads on. */
+/** The phase that follows once all servers have reached a phase. Only an administrator can end `overlapping`. */
 const successors: Readonly<Partial<Record<RotationPhase, RotationPhase>>> = {
   spreading: 'overlapping',
   ending: 'ended',
 };
 
 /**
- * Replaces the authority of the cluster while it runs. Each server goes from phase to phase with all others: it does what the present phase asks for,
- * writes down that it has, and whoever sees first that all have opens the next one. The new key goes from server to server, never into the store.
+ * Rotates the cluster CA while the cluster runs. Each server performs the current phase and records its progress, and
+ * the first to see that all are done starts the next phase. The new key is sent from server to server and never written
+ * to the store.
  */
 export class AuthorityRotation implements AsyncDisposable {
   readonly #options: AuthorityRotationOptions;
@@ -49,7 +50,7 @@ export class AuthorityRotation implements AsyncDisposable {
     this.#shared = new SharedRecord(options, '/berth/authority/', 'rotation');
     this.#shared.follow(
       () => this.#step(),
-      (error) => options.log.debug({ err: error }, 'the replacement of the CA waits'),
+      (error) => options.log.debug({ err: error }, 'a step of the CA rotation failed and will be retried'),
     );
   }
 
@@ -57,12 +58,15 @@ export class AuthorityRotation implements AsyncDisposable {
     await this.#shared[Symbol.asyncDispose]();
   }
 
-  /** Makes the next authority. Again while it is still spreading: then another one, in case the first was lost with its server. */
+  /**
+   * Creates the new CA. During the `spreading` phase it starts over with another CA, in case the first was lost with
+   * its server.
+   */
   async begin(): Promise<void> {
     const { trust, world } = this.#options;
     const { kv, record } = await this.#shared.read('linearizable');
     if (record !== undefined && record.phase !== 'ended' && record.phase !== 'spreading')
-      throw new ApiError('Conflict', 'the CA is being replaced already: "berth ca status" tells how far it is');
+      throw new ApiError('Conflict', 'a CA rotation is already in progress: run "berth ca status" to see its state');
     const next = await createCertificateAuthority(world);
     await trust.learn({ certificate: next.certificate, privateKey: next.privateKey });
     const begun = {
@@ -71,19 +75,19 @@ export class AuthorityRotation implements AsyncDisposable {
       next: next.hash,
       startedMs: world.clock.wallMs(),
     } as const;
-    if (!(await this.#write(kv, begun))) throw new ApiError('Conflict', 'somebody else has begun to replace the CA');
+    if (!(await this.#write(kv, begun))) throw new ApiError('Conflict', 'another CA rotation was started at the same time');
   }
 
-  /** Ends the old authority. */
+  /** Retires the old CA. */
   async end(): Promise<void> {
     const { kv, record } = await this.#shared.read('linearizable');
     if (record?.phase !== 'overlapping')
-      throw new ApiError('Conflict', `there is no old CA to be ended now: ${record?.phase ?? 'none was replaced'}`);
+      throw new ApiError('Conflict', `there is no old CA to retire now: ${record === undefined ? 'no CA rotation was started' : `the rotation is in the phase ${record.phase}`}`);
     if (!(await this.#write(kv, { ...record, phase: 'ending' })))
-      throw new ApiError('Conflict', 'the replacement of the CA went on meanwhile: look at "berth ca status"');
+      throw new ApiError('Conflict', 'the CA rotation has advanced in the meantime: run "berth ca status" to see its state');
   }
 
-  /** Undefined when the authority was never replaced. */
+  /** Resolves to undefined if the CA was never rotated. */
   async status(): Promise<RotationStatus | undefined> {
     const { record } = await this.#shared.read('linearizable');
     return record && { ...record, waitingFor: await this.#shared.behind(reached(record)) };
@@ -93,13 +97,13 @@ export class AuthorityRotation implements AsyncDisposable {
     const { log, trust } = this.#options;
     const { kv, record } = await this.#shared.read('local');
     if (record === undefined) return 'settled';
-    // This server was away when the last replacement ended.
+    // This server was down when the previous rotation finished.
     if (trust.next?.hash === record.former) await trust.enter('ended');
     const isDone = trust.shown.hash === record.next && trust.next === undefined;
     if (!isDone && trust.next?.hash !== record.next) await this.#learn(record.next);
     if (!isDone && trust.phase !== record.phase) {
       await trust.enter(record.phase);
-      log.info({ phase: record.phase, next: record.next }, 'the CA is being replaced');
+      log.info({ phase: record.phase, next: record.next }, 'the CA rotation has entered a new phase');
     }
     await this.#shared.sayReached(reached(record));
     const phase = successors[record.phase];
@@ -113,7 +117,7 @@ export class AuthorityRotation implements AsyncDisposable {
   async #learn(hash: string): Promise<void> {
     const next = await this.#options.fetchAuthority(hash);
     if (next === undefined) throw new Error(`no server has the key of the CA ${hash}`);
-    if (certificateHash(next.certificate) !== hash) throw new Error(`a server sent another CA than ${hash}`);
+    if (certificateHash(next.certificate) !== hash) throw new Error(`a server sent a CA that does not match the hash ${hash}`);
     await this.#options.trust.learn(next);
   }
 

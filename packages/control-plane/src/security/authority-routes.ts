@@ -10,14 +10,14 @@ export interface AuthorityRoutesOptions {
   readonly rotation: AuthorityRotation;
   readonly trust: Pick<ClusterTrust, 'next'>;
   readonly ledger: IdentityLedger;
-  /** Names of the nodes that have an object. */
+  /** The names of all Node objects. */
   nodes(): readonly string[];
-  /** Whether there are programs that may have a token of the cluster. */
+  /** Whether there are pods, which may hold service account tokens. */
   hasPods(): boolean;
   wallMs(): number;
 }
 
-/** What `berth ca` speaks, and what servers ask each other for while the authority is being replaced. */
+/** The routes for `berth ca` and for key exchange between servers during a CA rotation. */
 export function authorityRoutes(app: FastifyInstance, options: AuthorityRoutesOptions): void {
   const { rotation, trust } = options;
 
@@ -43,18 +43,18 @@ export function authorityRoutes(app: FastifyInstance, options: AuthorityRoutesOp
       ...nodes.map((name) => `node ${name}`),
       ...administrators.map((name) => `administrator ${name}`),
       ...users.map((name) => `user ${name}`),
-      ...(tokensUntil === undefined ? [] : [`until ${tokensUntil} programs that have not read their new token yet`]),
+      ...(tokensUntil === undefined ? [] : [`pods that have not reloaded their token (until ${tokensUntil})`]),
     ];
     if (status?.phase === 'overlapping' && left.length > 0 && query.abandon !== 'true')
-      throw new ApiError('Conflict', `these know the old CA only, and would be shut out: ${left.join(', ')}`);
+      throw new ApiError('Conflict', `these clients still use the old CA and would lose access: ${left.join(', ')}`);
     await rotation.end();
     return done;
   });
 
   app.get('/berth/v1/authority/next', async (request) => {
     if (stateOf(request).requester?.groups.includes(groups.servers) !== true)
-      throw new ApiError('Forbidden', 'the key of the CA is for servers only');
-    if (trust.next === undefined) throw new ApiError('NotFound', 'this server knows no CA that is to come');
+      throw new ApiError('Forbidden', 'only servers may read the key of the CA');
+    if (trust.next === undefined) throw new ApiError('NotFound', 'this server has no pending new CA');
     const { certificate, privateKey } = trust.next;
     return { certificate, privateKey };
   });
@@ -62,10 +62,10 @@ export function authorityRoutes(app: FastifyInstance, options: AuthorityRoutesOp
 
 const done = { kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Success' } as const;
 
-/** Client libraries read the file with their token again after a while: within ten minutes, all that are known. */
+/** All known client libraries reload their token file within ten minutes. */
 const tokenReadingMs = 600_000;
 
-/** How long programs in pods may go on with a token of the old authority, whose file has a new one already. */
+/** Until when pods may still use a token of the old CA, although their token file has been updated. */
 function formerTokensUntil(
   { overlappingMs = 0, phase }: RotationStatus,
   { hasPods, wallMs }: AuthorityRoutesOptions,
@@ -74,12 +74,12 @@ function formerTokensUntil(
   return phase === 'overlapping' && untilMs > wallMs() && hasPods() ? { tokensUntil: formatTime(untilMs) } : {};
 }
 
-/** Names of those who have no certificate of the next authority yet. */
+/** The names of the clients that have no certificate from the new CA yet. */
 type Dependents = Readonly<Record<'nodes' | 'administrators' | 'users', readonly string[]>>;
 
 const nobody: Dependents = { nodes: [], administrators: [], users: [] };
 
-/** Servers see to their own kubeconfigs. */
+/** The servers' own kubeconfigs are excluded, because servers renew them. */
 function dependentsOf(next: string, { ledger, nodes, wallMs }: AuthorityRoutesOptions): Dependents {
   const depends = (kind: Identity['kind']) => (name: string) => {
     const { record, strike } = ledger.entry({ kind, name });
@@ -87,7 +87,7 @@ function dependentsOf(next: string, { ledger, nodes, wallMs }: AuthorityRoutesOp
   };
   const isPerson = (name: string): boolean => !name.startsWith(`${adminIdentity.name}@`);
   return {
-    // Who has only just joined, or has not started yet, has no object.
+    // A node that has just joined or has not started yet has no Node object.
     nodes: [...new Set([...nodes(), ...ledger.names('node')])].filter(depends('node')).toSorted(),
     administrators: ledger.names('admin').filter(isPerson).filter(depends('admin')).toSorted(),
     users: ledger.names('user').filter(depends('user')).toSorted(),

@@ -4,26 +4,26 @@ import type { Authorize, Decision } from '../http/access.ts';
 import { groups } from './identity.ts';
 import { grantsOf, type RoleCache } from './role-grants.ts';
 
-/** What needs no role at all is covered by these. */
+/** Rules that allow everything. */
 export const everything: readonly PolicyRule[] = [
   { apiGroups: ['*'], resources: ['*'], verbs: ['*'] },
   { nonResourceURLs: ['*'], verbs: ['*'] },
 ];
 
-/** Administrators and the cluster's own servers: no role is looked at for them. */
+/** Administrators and the cluster's own servers bypass RBAC. */
 export function isAlmighty({ groups: own }: Requester): boolean {
   return own.includes(groups.masters) || own.includes(groups.servers);
 }
 
 export interface RoleAuthorityOptions {
   readonly cache: RoleCache & Pick<ObjectCache, 'synced'>;
-  /** Brings the cache to what a quorum knows, if there is one. */
+  /** Waits until the cache is linearizable, if there is a quorum. */
   newest(): Promise<void>;
 }
 
 /**
- * Who may what, by the roles of the cluster. Somebody is refused only after a look at the newest state: a role that another server has just stored
- * counts. Nodes have no business at the API, whatever roles say: what an agent needs it gets through its session, filtered to its own pods.
+ * The RBAC authorizer. It denies a request only after a linearizable read, so that a role just stored through another
+ * server applies. Nodes are always denied: an agent gets what it needs through its session, filtered to its own pods.
  */
 export function roleAuthority({ cache, newest }: RoleAuthorityOptions): Authorize {
   return async (requester, access, freshness) => {
@@ -35,7 +35,7 @@ export function roleAuthority({ cache, newest }: RoleAuthorityOptions): Authoriz
       if (decision.allowed || freshness === 'cached') return decision;
     }
     await newest();
-    if (!cache.synced) throw serviceUnavailable('this server has not read the roles yet: ask again, or another one');
+    if (!cache.synced) throw serviceUnavailable('this server has not loaded the RBAC roles yet: retry, or try another server');
     return decide(cache, requester, access);
   };
 }
@@ -46,7 +46,7 @@ export interface HeldRules {
   readonly isComplete: boolean;
 }
 
-/** All that somebody may do in a namespace. */
+/** All rules that apply to a user in a namespace. */
 export type RulesOf = (requester: Requester, namespace: string) => Promise<HeldRules>;
 
 export function rulesByRoles({ cache, newest }: RoleAuthorityOptions): RulesOf {
@@ -62,7 +62,7 @@ export function rulesByRoles({ cache, newest }: RoleAuthorityOptions): RulesOf {
   };
 }
 
-/** The same at once, by the roles that this server has read: what expressions in policies are told. */
+/** A synchronous authorizer over the cached roles, for CEL expressions in policies. */
 export function authorityOf(cache: RoleCache, requester: Requester): Authority {
   return (access, account) => {
     const who = account === undefined ? requester : accountNamed(account);

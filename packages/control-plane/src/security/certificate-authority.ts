@@ -13,11 +13,11 @@ const dayMs = 24 * 3_600_000;
 const authorityLifetimeMs = 10 * 365 * dayMs;
 export const leafLifetimeMs: number = 90 * dayMs;
 
-/** The cluster's root of trust: every server holds its key, everybody knows its certificate. */
+/** The cluster CA. Every server holds its key, and every client trusts its certificate. */
 export interface CertificateAuthority extends Issuer {
   /** SHA-256 of the certificate in DER, lower-case hexadecimal: the part of a join token that pins it. */
   readonly hash: string;
-  /** PEM of every authority that is trusted beside this one, and itself: more than one while it is being replaced. */
+  /** The PEM bundle of all trusted CAs, including this one. It has two during a CA rotation. */
   readonly trusted: string;
   /** A certificate for `identity`; `alternativeNames` are a server's DNS names and addresses. `lifetimeMs`: 90 days unless given. */
   issue(
@@ -32,7 +32,7 @@ export async function createCertificateAuthority(world: World): Promise<Certific
   const keys = await generateKeyPair();
   const suffix = Buffer.from(world.random.bytes(4)).toString('hex');
   const certificate = await createAuthorityCertificate(world, keys, {
-    // A name of its own per cluster: two clusters on one machine never look alike in a chain of trust.
+    // A unique name per cluster, so that the CAs of two clusters on one machine cannot be confused.
     commonName: `berth-ca-${suffix}`,
     lifetimeMs: authorityLifetimeMs,
   });

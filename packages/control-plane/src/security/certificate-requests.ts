@@ -27,7 +27,7 @@ export interface CertificateRequestsOptions {
   readonly world: Pick<World, 'clock'>;
 }
 
-/** The one signer of this cluster; requests for others are left to whoever signs them. */
+/** The only built-in signer. Requests for other signers are left to external controllers. */
 const ownSigner = 'kubernetes.io/kube-apiserver-client';
 const usagesAllowed: ReadonlySet<string> = new Set(['client auth', 'digital signature', 'key encipherment']);
 const yearSeconds = 365 * 24 * 3600;
@@ -36,8 +36,8 @@ const { certificateSigningRequests } = resources;
 const groupResource = { group: 'certificates.k8s.io', resource: 'certificatesigningrequests' } as const;
 
 /**
- * Certificates by request: whoever asks is written down, whoever decides needs the right to `approve` for the signer, and a certificate of this cluster is
- * there with the approval. Its holder has an entry like everybody who was certified, and can be shut out by it.
+ * Admission for CertificateSigningRequests. It records the requester, requires the `approve` permission for the signer,
+ * and issues the certificate together with the approval. The certificate gets an identity record, so it can be revoked.
  */
 export function certificateRequests(options: CertificateRequestsOptions): AdmissionStep {
   return {
@@ -64,7 +64,7 @@ export function certificateRequests(options: CertificateRequestsOptions): Admiss
   };
 }
 
-/** The registry lets nothing else in for this kind. */
+/** The registry guarantees this type for the kind. */
 function draftOf(draft: ObjectDraft): Draft<CertificateSigningRequest> {
   return draft as Draft<ApiObject> as Draft<CertificateSigningRequest>;
 }
@@ -130,11 +130,11 @@ async function sign(
 }
 
 function faultOf({ commonName, organizations }: ClientRequest, usages: readonly string[]): string | undefined {
-  if (commonName === '') return 'the request names nobody: its subject needs a common name';
-  if (commonName === frontProxyName) return `the name ${frontProxyName} is kept for the servers of the cluster`;
-  if (isRanked(organizations)) return `the groups ${organizations.join(', ')} are not given by request`;
+  if (commonName === '') return 'the subject of the request must have a common name';
+  if (commonName === frontProxyName) return `the name ${frontProxyName} is reserved for the servers of the cluster`;
+  if (isRanked(organizations)) return `the groups ${organizations.join(', ')} are privileged and cannot be requested`;
   const unknown = usages.filter((usage) => !usagesAllowed.has(usage));
-  if (unknown.length > 0) return `usages: ${ownSigner} gives no certificates for ${unknown.join(', ')}`;
+  if (unknown.length > 0) return `usages: ${ownSigner} does not issue certificates for ${unknown.join(', ')}`;
   return usages.includes('client auth') ? undefined : 'usages: must contain "client auth"';
 }
 

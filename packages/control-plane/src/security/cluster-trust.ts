@@ -7,11 +7,12 @@ import { readFileIfPresent, unlessUnreadable, writeSecretFile } from './secret-f
 import type { Issuer } from './x509.ts';
 
 /**
- * How far the replacement of the authority is:
- * - `spreading`: every server learns the next one. Nothing is signed by it yet.
- * - `overlapping`: nodes and administrators get certificates of the next one; servers still show those of the present one, which everybody trusts.
- * - `ending`: servers show certificates of the next one.
- * - `ended`: the next one is the only one.
+ * The phases of a CA rotation:
+ * - `spreading`: the new CA is distributed to all servers. It signs nothing yet.
+ * - `overlapping`: nodes and administrators get certificates from the new CA. Serving certificates are still from the
+ *   old CA, which all clients trust.
+ * - `ending`: serving certificates are from the new CA.
+ * - `ended`: only the new CA is trusted.
  */
 export type RotationPhase = 'spreading' | 'overlapping' | 'ending' | 'ended';
 
@@ -19,7 +20,9 @@ const openPhases = ['spreading', 'overlapping', 'ending'] as const;
 
 type Listener = () => Promise<void> | void;
 
-/** Whom this server trusts, and in whose name it signs: one authority, or two while it is being replaced. Lies in the data directory. */
+/**
+ * The CAs that this server trusts and signs with: one, or two during a rotation. They are stored in the data directory.
+ */
 export class ClusterTrust {
   readonly #world: World;
   readonly #folder: string;
@@ -34,7 +37,7 @@ export class ClusterTrust {
     this.#present = present;
   }
 
-  /** `folder` holds `ca.crt` and `ca.key`, which are `present`, and what an unfinished replacement has left. */
+  /** The directory holds `ca.crt` and `ca.key`, which are `present`, and the files of an unfinished rotation. */
   static async open(world: World, folder: string, present: Issuer): Promise<ClusterTrust> {
     const trust = new ClusterTrust(world, folder, present);
     trust.#next = await readIssuer(join(folder, 'next-ca.crt'), join(folder, 'next-ca.key'));
@@ -50,18 +53,18 @@ export class ClusterTrust {
     return this.#authority(this.#phase === 'overlapping' || this.#phase === 'ending');
   }
 
-  /** Signs the certificates of servers; join tokens name it. */
+  /** Signs the certificates of servers. Join tokens pin it. */
   get shown(): CertificateAuthority {
     return this.#authority(this.#phase === 'ending');
   }
 
-  /** Every authority that is trusted now, with its key; the first one signs for clients. */
+  /** All trusted CAs with their keys. The first one signs client certificates. */
   get authorities(): readonly Issuer[] {
     if (this.#phase === undefined || this.#next === undefined) return [this.#present];
     return this.#phase === 'spreading' ? [this.#present, this.#next] : [this.#next, this.#present];
   }
 
-  /** The authority that is to be the only one; undefined while none is being replaced. */
+  /** The new CA during a rotation, otherwise undefined. */
   get next(): CertificateAuthority | undefined {
     return this.#next === undefined ? undefined : certificateAuthority(this.#world, this.#next);
   }
@@ -70,25 +73,25 @@ export class ClusterTrust {
     return this.#phase;
   }
 
-  /** PEM of all authorities that are trusted now; the first one signs. */
+  /** The PEM bundle of all trusted CAs. The first one signs. */
   get trusted(): string {
     const [first, ...others] = this.authorities.map(({ certificate }) => certificate);
     if (first === undefined || others.length === 0) return first ?? '';
     return [first, ...others].map((pem) => `${pem.trimEnd()}\n`).join('');
   }
 
-  /** Whether a certificate (DER or PEM) was signed by an authority that is trusted now. */
+  /** Whether a certificate (DER or PEM) was signed by a trusted CA. */
   vouchesFor(certificate: Buffer | string): boolean {
     return isSignedBy(certificate, this.trusted);
   }
 
-  /** Awaited before a server says that it has come as far. */
+  /** Listeners are awaited before the server reports that it has reached a phase. */
   onChange(listener: Listener): Disposable {
     this.#listeners.add(listener);
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
   }
 
-  /** Writes down an authority that may become the next one; nobody trusts it yet. */
+  /** Stores a candidate for the new CA. It is not trusted yet. */
   async learn(next: Issuer): Promise<void> {
     await writeSecretFile(this.#path('rotation'), '');
     await writeSecretFile(this.#path('next-ca.key'), next.privateKey);
@@ -99,14 +102,14 @@ export class ClusterTrust {
 
   async enter(phase: RotationPhase): Promise<void> {
     const next = this.#next;
-    if (next === undefined) throw new Error(`there is no authority to replace the present one, which is ${phase}`);
+    if (next === undefined) throw new Error(`cannot enter the CA rotation phase ${phase}: this server has no new CA`);
     await writeSecretFile(this.#path('rotation'), phase);
     if (phase === 'ended') await this.#finish(next);
     else this.#phase = phase;
     await Promise.all([...this.#listeners].map((listener) => listener()));
   }
 
-  /** After a crash in here it is done again from the beginning, as `rotation` says until the end that it has to be. */
+  /** Repeated from the start after a crash, because the `rotation` file is removed last. */
   async #finish(next: Issuer): Promise<void> {
     await writeSecretFile(this.#path('ca.key'), next.privateKey);
     await writeSecretFile(this.#path('ca.crt'), next.certificate);
@@ -126,15 +129,18 @@ export class ClusterTrust {
   }
 }
 
-/** The certificate and the key of an authority; undefined when a file is missing. Throws an error that names a damaged file. */
+/**
+ * Reads the certificate and key of a CA. Resolves to undefined if a file is missing, and throws an error that names a
+ * damaged file.
+ */
 export async function readIssuer(certificatePath: string, keyPath: string): Promise<Issuer | undefined> {
   const [certificate, privateKey] = await Promise.all([certificatePath, keyPath].map(readFileIfPresent));
   if (certificate === undefined || privateKey === undefined) return undefined;
   const advice = 'copy it from another server of the cluster, or from a backup';
   if (unlessUnreadable(() => new X509Certificate(certificate)) === undefined)
-    throw new Error(`${certificatePath} is damaged, it holds no certificate: ${advice}`);
+    throw new Error(`${certificatePath} is damaged and contains no certificate: ${advice}`);
   if (unlessUnreadable(() => createPrivateKey(privateKey)) === undefined)
-    throw new Error(`${keyPath} is damaged, it holds no private key: ${advice}`);
+    throw new Error(`${keyPath} is damaged and contains no private key: ${advice}`);
   return { certificate, privateKey };
 }
 

@@ -4,7 +4,7 @@ export interface FailureLimits {
   /** Failures within the window after which an address has to wait. */
   readonly failuresMax: number;
   readonly windowMs: number;
-  /** Addresses remembered; beyond it the oldest is forgotten. */
+  /** The number of tracked addresses. Beyond it, the oldest is dropped. */
   readonly addressesMax: number;
 }
 
@@ -16,8 +16,8 @@ interface Window {
 }
 
 /**
- * Slows down whoever tries out tokens: 128-bit secrets cannot be guessed, but every attempt costs a linearizable read.
- * Successes are never counted.
+ * Rate-limits failed token attempts per address. 128-bit secrets cannot be guessed, but every attempt costs a
+ * linearizable read. Successes are never counted.
  */
 export class FailureLimiter {
   readonly #clock: Clock;
@@ -29,7 +29,7 @@ export class FailureLimiter {
     this.#limits = limits;
   }
 
-  /** Milliseconds the address has to wait; 0 when it may go on. */
+  /** The milliseconds that the address has to wait, or 0 if it may proceed. */
   waitMs(address: string): number {
     const window = this.#windows.get(address);
     if (window === undefined || window.failures < this.#limits.failuresMax) return 0;

@@ -6,15 +6,15 @@ import type { IdentityLedger } from './identity-ledger.ts';
 import type { TlsMaterial, TlsSource } from './server-certificate.ts';
 import { certifiedKeyHash } from './x509.ts';
 
-/** Mutual TLS for a gRPC server that goes on with a renewed certificate: new connections get it, old ones stay. */
+/** Mutual TLS for a gRPC server. New connections use a renewed certificate, and existing ones stay open. */
 export function grpcServerCredentials(source: TlsSource): ServerCredentials {
   const provider = new FollowingCertificateProvider(source);
   return withAeadCipherSuites(experimental.createCertificateProviderServerCredentials(provider, provider, true));
 }
 
 /**
- * Mutual TLS towards another server. Host names are not compared: what makes a server is the cluster's authority and
- * the organisation of its certificate (proto/join-protocol.md, step 2), unless it was shut out.
+ * Mutual TLS to another server. Host names are not compared: a server is identified by the cluster CA and the
+ * organization in its certificate (proto/join-protocol.md, step 2), and must not be revoked.
  */
 export function grpcChannelCredentials(
   source: TlsSource,
@@ -26,7 +26,7 @@ export function grpcChannelCredentials(
   });
 }
 
-/** For `checkServerIdentity`: undefined when the certificate is a server's of whatever name. */
+/** For `checkServerIdentity`: returns undefined if the certificate belongs to any server. */
 export function serverIdentityFault(certificate: Parameters<typeof requesterOf>[0]): Error | undefined {
   const requester = requesterOf(certificate);
   if (requester?.groups.includes(groups.servers)) return undefined;
@@ -44,7 +44,7 @@ function faultOnRecord(certificate: PeerCertificate, ledger: Pick<IdentityLedger
 type CaListener = experimental.CaCertificateUpdateListener;
 type IdentityListener = experimental.IdentityCertificateUpdateListener;
 
-/** Hands the current certificate to each gRPC endpoint that asks, and every later one. */
+/** Provides the current certificate and every later one to gRPC endpoints. */
 class FollowingCertificateProvider implements experimental.CertificateProvider {
   readonly #source: TlsSource;
   readonly #following = new Map<CaListener | IdentityListener, Disposable>();
@@ -73,7 +73,7 @@ class FollowingCertificateProvider implements experimental.CertificateProvider {
 
   #follow(listener: CaListener | IdentityListener, tell: (material: TlsMaterial) => void): void {
     this.#following.set(listener, this.#source.onChange(tell));
-    // grpc-js forgets what it is told before `add…Listener` has returned.
+    // grpc-js ignores updates that arrive before `add…Listener` has returned.
     process.nextTick(() => tell(this.#source.current));
   }
 

@@ -12,25 +12,30 @@ import {
   standingOf,
 } from './identity-records.ts';
 
-/** Where doors ask. A door that lets in whom it has not asked about here is a fault. */
+/** The cached identity records. Every authenticator must check a certificate here before accepting it. */
 export interface IdentityLedger {
-  /** Whether a certificate is still good, as far as this server knows: see `caughtUp`. `key` is the hash of its public key. */
+  /**
+   * Whether a certificate is still valid according to the cache; see `caughtUp`. `key` is the hash of its public key.
+   */
   standing(identity: Identity, key: string, issuedMs?: number): Standing;
   entry(identity: Identity): IdentityEntry;
-  /** Whose key this was before it was struck out; undefined for any other. */
+  /** The former owner of a revoked key, or undefined if the key is not revoked. */
   struckOut(key: string): Identity | undefined;
-  /** Every name of a kind that has an entry, in no order. */
+  /** All names of a kind that have an entry, unordered. */
   names(kind: Identity['kind']): readonly string[];
   /**
-   * Whether this server knows everybody who was struck out before it started, or before it found a leader again. Until then nobody may come
-   * in. While it is cut off it goes on with what it knew.
+   * Whether this server has loaded all revocations from before it started or last regained a leader. Until then, no
+   * client is accepted. During a partition it keeps using its cache.
    */
   readonly isCurrent: boolean;
-  /** Resolves once it does; false when that takes longer than a caller should wait. */
+  /** Waits for `isCurrent`. Resolves to false on a timeout. */
   caughtUp(): Promise<boolean>;
-  /** Learns what a quorum knows, if there is one. Before a refusal: who has just joined anew may be new to this server alone. */
+  /**
+   * Refreshes the cache from a quorum, if there is one. Call before a rejection: a client may just have rejoined
+   * through another server.
+   */
   readNewest(): Promise<void>;
-  /** Somebody may have been struck out: open connections have to be looked at. */
+  /** Called when an identity may have been revoked, so that open connections are checked again. */
   onChange(listener: () => void): Disposable;
 }
 
@@ -87,7 +92,7 @@ export class StoredIdentities implements IdentityLedger, AsyncDisposable {
     try {
       await this.#askQuorum();
     } catch {
-      // Without a quorum counts what this server knew.
+      // Without a quorum, the cached state applies.
     }
   }
 
@@ -119,7 +124,7 @@ export class StoredIdentities implements IdentityLedger, AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#closing.abort(new Error('the records of identities are closed'));
+    this.#closing.abort(new Error('the identity cache is closed'));
     this.#leadership[Symbol.dispose]();
     await Promise.all([this.#running, this.#confirming]);
     this.#listeners.clear();
@@ -135,7 +140,7 @@ export class StoredIdentities implements IdentityLedger, AsyncDisposable {
     this.#replace(kvs, revision);
   }
 
-  /** Asks a quorum for everything, so that nothing written before is missing. */
+  /** Loads all records with a linearizable read, so that no earlier write is missing. */
   async #confirm(): Promise<void> {
     const { world } = this.#options;
     const { signal } = this.#closing;
@@ -151,7 +156,7 @@ export class StoredIdentities implements IdentityLedger, AsyncDisposable {
     }
   }
 
-  /** Lists what this server has and goes on with every change; lists again when that breaks off. */
+  /** Lists and watches the local store, and relists when the watch ends. */
   async #follow(): Promise<void> {
     const { store, world } = this.#options;
     const { signal } = this.#closing;
@@ -168,13 +173,13 @@ export class StoredIdentities implements IdentityLedger, AsyncDisposable {
         );
         await Promise.race([ended, closed]);
       } catch {
-        // The store refuses for a moment, or is closing.
+        // The store is temporarily unavailable or closing.
       }
       await world.timers.sleep(retryMs, signal).catch(() => undefined);
     }
   }
 
-  /** A complete listing: what is missing in it was deleted. */
+  /** Applies a complete list. Records that it lacks were deleted. */
   #replace(kvs: readonly KeyValue[], at: Revision): void {
     const present = new Set(kvs.map(({ key }) => key));
     const gone = [...this.#revisions.keys()].filter((key) => !present.has(key));
@@ -189,7 +194,7 @@ export class StoredIdentities implements IdentityLedger, AsyncDisposable {
     for (const event of events) {
       const key = event.kind === 'put' ? event.kv.key : event.key;
       const revision = event.kind === 'put' ? event.kv.modRevision : event.modRevision;
-      // Two ways lead here, and one may be late.
+      // Events come from both the watch and quorum reads, so one may be stale.
       if (revision <= (this.#revisions.get(key) ?? 0)) continue;
       this.#revisions.set(key, revision);
       changed = this.#change(event, key) || changed;

@@ -2,36 +2,39 @@ import { type KeyRange, type KeyValue, type Operation, prefixRange } from '@bert
 import { adminIdentity, type Identity } from './identity.ts';
 
 /**
- * What the cluster keeps of each identity, replicated like everything else. Two entries: who may act under a name (by the hashes of public
- * keys), and, while nobody may, that the name was struck out. The second one is written without a look at the first, so that it can be part
- * of any transaction, such as the deletion of a Node object.
+ * The replicated record of an identity, with the hashes of the public keys that may use its name. A revocation is a
+ * separate entry, written without reading the record, so that it can be part of any transaction, such as the deletion
+ * of a Node.
  */
 export interface IdentityRecord {
-  /** Newest first: after a renewal the key before is good until its certificate ends. */
+  /** Newest first. After a renewal, the previous key is valid until its certificate expires. */
   readonly keys: readonly string[];
-  /** Of the last join under this name, in milliseconds since the Unix epoch. */
+  /** The time of the last join under this name, in milliseconds since the Unix epoch. */
   readonly joinedMs: number;
-  /** When the newest key was certified. Absent in records of earlier versions and before the first renewal: `joinedMs` counts then. */
+  /**
+   * When the newest key was certified. Absent in records of earlier versions and before the first renewal, when
+   * `joinedMs` applies.
+   */
   readonly renewedMs?: number;
-  /** Struck out: never good again, under whatever name. */
+  /** Revoked keys. They are never valid again, under any name. */
   readonly struckKeys?: readonly string[];
-  /** No other keys than these; see `isOpen`. */
+  /** Only the listed keys are valid; see `isOpen`. */
   readonly exact?: true;
-  /** Nodes: was cordoned when it was deleted, and is again when it comes back. */
+  /** The node was cordoned when it was deleted, and is cordoned again when it rejoins. */
   readonly cordoned?: true;
-  /** Hash of the authority that signed the certificate made last. */
+  /** The hash of the CA that signed the newest certificate. */
   readonly issuer?: string;
-  /** Administrators: end of the certificate made last, in milliseconds since the Unix epoch. */
+  /** For administrators: the expiry of the newest certificate, in milliseconds since the Unix epoch. */
   readonly endsMs?: number;
 }
 
-/** Nobody may act under the name until somebody joins under it anew. */
+/** Blocks a name until a machine or user is registered under it again. */
 export interface Strike {
   readonly struckMs: number;
   readonly cordoned?: true;
 }
 
-/** All that is known of one name. */
+/** The record and the revocation of one name. */
 export interface IdentityEntry {
   readonly record?: IdentityRecord | undefined;
   readonly strike?: Strike | undefined;
@@ -39,7 +42,7 @@ export interface IdentityEntry {
 
 export type Standing =
   | { readonly kind: 'good' }
-  /** `struckOut`: for good, and not because somebody else has the name. */
+  /** `isRevoked` is false if the certificate is rejected only because the name now has another owner. */
   | { readonly kind: 'refused'; readonly struckOut: boolean; readonly message: string };
 
 export const identityPrefix = '/berth/names/';
@@ -53,7 +56,7 @@ export function strikeKey({ kind, name }: Identity): string {
   return `${strikePrefix}${kind}/${name}`;
 }
 
-/** Takes every right from a name; to be put into a transaction. */
+/** The transaction operation that revokes a name. */
 export function strikeOut(identity: Identity, strike: Strike): Operation {
   return { kind: 'put', key: strikeKey(identity), value: encoded(strike) };
 }
@@ -70,7 +73,7 @@ export function parseStrike(kv: KeyValue): Strike {
   return JSON.parse(Buffer.from(kv.value).toString()) as Strike;
 }
 
-/** Whose entry lies under a key, and which of the two; undefined for keys of a later version. */
+/** Parses a storage key into the identity and the entry type. Undefined for keys of a later version. */
 export function parseIdentityKey(
   key: string,
 ): { readonly identity: Identity; readonly part: 'record' | 'strike' } | undefined {
@@ -84,9 +87,10 @@ export function parseIdentityKey(
 const identityKinds: readonly Identity['kind'][] = ['admin', 'node', 'server', 'user'];
 
 /**
- * **Whether a certificate is still good**: the one answer for every door. `key` is the hash of its public key. A name without any entry is
- * anybody's who is certified for it: certificates from before there were records, or from after a snapshot that was restored.
- * A node's certificate that was issued (`issuedMs`) after everything on record is good too: the node has renewed since the restored snapshot.
+ * Decides whether a certificate is still valid, for all authenticators. `key` is the hash of its public key. Without a
+ * record, any certificate for the name is valid: it predates the records or was issued after a restored snapshot. A
+ * node certificate that was issued (`issuedMs`) after its record is valid too, because the node has renewed it since
+ * the restored snapshot.
  */
 export function standingOf(identity: Identity, key: string, { record, strike }: IdentityEntry, issuedMs = 0): Standing {
   if (strike !== undefined) return { kind: 'refused', struckOut: true, message: struckSentence(identity, strike) };
@@ -100,20 +104,20 @@ export function standingOf(identity: Identity, key: string, { record, strike }: 
 }
 
 /**
- * Names of which not every key is on record: servers certify themselves, a user may have many certificates, and the kubeconfigs of all servers had one name once. They are exact
- * from the moment when somebody takes over a name that was struck out.
+ * Whether unregistered keys are accepted for a name. Servers issue their own certificates, a user may have many, and
+ * all server kubeconfigs once shared a name. A name becomes exact when it is reused after a revocation.
  */
 function isOpen({ kind, name }: Identity, record: IdentityRecord): boolean {
   const isOpenKind = kind === 'server' || kind === 'user' || (kind === 'admin' && name === adminIdentity.name);
   return record.exact !== true && isOpenKind;
 }
 
-/** How a machine or a person that was shut out comes back. */
+/** How a revoked machine or user regains access. */
 const wayBack: Readonly<Record<Identity['kind'], string>> = {
-  node: 'to bring the machine back, make a token with "berth token create --role agent" and start its agent with --token or --token-file',
-  server: 'to bring the machine back, empty its data directory and start it with what "berth member add" prints',
-  admin: 'another administrator can make a new kubeconfig with "berth admin add"',
-  user: 'an administrator can make a new kubeconfig with "berth user add", or approve a CertificateSigningRequest',
+  node: 'to rejoin the node, create a token with "berth token create --role agent" and start its agent with --token or --token-file',
+  server: 'to rejoin the server, empty its data directory and start it with the command that "berth member add" prints',
+  admin: 'another administrator can create a new kubeconfig with "berth admin add"',
+  user: 'an administrator can create a new kubeconfig with "berth user add", or approve a CertificateSigningRequest',
 };
 
 function isPerson(kind: Identity['kind']): boolean {
@@ -128,18 +132,18 @@ function struckSentence(identity: Identity, { struckMs }: Strike): string {
 }
 
 export function struckKeySentence({ kind, name }: Identity): string {
-  const what = isPerson(kind) ? `this kubeconfig of ${name} was revoked` : `this key of ${kind} ${name} was struck out`;
+  const what = isPerson(kind) ? `this kubeconfig of ${name} was revoked` : `this key of ${kind} ${name} was revoked`;
   return `${what}: ${wayBack[kind]}`;
 }
 
 function otherKeySentence({ kind, name }: Identity): string {
-  if (isPerson(kind)) return `${name} has a newer kubeconfig: this one is not good any more`;
+  if (isPerson(kind)) return `${name} has a newer kubeconfig: this one is no longer valid`;
   return `the name ${name} now belongs to another machine: join again with another name`;
 }
 
 /**
- * Changes the records of servers in a restored state. The restored server may be on a new machine, with a new key, and the names of the others are free at
- * once for the machines that join it.
+ * Updates the server records in a restored state. The restored server may be a new machine with a new key, and the
+ * names of the other servers become available immediately.
  */
 export function releaseServerNames(
   restoredName: string,
@@ -153,7 +157,7 @@ export function releaseServerNames(
   });
 }
 
-/** The kubeconfig that a server keeps in its data directory. No person can have such a name. */
+/** The identity of the kubeconfig in a server's data directory. No user can have such a name. */
 export function serversOwnAdmin(serverName: string): Identity {
   return { kind: 'admin', name: `${adminIdentity.name}@${serverName}` };
 }

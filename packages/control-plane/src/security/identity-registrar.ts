@@ -18,28 +18,31 @@ export type MachineKind = 'node' | 'server';
 
 type ClaimOutcome = 'claimed' | 'taken';
 
-/** A machine has so long from joining to showing up before others may have its name. */
+/** After a join, the name is reserved for this long even if the machine has not registered yet. */
 const claimGraceMs = 10 * 60_000;
 
 const retryMs = 1_000;
 
 const keysMax = 2;
-/** Of machines that had the name before; beyond it the oldest are forgotten, and still do not fit the present record. */
+/** The revoked keys that are kept per name. Older ones are dropped, but still do not match the current record. */
 const struckKeysMax = 16;
 
-/** Keeps the records of who may act under which name; `issuer` is the hash of the authority that signs at the moment. All methods reject with a `StoreError` when the store cannot answer. */
+/** Writes the identity records. All methods reject with a `StoreError` if the store is unavailable. */
 export interface IdentityRegistrar {
-  /** For a joining machine. `isPresent` tells whether the name is in use (its Node object or member exists). */
+  /** Reserves a name for a joining machine. `isPresent` reports whether its Node object or member exists. */
   claim(kind: MachineKind, name: string, key: string, isPresent: () => Promise<boolean>): Promise<ClaimOutcome>;
-  /** `next` joins `key`, for a certificate that is renewed; changes nothing unless `key` is good. */
+  /** Adds the key `next` for a certificate renewal. Changes nothing unless `key` is valid. */
   extend(identity: Identity, key: string, next: string, issuedMs?: number): Promise<Standing>;
-  /** Writes down a key that this server has certified for itself or for an administrator, who may have been struck out before. */
+  /**
+   * Registers a key that this server has certified for itself or an administrator, and lifts an earlier revocation of
+   * the name.
+   */
   enter(identity: Identity, key: string, endsMs?: number): Promise<void>;
-  /** From now on nobody may act under this name. False when it was so already. */
+  /** Revokes the name. Resolves to false if it was already revoked. */
   strikeOut(identity: Identity): Promise<boolean>;
 }
 
-export function identityRegistrar(
+/** `issuer` returns the hash of the CA that currently signs. */ export function identityRegistrar(
   store: Pick<Store, 'range' | 'txn'>,
   world: Pick<World, 'clock'>,
   issuer: () => string,
@@ -48,7 +51,7 @@ export function identityRegistrar(
   return {
     claim: (kind, name, key, isPresent) =>
       decide<ClaimOutcome>(store, { kind, name }, 'name:claim', async ({ record, strike }) => {
-        // The answer to an earlier, identical request was lost.
+        // The response to an earlier, identical request was lost.
         if (strike === undefined && record?.keys.includes(key) === true) return { outcome: 'claimed' };
         const joinedMs = now();
         const isFresh = record !== undefined && Math.abs(joinedMs - record.joinedMs) < claimGraceMs;
@@ -80,7 +83,7 @@ export function identityRegistrar(
       const { succeeded } = await store.txn({
         compare: [{ key: strikeKey(identity), target: 'version', is: '=', version: 0 }],
         success: [strikeOut(identity, { struckMs: now() })],
-        // Whoever removes a node for good does not want the next machine of that name cordoned.
+        // Overwrite an existing revocation, so that the next node with this name is not cordoned.
         failure: [strikeOut(identity, { struckMs: now() })],
         cause: 'name:strike-out',
       });
@@ -89,7 +92,7 @@ export function identityRegistrar(
   };
 }
 
-/** Does what has to be written until it is, which may take as long as there is no quorum. */
+/** Retries a write until it succeeds, which may take as long as there is no quorum. */
 export async function untilWritten(
   { timers }: Pick<World, 'timers'>,
   signal: AbortSignal,
@@ -105,10 +108,10 @@ export async function untilWritten(
   }
 }
 
-/** The record of a machine that takes over a name; the keys of the one before are good for nothing any more. */
+/** The record of a machine that takes over a name. The keys of the previous machine become invalid. */
 function successor({ record, strike }: IdentityEntry, own: IdentityRecord): IdentityRecord {
   if (record === undefined && strike === undefined) return own;
-  // A name that merely lay idle was taken from nobody.
+  // The keys of a name that was only unused are not revoked.
   const lost = strike === undefined ? [] : (record?.keys ?? []);
   const struckKeys = [...lost, ...(record?.struckKeys ?? [])].slice(0, struckKeysMax);
   return {
@@ -126,7 +129,7 @@ function extended(record: IdentityRecord | undefined, first: readonly string[], 
 
 interface Decision<Outcome> {
   readonly outcome: Outcome;
-  /** Written on condition that nobody else wrote meanwhile; ends a strike. */
+  /** Written only if there was no concurrent change. It lifts a revocation. */
   readonly next?: IdentityRecord;
 }
 
@@ -151,7 +154,7 @@ async function decide<Outcome>(
     const compare = [unchanged(keys[0], record), unchanged(keys[1], strike)];
     if ((await store.txn({ compare, success, cause })).succeeded) return outcome;
   }
-  throw new Error(`${keys[0]} was changed by others ${attemptsMax} times in a row`);
+  throw new Error(`${keys[0]} was changed concurrently ${attemptsMax} times in a row`);
 }
 
 async function readBoth(

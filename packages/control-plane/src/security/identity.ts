@@ -1,12 +1,12 @@
 import type { PeerCertificate } from 'node:tls';
 import type { Requester } from '@berth/registry';
 
-/** Whom a certificate of the cluster's authority can name. */
+/** The identities for which the cluster CA issues certificates. */
 export type Identity =
   | { readonly kind: 'admin'; readonly name: string }
   | { readonly kind: 'server'; readonly name: string }
   | { readonly kind: 'node'; readonly name: string }
-  /** Anybody else: roles say what he may do. The groups are told where he is certified. */
+  /** Any other user, authorized by RBAC. The groups are set when the certificate is issued. */
   | { readonly kind: 'user'; readonly name: string; readonly groups?: readonly string[] };
 
 export const groups = {
@@ -45,7 +45,7 @@ export function subjectOf(identity: Identity): CertificateSubject {
   return { organizations: [rule.organization], commonName: `${rule.prefix}${identity.name}` };
 }
 
-/** Undefined for a subject that no certificate of ours has. */
+/** Returns undefined for a subject that Berth does not issue. */
 export function identityOf(requester: Requester): Identity | undefined {
   for (const kind of ['server', 'node', 'admin'] as const) {
     const rule = subjects[kind];
@@ -56,7 +56,7 @@ export function identityOf(requester: Requester): Identity | undefined {
   return isRanked(requester.groups) ? undefined : { kind: 'user', name: requester.user };
 }
 
-/** Whether somebody in these groups has rights that no role gives. */
+/** Whether one of the groups has privileges outside RBAC. */
 export function isRanked(own: readonly string[]): boolean {
   return Object.values(subjects).some(({ organization }) => own.includes(organization));
 }
@@ -79,7 +79,7 @@ function texts(value: unknown): readonly string[] {
 
 const namePattern = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/;
 
-/** What is wrong with a machine's name, or undefined. */
+/** Returns an error message if a machine name is invalid. */
 export function nameFault(name: string): string | undefined {
   if (name.length > nameLengthMax) return `name must have at most ${nameLengthMax} characters, got ${name.length}`;
   if (!namePattern.test(name))

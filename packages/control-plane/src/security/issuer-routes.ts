@@ -7,7 +7,7 @@ export interface IssuerRoutesOptions {
   readonly apiAddress: string;
 }
 
-/** Where programs outside of the cluster learn how to verify tokens of service accounts (OpenID Connect Discovery 1.0). */
+/** OpenID Connect Discovery 1.0, with which external systems verify service account tokens. */
 export function issuerRoutes(app: FastifyInstance, { apiAddress, tokens }: IssuerRoutesOptions): void {
   app.get('/.well-known/openid-configuration', async () => ({
     issuer: tokens.issuer,

@@ -13,9 +13,12 @@ export interface JoinClusterOptions {
   readonly name: string;
   /** For a machine that becomes a server. */
   readonly server?: ServerAddresses;
-  /** Keep it before joining and use it again: then an answer that was lost can be fetched anew. Default: a new key. */
+  /**
+   * Persist the keys before joining and reuse them, so that a join whose response was lost can be retried. Defaults to
+   * a new key.
+   */
   readonly keys?: KeyPairPem;
-  /** Of each of the two requests. Default 10 s. */
+  /** The timeout for each of the two requests. Defaults to 10 s. */
   readonly timeoutMs?: number;
 }
 
@@ -24,9 +27,9 @@ export interface Joined extends JoinResponse {
   readonly privateKey: string;
 }
 
-/** Why joining failed, in a sentence for the user. */
+/** A failed join, with a message for the user. */
 export class JoinError extends Error {
-  /** Whether the same request may succeed later: nobody answered, or no quorum, or too many attempts. */
+  /** Whether a retry may succeed: the server was unreachable, had no quorum, or limited the rate. */
   readonly retry: boolean;
 
   constructor(message: string, options: { readonly retry: boolean; readonly cause?: unknown }) {
@@ -63,7 +66,7 @@ export async function joinCluster(options: JoinClusterOptions): Promise<Joined> 
 }
 
 async function fetchPinnedCa(base: URL, wantedHash: string, timeoutMs: number): Promise<string> {
-  // Nothing is trusted and nothing secret is sent: what comes back is only used if it has the token's hash.
+  // The server is not verified yet, so nothing secret is sent, and the CA is used only if it matches the token's hash.
   const answer = await exchange(new URL('/berth/v1/ca', base), {
     method: 'GET',
     timeoutMs,
@@ -73,10 +76,10 @@ async function fetchPinnedCa(base: URL, wantedHash: string, timeoutMs: number): 
   const caCertificate = (answer.body as { readonly caCertificate?: unknown }).caCertificate;
   const foundHash = typeof caCertificate === 'string' ? hashIfCertificate(caCertificate) : undefined;
   if (foundHash === undefined)
-    throw new JoinError(`${base.host} did not answer with a CA certificate: is it a Berth server?`, { retry: false });
+    throw new JoinError(`${base.host} did not respond with a CA certificate: is it a Berth server?`, { retry: false });
   if (foundHash !== wantedHash)
     throw new JoinError(
-      `the server at ${base.host} belongs to another cluster: its CA certificate has hash ${foundHash}, the token wants ${wantedHash}`,
+      `the server at ${base.host} belongs to another cluster: its CA certificate has hash ${foundHash}, but the token expects ${wantedHash}`,
       { retry: false },
     );
   return caCertificate as string;
@@ -102,14 +105,15 @@ interface Answer {
 
 const answerBytesMax = 1024 * 1024;
 
-/** One request on a connection of its own. Rejects with a `JoinError`. */
+/** Sends one request on a new connection. Rejects with a `JoinError`. */
 export function exchange(url: URL, { method, body, timeoutMs, trust }: Exchange): Promise<Answer> {
   const { promise, resolve, reject } = Promise.withResolvers<Answer>();
   const unreachable = (error: Error): void =>
     reject(new JoinError(`cannot reach ${url.host}: ${error.message}`, { retry: true, cause: error }));
   const call = request(
     url,
-    // One connection per exchange: the second must be verified anew, not ride on the first.
+    // One connection per request, so that the second request verifies the server instead of reusing the first
+    // connection.
     {
       method,
       agent: false,
@@ -122,7 +126,7 @@ export function exchange(url: URL, { method, body, timeoutMs, trust }: Exchange)
       let size = 0;
       response.on('data', (chunk: Buffer) => {
         size += chunk.length;
-        if (size > answerBytesMax) response.destroy(new Error(`the answer is larger than ${answerBytesMax} bytes`));
+        if (size > answerBytesMax) response.destroy(new Error(`the response is larger than ${answerBytesMax} bytes`));
         else chunks.push(chunk);
       });
       response.on('error', unreachable);
@@ -138,7 +142,7 @@ export function exchange(url: URL, { method, body, timeoutMs, trust }: Exchange)
 
 function refusal(answer: Answer): JoinError {
   const message = (answer.body as { readonly message?: unknown } | undefined)?.message;
-  const sentence = typeof message === 'string' ? message : `the server answered with status ${answer.status}`;
+  const sentence = typeof message === 'string' ? message : `the server responded with status ${answer.status}`;
   return new JoinError(sentence, { retry: answer.status === 429 || answer.status >= 500 });
 }
 

@@ -1,4 +1,4 @@
-// The bodies of proto/join-protocol.md, and parsers for those that come in.
+// The message bodies of proto/join-protocol.md, and parsers for the requests.
 
 import type { KeyRingFile } from '../secrets/key-ring.ts';
 
@@ -7,7 +7,7 @@ export interface ServerAddresses {
   readonly apiAddress: string;
   readonly gatewayAddress: string;
   readonly peerAddress: string;
-  /** UUID of the data directory of its store: a directory that was emptied is another member. */
+  /** The UUID of the store directory. A server whose directory was emptied is a new member. */
   readonly directoryId: string;
   /** DNS names and addresses under which clients reach this server. */
   readonly alternativeNames: readonly string[];
@@ -17,11 +17,11 @@ export interface JoinRequest {
   readonly token: string;
   readonly name: string;
   readonly certificateRequest: string;
-  /** Only of a machine that wants to become a server. */
+  /** Set only by a machine that joins as a server. */
   readonly server?: ServerAddresses;
-  /** Of a server that can read encrypted Secrets; earlier versions cannot. */
+  /** Set by a server that can read encrypted Secrets, which earlier versions cannot. */
   readonly readsEncryptedSecrets?: true;
-  /** Of a server that can read a history in which a restore has skipped revisions. */
+  /** Set by a server that can read a history in which a restore has skipped revisions. */
   readonly readsRevisionGaps?: true;
 }
 
@@ -31,13 +31,13 @@ export interface ServerEntry {
   readonly gatewayAddress: string;
 }
 
-/** A server's place in the consensus group, as the group gave it. */
+/** A server's membership in the Raft group. */
 export interface Membership {
   readonly memberId: number;
   readonly groupId: string;
 }
 
-/** Fixed when the cluster is made. */
+/** Fixed when the cluster is created. */
 export interface ClusterSettings {
   readonly podCidr: string;
   readonly serviceCidr: string;
@@ -55,15 +55,15 @@ export interface JoinResponse extends RenewResponse {
   readonly settings: ClusterSettings;
   readonly server?: {
     readonly caKey: string;
-    /** Absent in the answers of earlier versions. */
+    /** Absent in the responses of earlier versions. */
     readonly secretKeys?: KeyRingFile;
-    /** Absent when the store is not of this cluster (etcd). */
+    /** Absent if the store is etcd. */
     readonly membership?: Membership;
     readonly peers: readonly { readonly name: string; readonly peerAddress: string }[];
   };
 }
 
-/** A parsed body, or the sentence that says what is wrong with it. */
+/** A parsed body or an error message. */
 export type Parsed<T> = { readonly value: T } | { readonly fault: string };
 
 const alternativeNamesMax = 32;
@@ -125,7 +125,7 @@ function isNameList(value: unknown): value is readonly string[] {
 }
 
 function missing(field: string): { readonly fault: string } {
-  return { fault: `${field}: must be a text` };
+  return { fault: `${field}: must be a string` };
 }
 
 function record(value: unknown): Readonly<Record<string, unknown>> | undefined {

@@ -8,13 +8,13 @@ import type { JoinService, Refusal } from './join-service.ts';
 
 export interface JoinRoutesOptions {
   readonly service: JoinService;
-  /** The authority whose certificates servers show now. */
+  /** The CA that signs the current serving certificates. */
   shown(): Pick<CertificateAuthority, 'certificate' | 'trusted'>;
 }
 
 const bodyBytesMax = 64 * 1024;
 
-/** The doors of proto/join-protocol.md that open without an accepted identity. They prove the caller in their own way. */
+/** The routes of proto/join-protocol.md that bypass API authentication. Each verifies the caller itself. */
 export function joinRoutes(app: FastifyInstance, { service, shown }: JoinRoutesOptions): void {
   app.get('/berth/v1/ca', async () => ({ caCertificate: shown().certificate }));
 
@@ -44,7 +44,7 @@ function refusal({ reason, message, retryAfterSeconds }: Refusal, reply: Fastify
   return new ApiError(reason, message, { retryAfterSeconds });
 }
 
-/** HTTP/2 keeps the connection one level deeper. */
+/** With HTTP/2, the socket belongs to the session. */
 function tlsSocket(request: FastifyRequest): TLSSocket {
   const stream = (request.raw as { readonly stream?: { readonly session?: { readonly socket?: TLSSocket } } }).stream;
   return stream?.session?.socket ?? (request.raw.socket as TLSSocket);

@@ -39,9 +39,9 @@ export interface ClusterDirectory {
   /** The names every server's certificate has besides its own addresses. */
   readonly commonServerNames: readonly string[];
   servers(): readonly (ServerEntry & { readonly peerAddress: string })[];
-  /** Makes a joining server a member of the consensus group; undefined when the store has none of its own (etcd). */
+  /** Adds a joining server to the Raft group. Resolves to undefined with etcd. */
   addServer(name: string, addresses: ServerAddresses): Promise<Membership | undefined>;
-  /** Whether the kept history has revisions that a restore skipped. */
+  /** Whether the retained history has revisions that a restore skipped. */
   hasRevisionGap?(): boolean;
   /** Whether the name is in use: its Node object exists, or a member of the cluster has it. */
   isPresent(kind: MachineKind, name: string): Promise<boolean>;
@@ -55,23 +55,23 @@ export interface JoinServiceOptions {
   readonly limiter: FailureLimiter;
   readonly cluster: ClusterDirectory;
   readonly clock: Clock;
-  /** With which Secrets are encrypted, for servers that join. */
+  /** The encryption keys for Secrets, which joining servers receive. */
   secretKeys(): KeyRingFile;
 }
 
-/** How long after its end a certificate may still be exchanged for a new one: a machine may have slept. */
+/** How long after its expiry a certificate may still be renewed, because a machine may have been offline. */
 const renewalGraceMs: number = 90 * 24 * 3_600_000;
 
-/** The certificate a renewal is asked with, already verified against the authority except for its end. */
+/** The certificate of a renewal request, already verified against the CA except for its expiry. */
 export interface PresentedCertificate {
   readonly identity: Identity;
-  /** Of its public key. */
+  /** The hash of its public key. */
   readonly keyHash: string;
   readonly issuedMs: number;
   readonly notAfterMs: number;
 }
 
-/** Turns tokens into certificates and certificates into newer ones. Methods reject with a `StoreError` without a quorum. */
+/** Issues certificates for join tokens and renews certificates. Methods reject with a `StoreError` without a quorum. */
 export class JoinService {
   readonly #options: JoinServiceOptions;
 
@@ -100,9 +100,9 @@ export class JoinService {
     if (identity.kind === 'server')
       return refused('Forbidden', 'a server renews its certificate itself: it holds the key of the cluster CA');
     if (identity.kind === 'admin')
-      return refused('Forbidden', 'an administrator is given a new kubeconfig by another one: "berth admin add"');
+      return refused('Forbidden', 'an administrator certificate cannot be renewed: another administrator must create a new kubeconfig with "berth admin add"');
     if (identity.kind === 'user')
-      return refused('Forbidden', 'a user is given a new kubeconfig by an administrator: "berth user add"');
+      return refused('Forbidden', 'a user certificate cannot be renewed: an administrator must create a new kubeconfig with "berth user add"');
     const key = await requestedKey(certificateRequest);
     if (typeof key !== 'string') return key;
     // A date in the future proves nothing about the order in which certificates were issued.
@@ -128,7 +128,9 @@ export class JoinService {
     return await this.#admit(request, key);
   }
 
-  /** Before anything is encrypted a server of an earlier version may join: nothing is then, as long as it is there. */
+  /**
+   * A server of an earlier version may join before encryption starts, and then delays encryption while it is a member.
+   */
   #readingFault({ readsEncryptedSecrets, server }: JoinRequest): string | undefined {
     const isEncrypting = this.#options.secretKeys().writing !== undefined;
     if (server === undefined || readsEncryptedSecrets === true || !isEncrypting) return undefined;
@@ -145,10 +147,10 @@ export class JoinService {
     const { authority, cluster, ledger, registrar } = this.#options;
     const { name, server } = request;
     const kind: MachineKind = server === undefined ? 'node' : 'server';
-    // It is handed one key, and would have missed how the other one came about.
+    // A joining server receives only one CA key, so it could not take part in the rotation.
     if (kind === 'server' && authority.trusted !== authority.certificate)
       return {
-        ...refused('TooManyRequests', 'the CA of the cluster is being replaced: a server can join when that is done'),
+        ...refused('TooManyRequests', 'a CA rotation is in progress: a server can join after it has finished'),
         retryAfterSeconds: 30,
       };
     const keyHash = publicKeyHash(publicKeyPem);
@@ -187,16 +189,16 @@ export class JoinService {
   }
 }
 
-/** The names of a server's certificate, without doubles. */
+/** The subject alternative names of a server certificate, without duplicates. */
 export function serverNames(name: string, own: readonly string[], common: readonly string[]): readonly string[] {
   return [...new Set([name, ...own, ...common])];
 }
 
 function roleMisfit(token: TokenRecord, request: JoinRequest): string | undefined {
   if (token.role === 'agent' && request.server !== undefined)
-    return `join token ${token.id} admits agents only: a server needs one made with "berth token create --role server"`;
+    return `join token ${token.id} is for agents only: create a token for a server with "berth token create --role server"`;
   if (token.role === 'server' && request.server === undefined)
-    return `join token ${token.id} admits servers only: an agent needs one made with "berth token create --role agent"`;
+    return `join token ${token.id} is for servers only: create a token for an agent with "berth token create --role agent"`;
   return undefined;
 }
 
@@ -206,10 +208,10 @@ function takenSentence(kind: MachineKind, name: string): string {
     : `another machine has joined as server ${name}: choose another name, or remove the old one with "berth member remove ${name}"`;
 }
 
-/** How a machine that was away too long gets back: in one line. */
+/** The message for a machine whose certificate expired too long ago. */
 function rejoinSentence(presented: PresentedCertificate): string {
   const ended = new Date(presented.notAfterMs).toISOString();
-  return `the certificate of ${presented.identity.name} ended at ${ended}, too long ago to be renewed: join again with a new token ("berth token create --role agent")`;
+  return `the certificate of ${presented.identity.name} expired at ${ended}, too long ago to be renewed: join again with a new token ("berth token create --role agent")`;
 }
 
 async function requestedKey(certificateRequest: string): Promise<string | Refusal> {

@@ -24,19 +24,19 @@ export function printJoinToken(token: JoinToken): string {
   return `berth1.${token.role}.${token.id}.${token.secret}.${token.caHash}`;
 }
 
-/** Undefined for anything that is not a token; never says which part was wrong, as the text may be a secret. */
+/** Returns undefined for an invalid token. It never reports which part is wrong, because the text may be a secret. */
 export function parseJoinToken(text: string): JoinToken | undefined {
   const [, role, id, secret, caHash] = pattern.exec(text.trim()) ?? [];
   if (role === undefined || id === undefined || secret === undefined || caHash === undefined) return undefined;
   return { role: role as TokenRole, id, secret, caHash };
 }
 
-/** What servers keep of a secret. Its 128 random bits need no salt and no slow hash. */
+/** The stored form of a secret. 128 random bits need neither a salt nor a slow hash. */
 export function secretHash(secret: string): string {
   return createHash('sha256').update(secret).digest('hex');
 }
 
-/** In constant time: an answer's delay tells nothing about the stored hash. */
+/** Compares in constant time, so that timing reveals nothing about the stored hash. */
 export function secretMatches(secret: string, storedHash: string): boolean {
   const given = Buffer.from(secretHash(secret), 'hex');
   const stored = Buffer.from(storedHash, 'hex');

@@ -40,7 +40,7 @@ export function printKubeconfig(entry: KubeconfigEntry): string {
   );
 }
 
-/** The older form of EC keys: client libraries for Java read no other. */
+/** SEC 1 is the only EC key format that Java client libraries read. */
 function inSec1(privateKey: string): string {
   return createPrivateKey(privateKey).export({ type: 'sec1', format: 'pem' }).toString();
 }

@@ -8,12 +8,12 @@ export interface NewestStateOptions {
   readonly world: Pick<World, 'timers'>;
 }
 
-/** So long a request waits for a quorum before it is answered by what this server knows. */
+/** How long a request waits for a quorum before the local state is used. */
 const patienceMs = 3_000;
 
 /**
- * Resolves when the cache shows all that a quorum had when it was asked, or nobody can tell. Never rejects. However many ask, one question
- * is on its way and one waits.
+ * Returns a function that waits until the cache is linearizable or the attempt fails. It never rejects. Callers share
+ * reads: at most one is in flight and one is queued.
  */
 export function newestState({ cache, store, world }: NewestStateOptions): () => Promise<void> {
   let asking: Promise<void> = Promise.resolve();
@@ -29,7 +29,7 @@ export function newestState({ cache, store, world }: NewestStateOptions): () => 
     waited.abort();
   };
   return () => {
-    // A question that is on its way may have been answered before the write that this caller knows of.
+    // A read that is already in flight may predate the write that this caller has seen.
     next ??= asking.then(() => {
       next = undefined;
       asking = askPatiently();

@@ -1,7 +1,7 @@
 import { type Flags, UsageError } from '../flag-reader.ts';
 import type { OidcSettings } from './oidc.ts';
 
-/** What the flags say of an identity provider; undefined when they name none. Throws a `UsageError`. */
+/** Reads the OIDC flags. Returns undefined if no provider is configured. Throws a `UsageError`. */
 export function oidcSettings(
   flags: Pick<Flags, 'text' | 'texts'>,
   { readFile }: { readFile(path: string): string },

@@ -11,9 +11,9 @@ type KeySet = ReturnType<typeof createLocalJWKSet>;
 const timeoutMs = 5_000;
 const answerBytesMax = 1024 * 1024;
 const redirectsMax = 10;
-/** A key that the provider has withdrawn is accepted for at most this long, as long as the provider answers. */
+/** A key that the provider has withdrawn is accepted for at most this long, provided that the provider is reachable. */
 const refreshMs = 600_000;
-/** While the provider does not answer: the interval between refreshes, and between warnings. */
+/** The interval between refreshes, and between warnings, while the provider is unreachable. */
 const retryMs = 60_000;
 
 /** The signing keys of an identity provider. They are kept while it is unreachable, so that its users can still log in and repair it. */
@@ -34,7 +34,7 @@ export class ProviderKeys {
     return this.#keys;
   }
 
-  /** The keys that the provider has now; undefined when it does not answer. Concurrent callers share one request. */
+  /** Fetches the current keys. Resolves to undefined if that fails. Concurrent callers share one request. */
   fetch(): Promise<KeySet | undefined> {
     this.#fetching ??= this.#fetchNow().finally(() => {
       this.#fetching = undefined;
@@ -49,14 +49,14 @@ export class ProviderKeys {
     try {
       const page = await getJson(`${settings.issuer.replace(/\/$/, '')}/.well-known/openid-configuration`, settings.ca);
       const { issuer, jwks_uri: address } = page as { readonly issuer?: string; readonly jwks_uri?: string };
-      if (issuer !== settings.issuer) throw new Error(`it calls itself ${JSON.stringify(issuer)}`);
+      if (issuer !== settings.issuer) throw new Error(`its discovery document has the issuer ${JSON.stringify(issuer)}`);
       this.#keys = createLocalJWKSet((await getJson(String(address), settings.ca)) as JSONWebKeySet);
       this.#refreshAtMs = nowMs + refreshMs;
       return this.#keys;
     } catch (error) {
       if (nowMs < this.#warnAtMs) return undefined;
       this.#warnAtMs = nowMs + retryMs;
-      log.warn({ issuer: settings.issuer }, `the identity provider cannot be asked: ${messageOf(error)}`);
+      log.warn({ issuer: settings.issuer }, `failed to fetch the keys of the identity provider: ${messageOf(error)}`);
       return undefined;
     }
   }
@@ -78,7 +78,7 @@ async function getJson(address: string, ca: string | undefined): Promise<unknown
       } = answer;
       if (statusCode === 200) return JSON.parse(await answerText(answer, answerBytesMax));
       if (statusCode < 300 || statusCode > 399 || location === undefined)
-        throw new Error(`${url.href} answered ${statusCode}`);
+        throw new Error(`${url.href} responded with status ${statusCode}`);
       url = URL.parse(location, url.href);
     } finally {
       socket.destroy();

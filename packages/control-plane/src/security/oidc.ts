@@ -5,11 +5,11 @@ import type { JudgeToken, TokenVerdict } from './account-authentication.ts';
 import { groups } from './identity.ts';
 import { ProviderKeys } from './oidc-keys.ts';
 
-/** An identity provider outside of the cluster, in the words of OpenID Connect. */
+/** The settings of an external OpenID Connect provider. */
 export interface OidcSettings {
-  /** `https://…`, as the tokens say it. */
+  /** The `https://…` URL in the `iss` claim. */
   readonly issuer: string;
-  /** For whom its tokens have to be made. */
+  /** The required audience of its tokens. */
   readonly clientId: string;
   readonly usernameClaim: string;
   readonly usernamePrefix: string;
@@ -18,7 +18,7 @@ export interface OidcSettings {
   readonly groupsPrefix: string;
   /** Claims that a token must have, with their values. */
   readonly requiredClaims: Readonly<Record<string, string>>;
-  /** PEM; absent: the authorities that this machine trusts. */
+  /** A PEM bundle. If absent, the system's CAs are used. */
   readonly ca?: string;
 }
 
@@ -28,18 +28,21 @@ export interface OidcOptions {
   readonly log: Pick<Logger, 'warn'>;
 }
 
-/** Public keys alone: with a shared secret whoever can verify could also sign. */
+/** Asymmetric algorithms only: with a shared secret, a verifier could also sign. */
 const algorithms = ['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512', 'ES256', 'ES384', 'ES512', 'EdDSA'];
 /** The clock of the provider may be this far ahead, as in Kubernetes. It applies to `nbf` only. */
 const clockSkewSeconds = 300;
 
-/** Users of an identity provider, by its ID tokens. Its keys are asked for when they are first needed, and again when it signs with a new one. */
+/**
+ * Authenticates OIDC ID tokens. The provider's keys are fetched on first use, and again when a token has an unknown
+ * key.
+ */
 export function oidcAuthentication(options: OidcOptions): JudgeToken {
   const { settings, world } = options;
   const keys = new ProviderKeys(options);
   const refuse = (why: string): TokenVerdict => ({
     kind: 'refused',
-    reason: `this token of ${settings.issuer} is not good: ${why}`,
+    reason: `the token from ${settings.issuer} is not valid: ${why}`,
   });
   return async (token, audiences = []) => {
     if (issuerOf(token) !== settings.issuer || audiences.length > 0) return undefined;
@@ -58,10 +61,10 @@ export function oidcAuthentication(options: OidcOptions): JudgeToken {
       if (claims === undefined) {
         const fetched = await keys.fetch();
         if (fetched === undefined)
-          return { kind: 'refused', reason: `${settings.issuer} cannot be asked for its keys: try again` };
+          return { kind: 'refused', reason: `cannot fetch the signing keys of ${settings.issuer}: try again` };
         claims = await signedClaims(token, fetched, rules);
       }
-      if (claims === undefined) return refuse('no key of the provider has signed it');
+      if (claims === undefined) return refuse('it is not signed by any key of the provider');
       return (claims.exp ?? 0) * 1000 <= nowMs
         ? refuse('"exp" claim timestamp check failed')
         : verdictOf(claims, settings);
@@ -71,7 +74,7 @@ export function oidcAuthentication(options: OidcOptions): JudgeToken {
   };
 }
 
-/** Undefined when none of the keys has signed the token. Throws when it breaks another rule. */
+/** Resolves to undefined if none of the keys signed the token. Throws if another check fails. */
 async function signedClaims(
   token: string,
   keys: JWTVerifyGetKey,
@@ -107,13 +110,13 @@ function verdictOf(claims: JWTPayload, settings: OidcSettings): TokenVerdict {
     if (claims[name] !== value) return refuse(`the claim ${name} of this token must be ${JSON.stringify(value)}`);
   const name = claims[usernameClaim];
   if (typeof name !== 'string' || name === '') return refuse(`this token has no claim ${usernameClaim}`);
-  // Some providers say it as a text.
+  // Some providers send it as a string.
   const { email_verified: verified = true } = claims;
   if (usernameClaim === 'email' && verified !== true && verified !== 'true')
     return refuse('the email of this token is not verified');
   const user = usernamePrefix + name;
-  // Names of the cluster itself are not given away by others.
-  if (isOwn(user)) return refuse(`the user ${JSON.stringify(user)} can only be one of the cluster itself`);
+  // An external provider must not assign the cluster's own `system:` names.
+  if (isOwn(user)) return refuse(`the user name ${JSON.stringify(user)} is reserved for the cluster`);
   const own = groupsClaim === undefined ? [] : [claims[groupsClaim] ?? []].flat();
   const named = own.filter((group) => typeof group === 'string').map((group) => groupsPrefix + group);
   const requester = { user, groups: [...named.filter((group) => !isOwn(group)), groups.authenticated] };

@@ -16,20 +16,20 @@ export interface PersonRoutesOptions {
   readonly clock: Clock;
 }
 
-/** How long the certificate in a person's kubeconfig may live. */
+/** The allowed lifetime of the certificate in a user's kubeconfig. */
 const ttlSecondsRange = { default: 7_776_000, min: 60, max: 31_536_000 } as const;
 const userNameLengthMax = 64;
 const groupsMax = 32;
 
 type Rank = 'admin' | 'user';
 
-/** People with a certificate: administrators may do everything, users what roles allow. */
+/** The types of certificate users. Administrators may do everything, and users what RBAC allows. */
 const ranks: Readonly<Record<Rank, { readonly path: string; readonly called: string }>> = {
   admin: { path: 'admins', called: 'administrator' },
   user: { path: 'users', called: 'user' },
 };
 
-/** What `berth admin` and `berth user` speak. To be registered behind the authorisation of the API. */
+/** The routes for `berth admin` and `berth user`. They must be registered behind authorization. */
 export function personRoutes(app: FastifyInstance, options: PersonRoutesOptions): void {
   for (const kind of ['admin', 'user'] as const) routesOf(app, kind, options);
 }
@@ -66,7 +66,7 @@ function routesOf(app: FastifyInstance, kind: Rank, { clock, issuer, ledger, reg
     if (record === undefined && strike === undefined && name !== adminIdentity.name)
       throw new ApiError(
         'NotFound',
-        `there is no ${called} ${JSON.stringify(name)}: name one that "berth ${kind} list" shows`,
+        `there is no ${called} ${JSON.stringify(name)}: run "berth ${kind} list" to see the names`,
       );
     await registrar.strikeOut(identity);
     return { kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Success', details: { name, kind: path } };
@@ -94,27 +94,27 @@ function parseNewPerson(kind: Rank, body: unknown): Parsed<NewPerson> {
   if (typeof body !== 'object' || body === null) return { fault: 'the body must be a JSON object' };
   const fields = body as Readonly<Record<string, unknown>>;
   const { certificateRequest, groups = [], name, ttlSeconds = ttlSecondsRange.default } = fields;
-  if (typeof name !== 'string') return { fault: `name: must be a text, got ${JSON.stringify(name)}` };
+  if (typeof name !== 'string') return { fault: `name: must be a string, got ${JSON.stringify(name)}` };
   const fault = kind === 'admin' ? adminNameFault(name) : userNameFault(name);
   if (fault !== undefined) return { fault };
   if (!isTextList(groups) || groups.length > groupsMax || (kind === 'admin' && groups.length > 0))
-    return { fault: `groups: must be a list of at most ${groupsMax} texts, and is for users only` };
-  if (isRanked(groups)) return { fault: `groups: ${groups.join(', ')} has rights that no role gives` };
-  if (typeof certificateRequest !== 'string') return { fault: 'certificateRequest: must be a text' };
+    return { fault: `groups: must be a list of at most ${groupsMax} strings, and is allowed only for users` };
+  if (isRanked(groups)) return { fault: `groups: ${groups.join(', ')} includes a privileged group, which a user cannot have` };
+  if (typeof certificateRequest !== 'string') return { fault: 'certificateRequest: must be a string' };
   const { max, min } = ttlSecondsRange;
   if (!Number.isInteger(ttlSeconds) || Number(ttlSeconds) < min || Number(ttlSeconds) > max)
-    return { fault: `ttlSeconds: must be a whole number from ${min} to ${max}, got ${JSON.stringify(ttlSeconds)}` };
+    return { fault: `ttlSeconds: must be an integer from ${min} to ${max}, got ${JSON.stringify(ttlSeconds)}` };
   const identity: Identity = kind === 'admin' ? { kind, name } : { kind, name, groups };
   return { value: { identity, certificateRequest, ttlSeconds: Number(ttlSeconds) } };
 }
 
 function adminNameFault(name: string): string | undefined {
   if (name === adminIdentity.name)
-    return `name: ${name} stands for the kubeconfigs of the servers: choose the name of a person`;
+    return `name: ${name} is reserved for the kubeconfigs of the servers: choose another name`;
   return nameFault(name);
 }
 
-/** The names of other systems, such as mail addresses, will do. */
+/** Names from other systems, such as email addresses, are allowed. */
 function userNameFault(name: string): string | undefined {
   if (/^[\x21-\x7e]+$/.test(name) && name.length <= userNameLengthMax && !name.startsWith('system:')) return undefined;
   return `name: must be 1 to ${userNameLengthMax} visible ASCII characters without spaces, and must not begin with "system:", got ${JSON.stringify(name)}`;

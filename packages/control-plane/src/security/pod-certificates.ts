@@ -23,13 +23,16 @@ export interface PodCertificatesOptions {
 }
 
 const minuteMs = 60_000;
-/** How far the clocks of signers may be off. */
+/** The tolerated clock skew of signers. */
 const skewMs = 5 * minuteMs;
 const lifeMsMin = 60 * minuteMs;
-/** From the beginning of a certificate to its renewal, and from there to its end. */
+/** The minimum time between `notBefore` and the refresh, and between the refresh and `notAfter`. */
 const renewalMs = 10 * minuteMs;
 
-/** Certificates of pods: who asks has the key, who answers may `sign` for the signer, and the answer is what it says it is. */
+/**
+ * Admission for PodCertificateRequests: the requester must own the key, the issuer needs the `sign` permission, and the
+ * status must match the certificate.
+ */
 export function podCertificates({ authorize, world }: PodCertificatesOptions): AdmissionStep {
   return {
     name: 'pod-certificates',

@@ -5,8 +5,8 @@ import { groups } from './identity.ts';
 import { parseRecord, recordKey, strikeKey, strikeOut } from './identity-records.ts';
 
 /**
- * Whoever deletes a Node object shuts its machine out, in the same transaction. When the machine has joined anew and its agent registers, the node
- * is cordoned if it was so then.
+ * Revokes a node's identity in the transaction that deletes its Node object. When the machine rejoins and registers,
+ * the node is cordoned if it was cordoned before.
  */
 export function returningNodes(clock: Pick<Clock, 'wallMs'>): AdmissionStep {
   return {
@@ -16,7 +16,7 @@ export function returningNodes(clock: Pick<Clock, 'wallMs'>): AdmissionStep {
     async admit(draft, { companions, context, name, operation, reader }) {
       if (operation !== 'create' || !context.requester.groups.includes(groups.nodes)) return;
       const identity = { kind: 'node', name: name.name } as const;
-      // An agent that is still on its way must not bring back what was deleted meanwhile.
+      // A registration that is still in flight must not recreate a node that was deleted in the meantime.
       companions.suppose({ key: strikeKey(identity), target: 'version', is: '=', version: 0 });
       const record = await reader.get(recordKey(identity));
       if (record !== undefined && parseRecord(record).cordoned === true)

@@ -25,8 +25,8 @@ const roleKinds: ReadonlySet<string> = new Set([clusterRoles.resource, roles.res
 const bindingKinds: ReadonlySet<string> = new Set([clusterRoleBindings.resource, roleBindings.resource]);
 
 /**
- * Nobody gives away what he does not have: who writes a role needs all that it allows, who binds one all that he binds. The verbs `escalate` on roles
- * and `bind` on the role stand in for that.
+ * Prevents privilege escalation: a user who writes or binds a role must hold all its permissions, or have the
+ * `escalate` or `bind` verb for it.
  */
 export function roleEscalation(cache: RoleCache, authorize: Authorize): AdmissionStep {
   return {
@@ -44,14 +44,14 @@ export function roleEscalation(cache: RoleCache, authorize: Authorize): Admissio
   };
 }
 
-/** Undefined: the requester may give them without having them. */
+/** The rules that a write grants. Undefined if the requester may grant them without holding them. */
 type Given = readonly PolicyRule[] | undefined;
 
 async function rulesOfRole(authorize: Authorize, draft: ObjectDraft, request: AdmissionRequest): Promise<Given> {
   const { kind, name } = request;
   if (await may(authorize, request, 'escalate', kind, name.name)) return undefined;
   const role = draft as ApiObject as ClusterRole | Role;
-  // Whoever collects roles gets what others will write into them.
+  // An aggregated role receives any rules that others add later.
   return 'aggregationRule' in role && role.aggregationRule !== undefined ? everything : (role.rules ?? []);
 }
 
@@ -62,7 +62,7 @@ async function rulesOfBinding(authorize: Authorize, draft: ObjectDraft, request:
   return await rulesOfReferred(request, kind, roleRef);
 }
 
-/** From the store, not from the cache: the write depends on the role being as it was looked at. */
+/** Reads from the store and not the cache, so that the write is conditional on the role being unchanged. */
 async function rulesOfReferred(
   { name: { namespace }, reader }: AdmissionRequest,
   kind: Kind,
@@ -100,7 +100,7 @@ function confirm(cache: RoleCache, { context: { requester }, kind, name }: Admis
   );
 }
 
-/** Owners and finalizers alone: what has to be possible so that an object can go. */
+/** Whether only owner references and finalizers change, which garbage collection must be able to do. */
 export function isOnlyLetGo(draft: ApiObject, before: ApiObject): boolean {
   return deepEqual(essence(draft), essence(before));
 }

@@ -10,21 +10,24 @@ import {
 } from '@berth/api';
 import type { ObjectCache, Requester } from '@berth/registry';
 
-/** A binding that names somebody. */
+/** A binding that applies to a user. */
 export interface Grant {
-  /** `RoleBinding "team/readers"`, for people. */
+  /** For messages: `RoleBinding "team/readers"`. */
   readonly binding: string;
   /** `ClusterRole "view"`. */
   readonly roleName: string;
   /** Undefined when the role does not exist. */
   readonly rules: readonly PolicyRule[] | undefined;
-  /** Whether it holds in the whole cluster, and so for paths too. */
+  /** Whether it is cluster-wide, and so also covers non-resource URLs. */
   readonly isEverywhere: boolean;
 }
 
 export type RoleCache = Pick<ObjectCache, 'of'>;
 
-/** What somebody was given: in the whole cluster, and in `namespace` if there is one. Looked up by name, whatever the number of bindings. */
+/**
+ * The user's grants in the whole cluster and in `namespace`, if given. An index makes this independent of the number of
+ * bindings.
+ */
 export function* grantsOf(
   cache: RoleCache,
   requester: Requester,
@@ -39,7 +42,7 @@ export function* grantsOf(
     for (const binding of here.by('subject', `${namespace}/${key}`)) yield grantOf(cache, binding);
 }
 
-/** Objects of the cache never change, and every request walks through all grants of its sender. */
+/** Cached, because cache objects are immutable and every request iterates over all grants of its user. */
 const knownGrants = new WeakMap<ClusterRoleBinding | RoleBinding, Grant>();
 
 function grantOf(cache: RoleCache, binding: ClusterRoleBinding | RoleBinding): Grant {
@@ -68,7 +71,7 @@ function roleOf(
     : withRules(cache.of(resources.roles).get(`${namespace}/${name}`));
 }
 
-/** A role without rules is there all the same. */
+/** A role without rules still exists. */
 function withRules<T extends ClusterRole | Role>(role: T | undefined): T | undefined {
   return role === undefined || role.rules !== undefined ? role : { ...role, rules: [] };
 }

@@ -2,10 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { mkdir, open, readFile, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 
-/**
- * Replaces a file so that after a crash at any moment it is wholly the old or wholly the new one. Nobody but the owner may
- * read it, at no moment.
- */
+/** Replaces a file atomically and durably. The file is never readable by anyone but its owner. */
 export async function writeSecretFile(path: string, contents: string): Promise<void> {
   const folder = dirname(path);
   await mkdir(folder, { recursive: true, mode: 0o700 });
@@ -42,7 +39,7 @@ export async function setAside(path: string, suffix = 'damaged'): Promise<string
   return `${path}.${suffix}`;
 }
 
-/** What `parse` makes of the contents of a file; undefined when it throws. */
+/** Returns the result of `parse`, or undefined if it throws. */
 export function unlessUnreadable<T>(parse: () => T): T | undefined {
   try {
     return parse();

@@ -26,7 +26,7 @@ export interface ServerCertificateOptions {
   readonly authority: CertificateAuthority;
   readonly identity: Identity;
   readonly alternativeNames: readonly string[];
-  /** Told of every renewal, and of every one that failed, and of damaged files that were replaced. */
+  /** Called for every successful or failed renewal, and for damaged files that were replaced. */
   report(event: { readonly kind: 'renewed' | 'repaired' | 'failed'; readonly detail: unknown }): void;
 }
 
@@ -38,12 +38,12 @@ export function serverCertificatePath(folder: string): string {
   return join(folder, 'server.crt');
 }
 
-// Frequent looks instead of one long timer: they survive a suspended machine, a clock set right, and timers' limit of 24 days.
+// Poll instead of using one long timer: polling survives suspension, clock corrections and the 24-day timer limit.
 const renewalCheckMs = 60_000;
 
 /**
- * A server's own certificate, signed by the authority whose key every server holds, and replaced at two thirds of its
- * life, or at once when it does not fit any more.
+ * Opens the server's own certificate, which it signs with the cluster CA. It is renewed after two thirds of its
+ * lifetime, or immediately if it no longer matches the CA or the server's names.
  */
 export async function openServerCertificate(options: ServerCertificateOptions): Promise<ServerCertificate> {
   const stored = await load(options);
@@ -72,7 +72,7 @@ export class ServerCertificate implements TlsSource, Disposable {
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
   }
 
-  /** To be called when the authority has changed. */
+  /** Call when the CA has changed. */
   async follow(): Promise<void> {
     const { authority } = this.#options;
     const isOurs = new X509Certificate(this.#current.certificate).verify(
@@ -83,7 +83,7 @@ export class ServerCertificate implements TlsSource, Disposable {
     for (const listener of [...this.#listeners]) listener(this.#current);
   }
 
-  /** Never rejects: a failure is reported and tried again at the next look. */
+  /** Never rejects: a failure is reported and retried at the next check. */
   async renewIfDue(): Promise<void> {
     if (this.#renewing || !isRenewalDue(this.#current.certificate, this.#options.world.clock.wallMs())) return;
     this.#renewing = true;
@@ -107,7 +107,7 @@ export class ServerCertificate implements TlsSource, Disposable {
   }
 }
 
-/** After two thirds of a certificate's life, and before its beginning: it was then issued by a clock that was ahead. */
+/** True after two thirds of the lifetime, and also before `notBefore`, which means that the issuing clock was ahead. */
 export function isRenewalDue(certificatePem: string, wallMs: number): boolean {
   const certificate = new X509Certificate(certificatePem);
   const notBefore = certificate.validFromDate.getTime();
@@ -118,7 +118,10 @@ export function isNotYetValid(certificatePem: string, wallMs: number): boolean {
   return wallMs < new X509Certificate(certificatePem).validFromDate.getTime();
 }
 
-/** Whether a certificate found on disk can go on: of this authority, not due, and good for all names wanted now. */
+/**
+ * Whether a stored certificate is still usable: signed by this CA, not due for renewal, and valid for all required
+ * names.
+ */
 function fits(material: TlsMaterial, options: ServerCertificateOptions): boolean {
   const certificate = new X509Certificate(material.certificate);
   return (
@@ -155,12 +158,12 @@ async function readUnlessDamaged(
   return undefined;
 }
 
-/** The key stays for as long as it can be read: the cluster has it on record. */
+/** Reuses the existing key if it is readable, because the cluster has registered it. */
 async function issue(options: ServerCertificateOptions): Promise<TlsMaterial> {
   const kept = await readFileIfPresent(serverKeyPath(options.folder));
   const keys = kept === undefined ? await generateKeyPair() : keyPairOf(kept);
   const certificate = await options.authority.issue(options.identity, keys.publicKey, options.alternativeNames);
-  // A crash between the two files leaves a pair that does not match; `load` notices and a new one is made.
+  // A crash between the two writes leaves a mismatched pair, which `load` detects and which is then reissued.
   if (kept === undefined) await writeSecretFile(serverKeyPath(options.folder), keys.privateKey);
   await writeSecretFile(serverCertificatePath(options.folder), certificate);
   return { caCertificate: options.authority.trusted, certificate, privateKey: keys.privateKey };

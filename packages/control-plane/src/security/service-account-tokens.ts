@@ -10,13 +10,13 @@ export interface NamedObject {
   readonly uid: string;
 }
 
-/** Whom a token stands for, and the object with which it ends. Written into the token as Kubernetes does. */
+/** The service account of a token and the object that it is bound to, in Kubernetes' claim format. */
 export interface AccountClaims {
   readonly namespace: string;
   readonly serviceaccount: NamedObject;
   readonly pod?: NamedObject;
   readonly secret?: NamedObject;
-  /** Of the pod, or the object that the token ends with. */
+  /** The pod's node, or the node that the token is bound to. */
   readonly node?: NamedObject;
 }
 
@@ -24,7 +24,7 @@ export interface TokenWish {
   readonly claims: AccountClaims;
   /** Empty: for the API server. */
   readonly audiences: readonly string[];
-  /** Undefined for a token that ends with its objects alone. */
+  /** Undefined for a token that is valid as long as its objects exist. */
   readonly lifeSeconds: number | undefined;
 }
 
@@ -41,16 +41,16 @@ export interface VerifiedToken {
 }
 
 export interface ServiceAccountTokensOptions {
-  /** The authorities that are trusted now, with their keys; the first one signs. */
+  /** The trusted CAs with their keys. The first one signs. */
   authorities(): readonly Pick<Issuer, 'privateKey'>[];
   readonly clusterDomain: string;
   readonly world: Pick<World, 'clock' | 'random'>;
 }
 
 const algorithm = 'ES256';
-/** Longer lives are cut to it. */
+/** Longer lifetimes are capped at this value. */
 const lifeSecondsMax = 365 * 24 * 3600;
-/** Tokens whose signature is known to be good; verifying one costs as much as a small request. */
+/** The cache size for verified tokens. Verifying a signature costs as much as a small request. */
 const knownMax = 10_000;
 const claimsKey = 'kubernetes.io';
 
@@ -60,9 +60,9 @@ interface Known extends VerifiedToken {
   readonly expiresMs: number;
 }
 
-/** Makes and reads the tokens of service accounts: JSON Web Tokens that say who somebody is, not what he may do. */
+/** Issues and verifies service account tokens. They are JSON Web Tokens that carry an identity, not permissions. */
 export class ServiceAccountTokens {
-  /** Who signs, as the tokens say it; also the audience of tokens for the API server. */
+  /** The `iss` claim, which is also the audience of tokens for the API server. */
   readonly issuer: string;
   readonly #options: ServiceAccountTokensOptions;
   readonly #keys = new BoundedMap<string, TokenKey>(4);
@@ -76,7 +76,7 @@ export class ServiceAccountTokens {
   async issue({ audiences, claims, lifeSeconds }: TokenWish): Promise<IssuedToken> {
     const { clock, random } = this.#options.world;
     const [key] = this.#present();
-    if (key === undefined) throw new Error('no authority is there to sign tokens');
+    if (key === undefined) throw new Error('there is no CA to sign tokens');
     const nowSeconds = Math.floor(clock.wallMs() / 1000);
     const meant = audiences.length === 0 ? [this.issuer] : audiences;
     const signing = new SignJWT({ [claimsKey]: claims })
@@ -94,7 +94,10 @@ export class ServiceAccountTokens {
     return { token, audiences: meant, expiresMs: endsSeconds * 1000 };
   }
 
-  /** Undefined for whatever this cluster has not signed, and for what has ended. Whether its account is still there is not asked here. */
+  /**
+   * Resolves to undefined for expired tokens and tokens that this cluster did not sign. It does not check that the
+   * account exists.
+   */
   async verify(token: string): Promise<VerifiedToken | undefined> {
     const hash = createHash('sha256').update(token).digest('base64');
     const known = this.#known.get(hash) ?? (await this.#read(token));
@@ -105,13 +108,16 @@ export class ServiceAccountTokens {
     return isSigned && nowMs < known.expiresMs && nowMs >= known.notBeforeMs - clockDriftMs ? known : undefined;
   }
 
-  /** Whether a token without an end is signed with the key that stays: others end with a key that is being replaced. */
+  /**
+   * Whether a non-expiring token is signed with the current key. Other tokens become invalid when the CA rotation
+   * finishes.
+   */
   async isLasting(token: string): Promise<boolean> {
     if (token === '' || (await this.verify(token)) === undefined) return false;
     return decodeProtectedHeader(token).kid === this.#present()[0]?.id;
   }
 
-  /** What others verify tokens with (RFC 7517). */
+  /** The public keys for verifying tokens (RFC 7517). */
   publicKeys(): readonly JWK[] {
     return this.#present().map(({ id, publicKey }) => ({
       ...(publicKey.export({ format: 'jwk' }) as JWK),
@@ -148,7 +154,7 @@ export class ServiceAccountTokens {
   }
 }
 
-/** Servers may differ so much about the time. */
+/** The tolerated clock skew between servers. */
 const clockDriftMs = 60_000;
 
 function readPayload({ aud = [], exp, jti = '', nbf = 0, ...payload }: JWTPayload): Omit<Known, 'keyId'> {

@@ -13,7 +13,7 @@ import type { Authorize } from '../http/access.ts';
 
 export interface ServiceAddressOptions {
   readonly cache: Pick<ObjectCache, 'of'>;
-  /** Brings the cache to what a quorum knows. */
+  /** Waits until the cache is linearizable. */
   readonly newest: () => Promise<void>;
   readonly authorize: Authorize;
   readonly servers: () => readonly Pick<MemberAddress, 'apiAddress' | 'gatewayAddress' | 'peerAddress'>[];

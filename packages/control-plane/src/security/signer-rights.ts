@@ -8,7 +8,7 @@ const what = {
   sign: 'sign requests with',
 } as const;
 
-/** Whoever writes in the name of a signer needs the right to, for this one or for all of its domain. */
+/** Requires the verb on the signer, either by its name or for its whole domain. */
 export async function needSignerRight(
   authorize: Authorize,
   { context: { requester }, kind: { group, plural }, name }: AdmissionRequest,

@@ -3,7 +3,7 @@ import { type Issuer, publicKeyHash } from './x509.ts';
 
 /** A key that signs tokens of service accounts. */
 export interface TokenKey {
-  /** What a token says of the key it was signed with. */
+  /** The `kid` header of the tokens that it signs. */
   readonly id: string;
   readonly privateKey: KeyObject;
   readonly publicKey: KeyObject;
@@ -17,8 +17,8 @@ const purpose = 'berth: tokens of service accounts, 1';
 const seedBytes = 40;
 
 /**
- * The signing key that belongs to an authority: every server that has the authority's key makes the same one, nothing is stored, and replacing the
- * authority replaces it as well.
+ * Derives the token signing key from a CA key. Every server derives the same key, nothing is stored, and a CA rotation
+ * rotates this key too.
  */
 export function tokenKeyOf({ privateKey }: Pick<Issuer, 'privateKey'>): TokenKey {
   const { d = '' } = createPrivateKey(privateKey).export({ format: 'jwk' });

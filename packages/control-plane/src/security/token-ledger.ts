@@ -14,13 +14,13 @@ const prefix = '/berth/tokens/';
 export const tokenTtlSeconds = { default: 86_400, min: 60, max: 31_536_000 } as const;
 export const descriptionLengthMax = 200;
 
-/** An expired token stays known so long, so that a late join is told the true reason. */
+/** An expired token is kept for this long, so that a late join gets an accurate error. */
 const keptAfterExpiryMs = 24 * 3_600_000;
 
-/** Far more than anyone needs; a script that makes tokens in a loop must not fill the store. */
+/** Far more than needed. It keeps a script that creates tokens in a loop from filling the store. */
 const tokensMax = 1000;
 
-/** What is told about a token after it was made. Times in milliseconds since the Unix epoch. */
+/** The public information about a token. Times are in milliseconds since the Unix epoch. */
 export interface TokenRecord {
   readonly id: string;
   readonly role: TokenRole;
@@ -44,19 +44,18 @@ export interface NewToken {
   readonly description: string;
 }
 
-/** Join tokens in the replicated store: made on one server, valid on all, gone everywhere once revoked. */
+/** Join tokens in the replicated store. A token is valid on all servers, and a revocation applies to all. */
 export interface TokenLedger {
   /** Undefined when there are too many tokens already. */
   create(request: NewToken): Promise<{ readonly record: TokenRecord; readonly text: string } | undefined>;
-  /** Ascending by time of making. */
+  /** Sorted by creation time. */
   list(): Promise<readonly TokenRecord[]>;
-  /** False when there was none. */
+  /** Resolves to false if the token does not exist. */
   revoke(id: string): Promise<boolean>;
   verify(token: JoinToken): Promise<TokenVerdict>;
 }
 
-/** All methods reject with a `StoreError` when the store cannot answer. */
-/** `caHash`: what a new token pins. */
+/** `caHash` is the CA that new tokens pin. All methods reject with a `StoreError` if the store is unavailable. */
 export function tokenLedger(store: Store, world: World, caHash: () => string): TokenLedger {
   return {
     async create(request) {
@@ -77,7 +76,7 @@ export function tokenLedger(store: Store, world: World, caHash: () => string): T
         success: [{ kind: 'put', key: prefix + token.id, value: Buffer.from(JSON.stringify(stored)) }],
         cause: 'token:create',
       });
-      // 36^10 names: meeting a taken one means that the random source is broken.
+      // With 36^10 ids, a collision means that the random source is broken.
       if (!response.succeeded) throw new Error(`the id ${token.id} of a new join token exists already`);
       return { record, text: printJoinToken(token) };
     },
@@ -115,14 +114,14 @@ function judge(token: JoinToken, stored: StoredToken | undefined, wallMs: number
   if (stored === undefined)
     return {
       kind: 'refused',
-      message: `join token ${token.id} is unknown: it was revoked or never made in this cluster`,
+      message: `join token ${token.id} is unknown: it was revoked or was not created in this cluster`,
     };
   if (!secretMatches(token.secret, stored.secretHash) || stored.role !== token.role)
-    return { kind: 'refused', message: `join token ${token.id} is not genuine: its role or its secret was altered` };
+    return { kind: 'refused', message: `join token ${token.id} is invalid: its role or its secret was altered` };
   if (isExpired(stored, wallMs))
     return {
       kind: 'refused',
-      message: `join token ${token.id} expired at ${new Date(stored.expiresMs).toISOString()}: make a new one with "berth token create --role ${stored.role}"`,
+      message: `join token ${token.id} expired at ${new Date(stored.expiresMs).toISOString()}: create a new one with "berth token create --role ${stored.role}"`,
     };
   return { kind: 'accepted', token: withoutSecret(stored) };
 }
@@ -132,7 +131,10 @@ async function readAll(store: Store): Promise<readonly StoredToken[]> {
   return kvs.map(parse);
 }
 
-/** The tokens that are left. What cannot be forgotten now is next time: it must keep nobody from making a token. */
+/**
+ * Deletes long-expired tokens and returns the rest. A failure is ignored until the next call, so that it cannot block
+ * token creation.
+ */
 async function forgetLongExpired(
   store: Store,
   world: World,

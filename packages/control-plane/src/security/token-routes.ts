@@ -17,7 +17,7 @@ export interface TokenRoutesOptions {
   readonly clock: Clock;
 }
 
-/** What `berth token` speaks. To be registered behind the authorisation of the API: administrators only. */
+/** The routes for `berth token`. They are for administrators and must be registered behind authorization. */
 export function tokenRoutes(app: FastifyInstance, { ledger, clock }: TokenRoutesOptions): void {
   app.post('/berth/v1/tokens', async (request, reply) => {
     const parsed = parseNewToken(request.body);
@@ -39,7 +39,7 @@ export function tokenRoutes(app: FastifyInstance, { ledger, clock }: TokenRoutes
     if (!/^[a-z0-9]{10}$/.test(id) || !(await ledger.revoke(id)))
       throw new ApiError(
         'NotFound',
-        `there is no join token ${JSON.stringify(id)}: name it by the id that "berth token list" shows`,
+        `there is no join token ${JSON.stringify(id)}: run "berth token list" to see the ids`,
       );
     return { kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Success', details: { name: id, kind: 'tokens' } };
   });
@@ -58,9 +58,9 @@ function parseNewToken(body: unknown): Parsed<NewToken> {
   if (role === undefined) return { fault: `role: must be "server" or "agent", got ${JSON.stringify(roleText)}` };
   const { min, max } = tokenTtlSeconds;
   if (!Number.isInteger(ttlSeconds) || Number(ttlSeconds) < min || Number(ttlSeconds) > max)
-    return { fault: `ttlSeconds: must be a whole number from ${min} to ${max}, got ${JSON.stringify(ttlSeconds)}` };
+    return { fault: `ttlSeconds: must be an integer from ${min} to ${max}, got ${JSON.stringify(ttlSeconds)}` };
   if (typeof description !== 'string' || description.length > descriptionLengthMax)
-    return { fault: `description: must be a text of at most ${descriptionLengthMax} characters` };
+    return { fault: `description: must be a string of at most ${descriptionLengthMax} characters` };
   return { value: { role, ttlSeconds: Number(ttlSeconds), description } };
 }
 

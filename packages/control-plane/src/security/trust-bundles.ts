@@ -5,7 +5,10 @@ import type { Authorize } from '../http/access.ts';
 import { isOnlyLetGo } from './role-escalation.ts';
 import { needSignerRight } from './signer-rights.ts';
 
-/** Nobody vouches for a signer who may not `attest` for it, and only authorities can be vouched for. */
+/**
+ * Admission for ClusterTrustBundles: the writer needs the `attest` permission for the signer, and the bundle may
+ * contain only CA certificates.
+ */
 export function trustBundles(authorize: Authorize): AdmissionStep {
   return {
     name: 'trust-bundles',
@@ -29,7 +32,7 @@ function checkAuthorities(bundle: string, faults: FaultList): void {
   }
 }
 
-/** Undefined when it is none. */
+/** Returns undefined if the data is not a certificate. */
 export function certificateOf(base64: string): X509Certificate | undefined {
   try {
     return new X509Certificate(Buffer.from(base64, 'base64'));

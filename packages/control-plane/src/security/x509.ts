@@ -1,5 +1,5 @@
-// The one place that knows the X.509 library. It needs `reflect-metadata` before it is loaded, and it finds a
-// request's subject alternative names by OID only; nothing of a request but its key is used here anyway.
+// The only module that uses the X.509 library, which needs `reflect-metadata` to be loaded first. The library finds a
+// request's subject alternative names only by OID, but they are not used here.
 import 'reflect-metadata';
 import {
   createHash,
@@ -32,7 +32,7 @@ const signature = { name: 'ECDSA', hash: 'SHA-256' } as const;
 
 const rsaBitsMin = 2048;
 
-/** Before the present, so that a machine whose clock is a little behind accepts the certificate. */
+/** Certificates are backdated, so that a machine whose clock is slightly behind accepts them. */
 const backdateMs = 5 * 60_000;
 
 /** A clock that shows an earlier time than this is certainly wrong. */
@@ -50,7 +50,7 @@ export interface KeyPairPem {
   readonly publicKey: string;
 }
 
-/** Everything a certificate says; nothing is ever copied from a request. */
+/** The contents of a certificate. Nothing is copied from a request. */
 export interface CertificateProfile {
   readonly organizations: readonly string[];
   readonly commonName: string;
@@ -58,7 +58,7 @@ export interface CertificateProfile {
   /** DNS names and IP addresses. */
   readonly alternativeNames: readonly string[];
   readonly lifetimeMs: number;
-  /** Otherwise only ECDSA P-256 will do. */
+  /** If absent, only ECDSA P-256 keys are accepted. */
   readonly anyKey?: true;
 }
 
@@ -76,13 +76,13 @@ export async function generateKeyPair(): Promise<KeyPairPem> {
   };
 }
 
-/** The pair of a private key that was kept. Throws when the text holds none. */
+/** Derives the key pair from a private key. Throws if the text contains none. */
 export function keyPairOf(privateKeyPem: string): KeyPairPem {
   const publicKey = createPublicKey(privateKeyPem).export({ type: 'spki', format: 'pem' }).toString();
   return { privateKey: privateKeyPem, publicKey };
 }
 
-/** A self-signed authority that may sign leaf certificates and no further authority. */
+/** Creates a self-signed CA that may sign leaf certificates but no intermediate CAs. */
 export async function createAuthorityCertificate(
   world: World,
   keys: KeyPairPem,
@@ -140,7 +140,7 @@ export async function issueCertificate(
   return certificate.toString('pem');
 }
 
-/** A PKCS #10 request; the name in it is for human eyes only, as no issuer of ours reads it. */
+/** Creates a PKCS #10 request. Its name is only informational, because Berth's issuers ignore it. */
 export async function createCertificateRequest(keys: KeyPairPem, commonName: string): Promise<string> {
   const request = await Pkcs10CertificateRequestGenerator.create({
     name: subject([], commonName),
@@ -151,8 +151,8 @@ export async function createCertificateRequest(keys: KeyPairPem, commonName: str
 }
 
 /**
- * The public key (SubjectPublicKeyInfo, PEM) of a request whose sender has proved to own the private one.
- * Throws an `Error` with a sentence for the sender otherwise.
+ * Verifies a request's signature and returns its public key (SubjectPublicKeyInfo, PEM). Throws an `Error` with a
+ * message for the client.
  */
 export async function publicKeyOfRequest(requestPem: string): Promise<string> {
   const request = parseRequest(requestPem);
@@ -163,7 +163,7 @@ export async function publicKeyOfRequest(requestPem: string): Promise<string> {
   return key.export({ type: 'spki', format: 'pem' }).toString();
 }
 
-/** What a request of a client says; its sender has proved to own the key, which may be of any usual kind. */
+/** A verified client certificate request. The key may be of any common type. */
 export interface ClientRequest {
   readonly commonName: string;
   readonly organizations: readonly string[];
@@ -171,7 +171,7 @@ export interface ClientRequest {
   readonly publicKey: string;
 }
 
-/** Throws an `Error` with a sentence for the sender. */
+/** Throws an `Error` with a message for the client. */
 export async function readClientRequest(requestPem: string): Promise<ClientRequest> {
   const request = parseRequest(requestPem);
   if (!(await request.verify())) throw new Error('the certificate request is not signed by its own key');
@@ -190,9 +190,7 @@ export async function readClientRequest(requestPem: string): Promise<ClientReque
 const podCurves: ReadonlySet<string | undefined> = new Set(['prime256v1', 'secp384r1', 'secp521r1']);
 const podRsaBits: ReadonlySet<number | undefined> = new Set([3072, 4096]);
 
-/**
- * The key in a request (DER) for the certificate of a pod; its sender has proved to own it. Throws an `Error` with a sentence for the sender.
- */
+/** Verifies a pod certificate request (DER) and returns its key. Throws an `Error` with a message for the client. */
 export async function readPodRequest(request: Buffer): Promise<KeyObject> {
   const parsed = parseRequest(new Uint8Array(request));
   const key = createPublicKey({ key: Buffer.from(parsed.publicKey.rawData), format: 'der', type: 'spki' });
@@ -212,7 +210,7 @@ export function publicKeyHash(publicKeyPem: string): string {
   return hashOfKey(createPublicKey(publicKeyPem));
 }
 
-/** The same, of the key in a certificate (DER or PEM). */
+/** Like `publicKeyHash`, for the key in a certificate (DER or PEM). */
 export function certifiedKeyHash(certificate: Buffer | string): string {
   return hashOfKey(new PresentedCertificate(certificate).publicKey);
 }

@@ -2,7 +2,7 @@ import { serviceUnavailable } from '@berth/api';
 import type { ApiCall } from '../http/api-call.ts';
 import type { OpenStreams } from '../http/open-streams.ts';
 
-/** Aborted when the client has left, and when this server closes. */
+/** A signal that is aborted when the client disconnects or this server shuts down. */
 export interface ClientPresence extends Disposable {
   readonly signal: AbortSignal;
   /** From now on the caller watches the client's connection itself, so that it can still deliver what the client sent before it closed. */
@@ -14,7 +14,7 @@ export function clientPresence({
   server,
 }: Pick<ApiCall, 'reply'> & { readonly server: { readonly streams: OpenStreams } }): ClientPresence {
   const left = new AbortController();
-  const leave = (): void => left.abort(serviceUnavailable('the client has left, or this server ends'));
+  const leave = (): void => left.abort(serviceUnavailable('the client disconnected or this server is shutting down'));
   const open = server.streams.add(reply.raw, leave);
   reply.raw.once('close', leave);
   if (reply.raw.destroyed) leave();
@@ -24,7 +24,7 @@ export function clientPresence({
     [Symbol.dispose]() {
       open[Symbol.dispose]();
       reply.raw.off('close', leave);
-      // Whatever was opened for the client and is open still.
+      // Close everything that is still open for the client.
       leave();
     },
   };

@@ -1,11 +1,11 @@
 import { Duplex } from 'node:stream';
 import { type ChannelEnd, channel } from '@berth/wire';
 
-/** A connection to a program, made by the agent of its node, as if it were our own. Each direction ends by itself. */
+/** A TCP connection that a node's agent has opened, exposed as a local stream. Each direction closes independently. */
 export class NodeConnection extends Duplex {
   readonly #node: ChannelEnd;
   #taken: (() => void) | undefined;
-  /** The program has said all that it will. */
+  /** The remote side has closed its output. */
   #isComplete = false;
 
   constructor(node: ChannelEnd) {
@@ -38,13 +38,13 @@ export class NodeConnection extends Duplex {
     done(error);
   }
 
-  /** What came before the last word is still to be read, however slow the reader is. */
+  /** Lets even a slow reader consume the data that arrived before the final status. */
   #leave(): void {
     if (this.#isComplete && !this.readableEnded) this.once('end', () => this.destroy());
     else this.destroy();
   }
 
-  /** Resolves after the word with which a connection ends in order. */
+  /** Resolves after the status message that closes a connection gracefully. */
   async #follow(): Promise<void> {
     for await (const { channel: number, bytes } of this.#node.messages) {
       if (number === channel.status) return;
@@ -53,7 +53,7 @@ export class NodeConnection extends Duplex {
         this.push(null);
       } else if (bytes.length > 0 && !this.push(bytes)) await this.#reading();
     }
-    throw new Error('the connection to the node broke off');
+    throw new Error('the connection to the node was interrupted');
   }
 
   #reading(): Promise<void> {
@@ -64,7 +64,7 @@ export class NodeConnection extends Duplex {
   }
 }
 
-/** Passes on what goes over either until both directions have ended, or one of the two is lost. */
+/** Pipes two streams into each other until both directions have ended or one stream closes. */
 export function join(one: Duplex, other: Duplex): Promise<void> {
   one.pipe(other);
   other.pipe(one);

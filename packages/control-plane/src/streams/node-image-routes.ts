@@ -50,7 +50,7 @@ async function askAgent(
     body,
   }).catch(unreachable);
   const answer = (await text(message).catch(unreachable)).trim();
-  // The agent may answer before the upload has ended.
+  // The agent may respond before the upload has finished.
   body?.unpipe().resume();
   switch (message.statusCode) {
     case 200:

@@ -1,11 +1,11 @@
 import type { OpenStream } from '../http/stream-port.ts';
 
-/** The way to nodes, for those parts of a server that are there before it. */
+/** A late-bound `OpenStream`, for the parts of a server that start before the gateway. */
 export class NodeStreams {
   #open: OpenStream | undefined;
 
   readonly open: OpenStream = async (...request) => {
-    if (this.#open === undefined) throw new Error('this server reaches no nodes yet');
+    if (this.#open === undefined) throw new Error('this server cannot connect to nodes yet');
     return await this.#open(...request);
   };
 

@@ -6,12 +6,12 @@ import { WebSocketResponse } from './web-socket-response.ts';
 
 export interface ResponseForm {
   readonly contentType: string;
-  /** Sub-protocols of clients that want messages, as of `acceptWebSocket`. */
+  /** The WebSocket subprotocols, as in `acceptWebSocket`. */
   readonly protocols: readonly string[] | 'any';
   readonly messages: 'text' | 'binary';
 }
 
-/** A response without an end of its own: a body that goes on, or messages when the client has asked for a WebSocket. */
+/** Opens a long-running response: a streamed body, or WebSocket messages if the client requested an upgrade. */
 export async function openResponse(call: ApiCall, form: ResponseForm): Promise<StreamedResponse> {
   const { reply, request, server } = call;
   const { watchBufferBytes } = server.limits;

@@ -10,8 +10,8 @@ export const portChannelProtocols: readonly string[] = ['v4.channel.k8s.io', 'v4
 const lingerMs = 60_000;
 
 /**
- * One connection for each port that the address names, as client libraries ask for it. The one at place i has channel 2i for its bytes and 2i + 1 for a
- * sentence when something goes wrong.
+ * Forwards one connection for each port in the URL, as client libraries expect. The port at index i uses channel 2i for
+ * data and channel 2i + 1 for errors.
  */
 export async function forwardByChannels(
   accepted: AcceptedWebSocket,
@@ -36,7 +36,7 @@ export async function forwardByChannels(
   destroyAll();
 }
 
-/** Each channel begins with its port, by which the client knows that it stands. */
+/** The first message on each channel is its port, which tells the client that the channel is open. */
 function greet(client: ChannelWebSocket, ports: readonly number[]): void {
   for (const [place, port] of ports.entries()) {
     const greeting = Buffer.alloc(2);
@@ -58,7 +58,7 @@ async function passOutput(client: ChannelWebSocket, dialled: Promise<Duplex>, pl
   }
 }
 
-/** Forwards the client's bytes until it has left. After an orderly close the programs see the end of their input. */
+/** Forwards the client's bytes until it disconnects. After an orderly close, the targets see the end of their input. */
 async function passInput(client: ChannelWebSocket, opened: readonly Promise<Duplex | undefined>[]): Promise<void> {
   try {
     for await (const { channel, bytes } of client.messages) {

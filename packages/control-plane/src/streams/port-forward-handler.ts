@@ -22,7 +22,7 @@ const tunnelProtocol = `SPDY/3.1+${spdyProtocol}`;
 /** Makes a connection to a port inside of the pod; rejects with an `ApiError`. */
 type Dial = (port: number) => Promise<Duplex>;
 
-/** `pods/portforward`: connections to ports of a pod, as many as the client likes, over one connection to this server. */
+/** `pods/portforward`: multiplexes any number of connections to a pod's ports over one connection to this server. */
 export async function podPortForward(call: ApiCall): Promise<Answer> {
   const pod = await podOf(call);
   const nodeName = nodeOf(pod);
@@ -77,14 +77,14 @@ async function forwardBySpdy(socket: Duplex, dial: Dial): Promise<void> {
   await connection.ended;
 }
 
-/** What goes wrong is told on the stream for errors, in a sentence. */
+/** Failures are reported on the error stream. */
 async function forward(data: SpdyStream, errors: SpdyStream, dial: Dial): Promise<void> {
   errors.resume();
   try {
     await join(data, await dial(portOf(data.headers['port'])));
     errors.end();
   } catch (error) {
-    errors.end(error instanceof ApiError ? error.message : 'the connection could not be made');
+    errors.end(error instanceof ApiError ? error.message : 'the connection could not be established');
     data.destroy();
   }
 }
@@ -97,5 +97,5 @@ function portsOf({ ports = [] }: Query): readonly number[] {
 function portOf(text: string | undefined): number {
   const port = Number(text);
   if (Number.isInteger(port) && port > 0 && port < 2 ** 16) return port;
-  throw badRequest(`port: must be a whole number from 1 to 65535, got ${JSON.stringify(text ?? '')}`);
+  throw badRequest(`port: must be an integer from 1 to 65535, got ${JSON.stringify(text ?? '')}`);
 }

@@ -15,7 +15,7 @@ import { relayProgram, type StreamClient } from './stream-client.ts';
 import { acceptWebSocket, isWebSocket } from './web-socket.ts';
 import { channelProtocols, WebSocketClient } from './web-socket-client.ts';
 
-/** Which streams of a program a client wants; in the words of Kubernetes' PodExecOptions. */
+/** The streams that a client requests, as in Kubernetes' PodExecOptions. */
 interface StreamWish {
   readonly stdin: boolean;
   readonly stdout: boolean;
@@ -25,7 +25,7 @@ interface StreamWish {
 
 const spdyProtocols = ['v4.channel.k8s.io'];
 
-/** `pods/exec`: runs a command beside the program of a container, its streams at the client. */
+/** `pods/exec`: runs a command in a container and connects its streams to the client. */
 export function podExec(call: ApiCall): Promise<Answer> {
   const value = call.query['command'] ?? [];
   const command = typeof value === 'string' ? [value] : value;
@@ -38,7 +38,7 @@ export function podExec(call: ApiCall): Promise<Answer> {
   }));
 }
 
-/** `pods/attach`: the streams of a container's own program. */
+/** `pods/attach`: connects the client to the streams of a container's main process. */
 export function podAttach(call: ApiCall): Promise<Answer> {
   return serveProgram(call, { kind: 'PodAttachOptions' }, (target, { stderr, stdin, stdout }) => ({
     kind: 'attach',
@@ -74,7 +74,7 @@ async function serveProgram(
   return { kind: 'streamed' };
 }
 
-/** Without a word about any stream, both outputs are meant. A terminal has but one. */
+/** If no stream is specified, stdout and stderr are used. With a TTY, there is no separate stderr. */
 function wishOf(query: Query): StreamWish {
   const stdin = queryFlag(query, 'stdin') ?? false;
   const tty = queryFlag(query, 'tty') ?? false;

@@ -3,7 +3,7 @@ import { type ChannelEnd, type ChannelMessage, channel, SpdyConnection, type Spd
 import type { Timers } from '@berth/world';
 import type { StreamClient } from './stream-client.ts';
 
-/** What a client gets to open its streams, and to leave when all is said. */
+/** The time that a client has to open its streams, and to disconnect after the final status. */
 const patienceMs = 30_000;
 
 /** How clients name their streams. */
@@ -34,7 +34,7 @@ export class SpdyClient implements StreamClient {
     void this.#connection.ended.then(() => this.#complete.resolve());
   }
 
-  /** Resolves when all streams are there, or the client is not any more. */
+  /** Resolves when all streams are open or the client has disconnected. */
   async open(): Promise<void> {
     using _limit = this.#timers.after(patienceMs, () => this.#connection.destroy());
     await this.#complete.promise;

@@ -1,19 +1,24 @@
 import { internalError } from '@berth/api';
 import { type ChannelEnd, type ChannelMessage, channel } from '@berth/wire';
 
-/** Who has asked for the streams of a program, whatever protocol it speaks. */
+/** A client of `exec` or `attach`, independent of its protocol. */
 export interface StreamClient {
-  /** Forwards what the client sends until it has left. `orderly`: the client closed the connection, and all of its input was forwarded. */
+  /**
+   * Forwards the client's input until it disconnects. `orderly`: the client closed the connection, and all of its input
+   * was forwarded.
+   */
   feed(node: Pick<ChannelEnd, 'send'>): Promise<'orderly' | 'lost'>;
-  /** Undefined when it takes more at once; otherwise a promise of when. */
+  /**
+   * Returns undefined if more can be sent immediately, otherwise a promise that resolves when the buffer has drained.
+   */
   send(message: ChannelMessage): Promise<void> | undefined;
-  /** Tells how it ended, a metav1.Status as JSON, and closes. */
+  /** Sends the final metav1.Status as JSON and closes the connection. */
   finish(status: Buffer): void;
 }
 
-const brokenOff = Buffer.from(JSON.stringify(internalError('the connection to the node broke off').status));
+const brokenOff = Buffer.from(JSON.stringify(internalError('the connection to the node was interrupted').status));
 
-/** Ties a client to a program on a node until either is gone. Each sets the pace of the other. */
+/** Relays between a client and a process on a node, with backpressure in both directions, until either side closes. */
 export async function relayProgram(client: StreamClient, node: ChannelEnd): Promise<void> {
   const left = client
     .feed(node)
@@ -29,14 +34,14 @@ export async function relayProgram(client: StreamClient, node: ChannelEnd): Prom
       }
     }
   } catch {
-    // The client has left, or is told below.
+    // The client has disconnected, or receives the error below.
   }
   client.finish(outcome ?? brokenOff);
   node.destroy();
   await left;
 }
 
-/** Tells the agent that the client has closed in order: the input is complete, and the output is no longer read. */
+/** Tells the agent that the client has closed gracefully: the input is complete, and the output is no longer read. */
 function detach(node: ChannelEnd): void {
   for (const number of [channel.input, channel.output]) void node.send(channel.closed, Buffer.from([number]));
   node.end();

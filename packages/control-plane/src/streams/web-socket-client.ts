@@ -2,7 +2,7 @@ import { type ChannelEnd, type ChannelMessage, ChannelWebSocket, channel } from 
 import type { StreamClient } from './stream-client.ts';
 import type { AcceptedWebSocket } from './web-socket.ts';
 
-/** Sub-protocols of `exec` and `attach`, the preferred one first. Without a name it is the oldest. */
+/** The subprotocols of `exec` and `attach`, in order of preference. The empty name means the oldest. */
 export const channelProtocols: readonly string[] = [
   'v5.channel.k8s.io',
   'v4.channel.k8s.io',
@@ -22,14 +22,14 @@ export class WebSocketClient implements StreamClient {
   constructor(accepted: AcceptedWebSocket) {
     this.#socket = new ChannelWebSocket(accepted.socket, accepted.protocol);
     this.#knowsStatus = /^v[45]/.test(accepted.protocol);
-    // Older clients wait for a first message to know that the connection stands.
+    // Older clients wait for a first message before they consider the connection open.
     if (!accepted.protocol.startsWith('v5')) void this.#socket.send(channel.output, Buffer.alloc(0));
   }
 
   async feed(node: Pick<ChannelEnd, 'send'>): Promise<'orderly' | 'lost'> {
     const { closed } = this.#socket;
     const forwarded = this.#forward(node);
-    // The loss of the client counts at once, even while its input waits for a command that does not read.
+    // Detect a lost client immediately, even while its input is blocked by a command that does not read.
     await Promise.race([forwarded, closed.then((ending) => (ending === 'lost' ? undefined : forwarded))]);
     return await closed;
   }
@@ -52,7 +52,7 @@ export class WebSocketClient implements StreamClient {
   }
 }
 
-/** Clients before version 4 know no Status: they get a sentence, or nothing when all went well. */
+/** Clients before version 4 do not support Status. They get an error message, or nothing on success. */
 function failureText(status: Buffer): Buffer {
   const { status: outcome, message = '' } = JSON.parse(status.toString()) as {
     readonly status?: string;

@@ -2,10 +2,10 @@ import { WebSocket } from 'ws';
 import type { StreamedResponse } from '../http/response-stream.ts';
 import type { AcceptedWebSocket } from './web-socket.ts';
 
-/** From so many waiting bytes on, whoever sends waits for the client. */
+/** Above this many buffered bytes, `send` waits for the client. */
 const waitingBytes = 256 * 1024;
 
-/** A response in messages. What the client says is not listened to. */
+/** A streamed response as WebSocket messages. Messages from the client are ignored. */
 export class WebSocketResponse implements StreamedResponse {
   readonly #socket: WebSocket;
   readonly #form: 'text' | 'binary' | 'base64';

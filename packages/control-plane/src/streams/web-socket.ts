@@ -3,10 +3,11 @@ import type { Timers } from '@berth/world';
 import { type WebSocket, WebSocketServer } from 'ws';
 import type { Upgrade } from '../http/upgrade.ts';
 
-/** Of one message; clients send pieces of 32 KiB. */
+/** The size limit of one message. Clients send chunks of 32 KiB. */
 const messageBytesMax = 4 * 2 ** 20;
 /**
- * Clients give up when no pong has come for a minute. Their pings wait behind data that a program has not read yet, so that pongs are sent unasked.
+ * The interval of unsolicited pongs. Clients give up after a minute without one, and their pings can be stuck behind
+ * input that the process has not read.
  */
 const presenceMs = 10_000;
 
@@ -22,8 +23,8 @@ export function isWebSocket({ request }: Upgrade): boolean {
 }
 
 /**
- * Opens the WebSocket with the first sub-protocol of `served` that the client offers, or with whatever it offers first. Clients that offer none get the one
- * that is named ''. Rejects with an `ApiError` before anything was answered.
+ * Accepts a WebSocket with the first subprotocol of `served` that the client offers, or with its first offer for `any`.
+ * A client that offers none gets ''. Rejects with an `ApiError` before any response is sent.
  */
 export async function acceptWebSocket(
   upgrade: Upgrade,
@@ -36,9 +37,9 @@ export async function acceptWebSocket(
   const protocol = served === 'any' ? offered[0] : served.find((name) => offered.includes(name));
   if (protocol === undefined)
     throw badRequest(
-      `none of the sub-protocols is served here: ${offered.join(', ')}; served are ${[served].flat().join(', ')}`,
+      `none of the requested subprotocols is supported: ${offered.join(', ')}; the supported subprotocols are ${[served].flat().join(', ')}`,
     );
-  // Kubernetes has names with a slash, which the library takes for a mistake: it is not to see them.
+  // Hide the header from the library, which rejects Kubernetes' subprotocol names that contain a slash.
   delete request.headers['sec-websocket-protocol'];
   const { promise, resolve, reject } = Promise.withResolvers<AcceptedWebSocket>();
   const server = new WebSocketServer({ noServer: true, clientTracking: false, maxPayload: messageBytesMax });

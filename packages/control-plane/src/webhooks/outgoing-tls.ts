@@ -7,7 +7,7 @@ import { BoundedMap } from '../loops/bounded-map.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Reading a bundle takes up to some tens of milliseconds, too long to do for each request. */
+/** Parsing a bundle takes up to tens of milliseconds, so the result is cached. */
 const trusts = new BoundedMap<string, CertificateTrust>(256);
 
 export function trustIn(settings: TrustSettings): CertificateTrust {
@@ -90,5 +90,5 @@ async function tunnel(proxy: URL, url: URL, signal: AbortSignal): Promise<Duplex
   const [{ statusCode }, socket] = (await once(call.end(), 'connect')) as [IncomingMessage, Duplex];
   if (statusCode === 200) return socket;
   socket.destroy();
-  throw new Error(`the proxy ${proxy.host} answered ${statusCode} to CONNECT ${target}`);
+  throw new Error(`the proxy ${proxy.host} responded with status ${statusCode} to CONNECT ${target}`);
 }

@@ -10,9 +10,9 @@ import { proxyTarget } from '../streams/proxy/proxy-target.ts';
 import { connectToTarget } from '../streams/proxy/target-connection.ts';
 import { bundleText, connectToUrl, trustIn } from './outgoing-tls.ts';
 
-/** Where a webhook is: `clientConfig` of whatever names one. */
+/** The `clientConfig` of an admission or conversion webhook. */
 export interface WebhookAddress {
-  /** With `https`. */
+  /** Must use `https`. */
   readonly url?: string;
   readonly service?: {
     readonly namespace: string;
@@ -20,11 +20,11 @@ export interface WebhookAddress {
     readonly path?: string;
     readonly port?: number;
   };
-  /** PEM in base64; absent: the authorities that this machine trusts. */
+  /** Base64 PEM. If absent, the system's CAs are used. */
   readonly caBundle?: string;
 }
 
-/** How servers get to programs behind services. */
+/** The dependencies for connecting to webhooks behind Services. */
 export interface WebhookReach {
   readonly cache: ObjectCache;
   readonly world: World;
@@ -33,14 +33,14 @@ export interface WebhookReach {
 
 export interface WebhookCall {
   readonly timeoutMs: number;
-  /** Further words of the query, e.g. `timeout=10s`. */
+  /** The query string, such as `timeout=10s`. */
   readonly query?: string;
 }
 
-/** Longer answers are refused: an object may have a third of it. */
+/** Larger responses are rejected. This is about three times the size limit of an object. */
 const answerBytesMax = 10 * 1024 * 1024;
 
-/** A webhook that did not answer as it should; the message names it. */
+/** A failed webhook call. The message contains the URL. */
 class WebhookError extends Error {
   constructor(message: string, options?: ErrorOptions) {
     super(message, options);
@@ -48,7 +48,9 @@ class WebhookError extends Error {
   }
 }
 
-/** Posts a review to a webhook and answers what it says. Rejects with a `WebhookError`, also when its time is up. */
+/**
+ * Posts a review to a webhook and resolves to the parsed response. Rejects with a `WebhookError`, also on a timeout.
+ */
 export async function callWebhook(
   reach: WebhookReach,
   address: WebhookAddress,
@@ -58,7 +60,7 @@ export async function callWebhook(
   const url = urlOf(address, query);
   const ending = new AbortController();
   using _deadline = reach.world.timers.after(timeoutMs, () =>
-    ending.abort(new Error(`context deadline exceeded: no answer within ${timeoutMs / 1000} s`)),
+    ending.abort(new Error(`context deadline exceeded: no response within ${timeoutMs / 1000} s`)),
   );
   try {
     const answer = await post(reach, address, url, Buffer.from(JSON.stringify(review)), ending.signal);
@@ -97,7 +99,7 @@ async function post(
   signal: AbortSignal,
 ): Promise<string> {
   const socket = await connectTo(reach, address, url, signal);
-  // Without a word about an agent: Node passes `createConnection` over when there is one.
+  // Do not set `agent`, because Node would then ignore `createConnection`.
   const call = httpRequest({
     method: 'POST',
     path: `${url.pathname}${url.search}`,
@@ -139,6 +141,6 @@ function answerOf(call: ReturnType<typeof httpRequest>, body: Buffer): Promise<s
 async function readText(message: IncomingMessage): Promise<string> {
   const text = await answerText(message, answerBytesMax);
   const { statusCode = 0 } = message;
-  if (statusCode < 200 || statusCode > 299) throw new Error(`it answered ${statusCode}: ${text.slice(0, 200)}`);
+  if (statusCode < 200 || statusCode > 299) throw new Error(`the webhook responded with status ${statusCode}: ${text.slice(0, 200)}`);
   return text;
 }

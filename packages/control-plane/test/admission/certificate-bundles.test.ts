@@ -76,7 +76,7 @@ async function serve({ pem, privateKey }: Issued, onRequest: () => void = () => 
   return await listening(server);
 }
 
-/** What a call to a webhook with this certificate gives. A server that is not trusted must not see the request. */
+/** The result of calling a webhook that has this certificate. An untrusted server must not see the request. */
 async function outcome(shown: Issued, bundle: string): Promise<unknown> {
   let requests = 0;
   const url = `https://127.0.0.1:${await serve(shown, () => requests++)}`;
@@ -98,7 +98,7 @@ test('every certificate of a bundle is trusted: a root, an intermediate, or that
   expect(await outcome(leaf, leaf.pem)).toBe('trusted');
 });
 
-test('the same holds for the authority of etcd', async () => {
+test('the CA bundle for etcd is handled the same way', async () => {
   const server = new GrpcServer();
   onTestFinished(() => server.forceShutdown());
   const key = KeyObject.from(leaf.privateKey).export({ type: 'pkcs8', format: 'pem' });
@@ -117,13 +117,13 @@ test('the same holds for the authority of etcd', async () => {
   expect(await call(root.pem)).toBe(status.UNAVAILABLE);
 });
 
-test('what is not a certificate in a bundle is skipped', async () => {
+test('entries of a bundle that are not certificates are skipped', async () => {
   const broken = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n';
   expect(await outcome(leaf, `# comment\n${broken}${intermediate.pem}`)).toBe('trusted');
   expect(await outcome(leaf, broken)).toContain('the CA bundle contains no certificate');
 });
 
-test('a certificate that is not trusted is refused with the reason', async () => {
+test('an untrusted certificate is rejected with the reason', async () => {
   expect(await outcome(leaf, root.pem)).toContain('its issuer "CN=intermediate" cannot be verified with the CA bundle');
   expect(await outcome(await issue('CN=other', { by: intermediate }), leaf.pem)).toContain('cannot be verified');
   expect(await outcome(await issue('CN=a', { by: root, isExpired: true }), root.pem)).toContain('it is valid from');
@@ -144,12 +144,12 @@ test.each<[string, Profile, Profile, RegExp]>([
   ['does not make an expired certificate valid', {}, { isExpired: true }, /it is valid from/],
   ['does not make a client a server', {}, { extension: clientsOnly }, /cannot be verified/],
   ['does not make another name valid', {}, { address: '127.0.0.2' }, /not for 127.0.0.1/],
-])('an authority with the same subject as its server %s', async (_title, ofAuthority, ofServer, expected) => {
+])('a CA with the same subject as its server %s', async (_title, ofAuthority, ofServer, expected) => {
   const authority = await issue('CN=same', { isAuthority: true, ...ofAuthority });
   expect(await outcome(await issue('CN=same', { by: authority, ...ofServer }), authority.pem)).toMatch(expected);
 });
 
-test("without a bundle the machine's authorities are trusted", async () => {
+test('without a bundle, the system CAs are trusted', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'berth-authorities-'));
   onTestFinished(() => rm(directory, { recursive: true }));
   const file = join(directory, 'authorities.pem');
@@ -165,7 +165,7 @@ test("without a bundle the machine's authorities are trusted", async () => {
   expect(await outcome(leaf, '')).toContain("cannot be verified with this machine's certificate authorities");
 });
 
-test('a URL is reached through HTTPS_PROXY, and its server is verified all the same', async () => {
+test('a URL is reached through HTTPS_PROXY, and its server is still verified', async () => {
   const port = await serve(leaf);
   const asked: unknown[] = [];
   const proxy = createProxy().on('connect', ({ headers, url }, client) => {

@@ -16,15 +16,15 @@ export interface GuardedCluster extends AsyncDisposable {
   readonly objects: PlainObjects;
   readonly cache: ObjectCache;
   readonly metrics: MetricsRegistry;
-  /** What the client was warned of, and what was noted of its requests. */
+  /** The warnings and audit annotations of all requests. */
   readonly warnings: string[];
   readonly notes: Map<string, string>;
   readonly context: WriteContext;
-  /** Creates in `default`, or in the cluster, and waits until everybody knows it. */
+  /** Creates an object, in `default` if it is namespaced, and waits until the cache has it. */
   put(resource: string, object: Sent): Promise<void>;
 }
 
-/** A registry with webhooks and policies before it, over an empty store with the namespace `default`. */
+/** A registry with dynamic admission, over an empty store with the namespace `default`. */
 export async function openGuardedCluster(): Promise<GuardedCluster> {
   const world = realWorld;
   const store = memoryStore(world);

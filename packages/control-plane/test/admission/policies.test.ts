@@ -16,7 +16,7 @@ async function create(name: string, data: object): Promise<unknown> {
   return await cluster.objects.create('configmaps', 'default', { metadata: { name }, data }, cluster.context);
 }
 
-test('a policy refuses what its conditions do not allow, with settings from another object', async () => {
+test('a policy denies requests that fail its validations, using parameters from another object', async () => {
   await cluster.put('configmaps', { metadata: { name: 'limit' }, data: { max: '2' } });
   await cluster.put(`validatingadmissionpolicies.${group}`, {
     metadata: { name: 'small' },
@@ -49,7 +49,7 @@ test('a policy refuses what its conditions do not allow, with settings from anot
   });
 });
 
-test('a policy changes what is stored', async () => {
+test('a mutating policy changes the stored object', async () => {
   await cluster.put(`mutatingadmissionpolicies.${group}`, {
     metadata: { name: 'stamp' },
     spec: {
@@ -104,7 +104,7 @@ test('a policy merges into the lists of a custom resource by the keys of its sch
   });
 });
 
-test('a namespace keeps pods out that may do too much, and tells what workloads will run into', async () => {
+test('Pod Security denies privileged pods in a namespace and warns about workloads', async () => {
   const secured = { metadata: { name: 'default', labels: { 'pod-security.kubernetes.io/enforce': 'baseline' } } };
   const container = { name: 'c', image: 'c:1', securityContext: { privileged: true } };
   const spec = { containers: [container] };
@@ -121,7 +121,7 @@ test('a namespace keeps pods out that may do too much, and tells what workloads 
   await expect(cluster.put('namespaces', wrong)).rejects.toThrow(/must be one of privileged, baseline, restricted/);
 });
 
-test('a pod that ran before its namespace got stricter may be changed, but gets no worse', async () => {
+test('a pod that predates a stricter Pod Security level can be updated but not made more privileged', async () => {
   const container = { name: 'c', image: 'c:1', securityContext: { privileged: true } };
   await cluster.put('pods', { metadata: { name: 'old' }, spec: { containers: [container] } });
   const secured = { metadata: { name: 'default', labels: { 'pod-security.kubernetes.io/enforce': 'baseline' } } };

@@ -55,7 +55,7 @@ describe('a Scale', () => {
     cluster.registry.scale(resources.deployments, web, (now) => ({ ...now, spec: { replicas } }), cluster.context);
   const stored = async () => (await cluster.registry.read(resources.deployments, web, fresh)).object();
 
-  test('is validated, stored and answered as a webhook has changed it', async () => {
+  test('is validated, stored and returned as mutated by a webhook', async () => {
     await using _changes = await setting('deployments/scale', '/spec/replicas', 5);
     await using looks = await webhook('validating', 'deployments/scale', { allowed: true });
     expect((await scale(50)).spec).toEqual({ replicas: 5 });
@@ -70,7 +70,7 @@ describe('a Scale', () => {
     expect((await scale(2)).spec).toEqual({ replicas: 3 });
   });
 
-  test('that a webhook has spoilt is refused with the names of webhook and field', async () => {
+  test('that a webhook has made invalid is rejected with the names of the webhook and the field', async () => {
     await using _changes = await setting('deployments/scale', '/spec/replicas', -1);
     await expect(scale(2)).rejects.toThrow(/"gate.example.com".*spec.replicas: Invalid value: -1/);
     expect((await stored()).spec.replicas).toBe(1);
@@ -81,14 +81,14 @@ describe('a Binding', () => {
   beforeEach(() => cluster.put('pods', { metadata: web, spec }));
   const bind = () => cluster.registry.bind({ namespace: 'default', pod: 'web', nodeName: 'n1' }, cluster.context);
 
-  test('gives the pod the node and the annotations that webhooks and policies want', async () => {
+  test('gives the pod the node and annotations that webhooks and policies set', async () => {
     await policy('pods/binding', 'Object{metadata: Object.metadata{annotations: {"wanted": object.target.name}}}');
     await using _changes = await setting('pods/binding', '/target/name', 'n2');
     await bind();
     expect(await pod()).toMatchObject({ metadata: { annotations: { wanted: 'n1' } }, spec: { nodeName: 'n2' } });
   });
 
-  test('cannot be turned to another pod', async () => {
+  test('cannot be redirected to another pod', async () => {
     await using _changes = await setting('pods/binding', '/metadata/name', 'other');
     await expect(bind()).rejects.toThrow('the name of the binding (other) does not match');
   });
@@ -98,7 +98,7 @@ describe('an Eviction', () => {
   beforeEach(() => cluster.put('pods', { metadata: web, spec: { ...spec, nodeName: 'n1' } }));
   const evict = (deleteOptions: object) => cluster.registry.evict(web, { deleteOptions }, cluster.context);
 
-  test('shows its options, and ends the pod by those that a webhook wants', async () => {
+  test('exposes its options to webhooks, and evicts the pod with the mutated options', async () => {
     await using changes = await setting('pods/eviction', '/deleteOptions/gracePeriodSeconds', 90);
     await evict({ gracePeriodSeconds: 5 });
     expect(changes.asked).toMatchObject([{ object: { kind: 'Eviction', deleteOptions: { gracePeriodSeconds: 5 } } }]);
@@ -108,13 +108,13 @@ describe('an Eviction', () => {
   test.each([
     { who: 'the client', sent: { dryRun: ['All'] }, changed: {} },
     { who: 'a webhook', sent: {}, changed: { dryRun: ['All'] } },
-  ])('leaves the pod alone when $who asks for a dry run', async ({ changed, sent }) => {
+  ])('does not evict the pod when $who asks for a dry run', async ({ changed, sent }) => {
     await using _changes = await setting('pods/eviction', '/deleteOptions', changed);
     await evict(sent);
     expect((await pod()).metadata.deletionTimestamp).toBeUndefined();
   });
 
-  test('cannot be turned to another pod', async () => {
+  test('cannot be redirected to another pod', async () => {
     await using _changes = await setting('pods/eviction', '/metadata/name', 'other');
     await expect(evict({})).rejects.toThrow('the name of the eviction (other) does not match');
   });
@@ -130,20 +130,20 @@ describe('the last finalizer of a namespace that is being deleted', () => {
   const finalizers = async () =>
     (await cluster.registry.read(resources.namespaces, metadata, fresh)).object().spec?.finalizers;
 
-  test('stays when a webhook is against its removal', async () => {
+  test('stays when a webhook denies its removal', async () => {
     await using looks = await webhook('validating', 'namespaces/finalize', { allowed: false });
     await expect(finalize()).rejects.toThrow('admission webhook "gate.example.com" denied the request');
     expect(looks.asked).toMatchObject([{ operation: 'UPDATE', subResource: 'finalize', name: 'shop' }]);
     expect(await finalizers()).toEqual(['kubernetes']);
   });
 
-  test('is replaced by the one that a webhook wants', async () => {
+  test('can be replaced by a mutating webhook', async () => {
     await using _changes = await setting('namespaces/finalize', '/spec', { finalizers: ['example.com/backup'] });
     await finalize();
     expect(await finalizers()).toEqual(['example.com/backup']);
   });
 
-  test('is no matter for a webhook of namespaces themselves', async () => {
+  test('does not trigger a webhook for namespaces without the subresource', async () => {
     await using _looks = await webhook('validating', 'namespaces', { allowed: false });
     expect((await finalize()).kind).toBe('deleted');
   });

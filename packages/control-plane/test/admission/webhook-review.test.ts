@@ -20,7 +20,7 @@ test.each([
   [{ message: 'too large', reason: 'Forbidden' }, ': too large'],
   [{ reason: 'too large' }, ': too large'],
   [{}, ' without explanation'],
-])('a denial with %j says why as well as it can', (status, why) => {
+])('a denial with %j gives the best available reason', (status, why) => {
   const answer = readAnswer(review({ allowed: false, status }), apiVersion, 'u');
   expect(denial('guard', answer).message).toBe(`admission webhook "guard" denied the request${why}`);
 });
@@ -32,6 +32,6 @@ test.each<[object, string]>([
   [review({ allowed: true, uid: 'other' }), 'expected response.uid'],
   [review({ allowed: 'false' }), 'must be true or false'],
   [review({ allowed: true, patch: btoa('[]') }), 'must be JSONPatch'],
-])('%j is no answer', (answer, why) => {
+])('%j is not a valid response', (answer, why) => {
   expect(() => readAnswer(answer, apiVersion, 'u')).toThrow(why);
 });

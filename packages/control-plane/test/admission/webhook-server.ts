@@ -10,10 +10,10 @@ import { generateKeyPair } from '../../src/security/x509.ts';
 // biome-ignore lint/suspicious/noExplicitAny: tests look into it by path.
 export type Question = any;
 
-/** What a webhook says besides the uid; a promise that never resolves hangs. */
+/** Returns the response without its uid. A promise that never resolves makes the webhook hang. */
 type Answer = (question: Question, path: string) => object | Promise<object>;
 
-/** A real webhook: HTTPS on a free port of this machine, with an authority of its own. */
+/** A real webhook server on a free local HTTPS port, with its own CA. */
 export class WebhookServer implements AsyncDisposable {
   readonly asked: Question[] = [];
   readonly caBundle: string;
@@ -24,7 +24,7 @@ export class WebhookServer implements AsyncDisposable {
     this.caBundle = caBundle;
   }
 
-  /** `names` stand in its certificate. */
+  /** `names` are the subject alternative names of its certificate. */
   static async open(answer: Answer, names: readonly string[] = ['127.0.0.1']): Promise<WebhookServer> {
     const [authority, keys] = await Promise.all([createCertificateAuthority(realWorld), generateKeyPair()]);
     const cert = await authority.issue({ kind: 'server', name: 'webhook' }, keys.publicKey, names);
@@ -58,7 +58,7 @@ export class WebhookServer implements AsyncDisposable {
   }
 }
 
-/** The answer that changes the object. */
+/** A response that patches the object. */
 export function patched(...steps: readonly object[]): object {
   return { allowed: true, patchType: 'JSONPatch', patch: Buffer.from(JSON.stringify(steps)).toString('base64') };
 }

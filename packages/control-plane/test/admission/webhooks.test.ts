@@ -37,7 +37,7 @@ async function refusal(attempt: Promise<unknown>): Promise<{ readonly code: numb
 }
 
 describe('a validating webhook', () => {
-  test('refuses in its own words, after a question that tells all', async () => {
+  test('receives the complete request and denies it with its own message', async () => {
     await using server = await WebhookServer.open(({ object }) =>
       object.data?.bad === 'yes'
         ? { allowed: false, status: { message: 'no bad ones', code: 418 } }
@@ -64,7 +64,7 @@ describe('a validating webhook', () => {
     });
   });
 
-  test('is asked about changes and deletions, and sees what was', async () => {
+  test('is called for updates and deletions, with the old object', async () => {
     await using server = await WebhookServer.open(({ operation }) => ({ allowed: operation !== 'DELETE' }));
     await create('a', { x: '1' });
     await cluster.put(validating, gate('one', webhook(server)));
@@ -78,7 +78,7 @@ describe('a validating webhook', () => {
     expect([deletion.operation, deletion.object, deletion.oldObject.data]).toEqual(['DELETE', null, { x: '2' }]);
   });
 
-  test('is asked only about what its rules, selectors and conditions mean', async () => {
+  test('is called only for requests that match its rules, selectors and conditions', async () => {
     await using server = await WebhookServer.open(() => ({ allowed: false }));
     await cluster.put(
       validating,
@@ -98,13 +98,13 @@ describe('a validating webhook', () => {
     expect((await refusal(create('held', {}, { labels: { a: 'b' } }))).message).toContain('"b.example.com"');
   });
 
-  test('that gives no answer refuses, or is passed over', async () => {
+  test('that does not respond fails the request or is ignored, depending on its failure policy', async () => {
     const heard = Promise.withResolvers<void>();
     await using server = await WebhookServer.open(() => {
       heard.resolve();
       return Promise.withResolvers<object>().promise;
     });
-    // No time is up before the question has arrived, however long that takes.
+    // The timeout cannot fire before the review has arrived, however long that takes.
     const { after } = realWorld.timers;
     using _timers = vi
       .spyOn(realWorld.timers, 'after')
@@ -115,7 +115,7 @@ describe('a validating webhook', () => {
       code: 500,
       message: `Internal error occurred: failed calling webhook "gate.example.com": failed to call webhook: Post "https://127.0.0.1:${server.port}/admit?timeout=1s": context deadline exceeded: no answer within 1 s`,
     });
-    // The write was decided on twice; the question is the same.
+    // The write was attempted twice with the same review.
     expect(server.asked).toHaveLength(1);
     const ref = { resource: validating, name: 'one' };
     const lenient = gate('one', { ...hanging, failurePolicy: 'Ignore' });
@@ -127,7 +127,7 @@ describe('a validating webhook', () => {
     );
   });
 
-  test('is asked once about a pod, though the write is decided on again at a later time', async () => {
+  test('is called once for a pod, even if the write is retried later', async () => {
     await using server = await WebhookServer.open(() => ({ allowed: false }));
     await cluster.put(validating, gate('one', webhook(server, { rules: [{ ...rule, resources: ['pods'] }] })));
     using _clock = vi
@@ -143,7 +143,7 @@ describe('a validating webhook', () => {
     expect(server.asked).toHaveLength(1);
   });
 
-  test('is asked although one of its name in another configuration has agreed', async () => {
+  test('is called even if a webhook with the same name in another configuration has allowed the request', async () => {
     await using server = await WebhookServer.open((_question, path) => ({ allowed: !path.includes('strict') }));
     const strict = { url: `https://127.0.0.1:${server.port}/strict`, caBundle: server.caBundle };
     await cluster.put(validating, gate('one', webhook(server)));
@@ -151,7 +151,7 @@ describe('a validating webhook', () => {
     await expect(create('a')).rejects.toThrow('denied the request');
   });
 
-  test('warns, and has things noted', async () => {
+  test('adds warnings and audit annotations', async () => {
     await using server = await WebhookServer.open(() => ({
       allowed: true,
       warnings: ['use another one'],
@@ -163,14 +163,14 @@ describe('a validating webhook', () => {
     expect([...cluster.notes]).toEqual([['gate.example.com/seen', 'yes']]);
   });
 
-  test('with a certificate that nobody vouches for is not believed', async () => {
+  test('with an untrusted certificate is rejected', async () => {
     await using server = await WebhookServer.open(() => ({ allowed: true }));
     await using other = await WebhookServer.open(() => ({ allowed: true }));
     await cluster.put(validating, gate('one', webhook({ client: { ...server.client, caBundle: other.caBundle } })));
     expect((await refusal(create('a'))).message).toMatch(/failed calling webhook .*certificate/);
   });
 
-  test('is asked before somebody is connected with a program', async () => {
+  test('is called for CONNECT requests', async () => {
     await using server = await WebhookServer.open(({ object }) => ({ allowed: object.command[0] !== 'sh' }));
     const shells = { ...rule, operations: ['CONNECT'], resources: ['pods/exec'] };
     await cluster.put(validating, gate('one', webhook(server, { rules: [shells] })));
@@ -184,7 +184,7 @@ describe('a validating webhook', () => {
     expect((await refusal(connect('sh'))).message).toContain('denied the request');
   });
 
-  test('has no say about webhooks themselves', async () => {
+  test('is not called for webhook configurations', async () => {
     await using server = await WebhookServer.open(() => ({ allowed: false }));
     const all = { apiGroups: ['*'], apiVersions: ['*'], operations: ['*'], resources: ['*/*'] };
     await cluster.put(validating, gate('one', webhook(server, { rules: [all] })));
@@ -194,7 +194,7 @@ describe('a validating webhook', () => {
 });
 
 describe('a mutating webhook', () => {
-  test('changes what is stored, and the rules of the kind still hold', async () => {
+  test('changes the stored object, which is still validated', async () => {
     await using server = await WebhookServer.open(({ name }) =>
       patched({ op: 'add', path: '/data', value: name === 'odd' ? { 'a b': '1' } : { added: 'yes' } }),
     );
@@ -203,7 +203,7 @@ describe('a mutating webhook', () => {
     expect((await refusal(create('odd'))).message).toContain('data[a b]: Invalid value');
   });
 
-  test('comes after others by the name of its configuration, and again when it wants to', async () => {
+  test('runs in the order of configuration names, and is reinvoked if it asks for that', async () => {
     const add = (key: string) => (question: { object: { data?: Record<string, string> } }) => {
       const { data } = question.object;
       return patched({ op: 'add', path: '/data', value: { ...data, [key]: String(Object.keys(data ?? {}).length) } });
@@ -216,7 +216,7 @@ describe('a mutating webhook', () => {
     expect([first.asked.length, second.asked.length]).toEqual([2, 1]);
   });
 
-  test('adds a container, which gets what all containers get', async () => {
+  test('adds a container, which gets the container defaults', async () => {
     await using server = await WebhookServer.open(() =>
       patched({ op: 'add', path: '/spec/containers/-', value: { name: 'side', image: 'side:1' } }),
     );
@@ -235,7 +235,7 @@ describe('a mutating webhook', () => {
     expect(volumes).toHaveLength(1);
   });
 
-  test('is reached behind a service, through the nodes of its pods', async () => {
+  test('is reached through a Service, by way of the nodes of its pods', async () => {
     await using server = await WebhookServer.open(
       (_question, path) => patched({ op: 'add', path: '/data', value: { path } }),
       ['gate.default.svc'],

@@ -4,7 +4,7 @@ import { FakeWorld } from '../../../node-agent/test/support/fake-world.ts';
 import { ExtensionApis } from '../../src/aggregation/extension-apis.ts';
 import { openServer } from '../http/server-fixture.ts';
 
-test('an APIService follows its service and its endpoints without any time passing', async () => {
+test('the availability of an APIService is updated immediately when its Service or endpoints change', async () => {
   await using server = await openServer();
   await using extensions = new ExtensionApis({
     cache: server.cache,

@@ -68,7 +68,7 @@ async function availabilityOf(name: string): Promise<unknown> {
   return [status, reason];
 }
 
-test('an API without its service is announced as one that cannot be told, and says what is missing', async () => {
+test('an API without its Service is marked stale in discovery, and its condition says what is missing', async () => {
   await create(apiServices, apiService('v1', group, 'flunder'));
   await expect.poll(() => availabilityOf(`v1.${group}`)).toEqual(['False', 'ServiceNotFound']);
   const accept = 'application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList';
@@ -78,7 +78,7 @@ test('an API without its service is announced as one that cannot be told, and sa
   expect(await server.call('GET', flunders)).toMatchObject({ code: 503 });
 });
 
-test('when its service is there, its kinds are among all others, in every form that clients ask for', async () => {
+test('once its Service exists, its kinds appear in every discovery format', async () => {
   await create('/api/v1/namespaces/default/services', {
     metadata: { name: 'flunder' },
     spec: { ports: [{ port: 443 }] },
@@ -103,7 +103,7 @@ test('when its service is there, its kinds are among all others, in every form t
   expect((await server.call('GET', serverRelativeURL)).json.url).toBe(serverRelativeURL);
 });
 
-test('a request arrives as it was sent, from the front proxy, with the name of who asks and none that he gives himself', async () => {
+test('a request is proxied unchanged, with the front proxy certificate and only the authenticated identity', async () => {
   const headers = { 'x-remote-user': 'root', 'x-remote-extra-a': 'b', 'content-type': 'application/json' };
   const { code, json } = await server.call('POST', `${flunders}?dryRun=All`, { a: 1 }, headers);
   expect(code).toBe(200);
@@ -118,32 +118,32 @@ test('a request arrives as it was sent, from the front proxy, with the name of w
   expect((await server.call('GET', deep)).json.url).toBe(deep);
 });
 
-test('who may not have it here is not passed on, whatever the path looks like', async () => {
+test('an unauthorized request is not proxied, regardless of its path', async () => {
   const guest = { authorization: 'Bearer guest' };
   for (const path of [flunders, `${flunders}/one/connect/some/where`, `/apis/${group}/v1//flunders`])
     expect((await server.call('GET', path, undefined, guest)).code).toBe(403);
   expect((await server.call('GET', `/apis/${group}/v1//flunders`)).code).toBe(404);
 });
 
-test('a watch goes on as long as the client wants', async () => {
+test('a watch stays open until the client closes it', async () => {
   address ??= await server.listen('127.0.0.1', 0);
   using watch = await openWatch(address, `${flunders}?watch=true`);
   expect(await watch.next()).toMatchObject({ type: 'ADDED', object: { method: 'GET' } });
 });
 
-test('a watch that has nothing to tell yet is answered at once', async () => {
+test('a watch without events gets its response headers immediately', async () => {
   address ??= await server.listen('127.0.0.1', 0);
   using watch = await openWatch(address, `${flunders}?watch=true&resourceVersion=7`);
   expect(watch.response.statusCode).toBe(200);
 });
 
-test('what Berth serves itself it goes on serving', async () => {
+test('built-in APIs take precedence over an APIService', async () => {
   await create(apiServices, apiService('v1', 'apps', 'flunder'));
   await expect.poll(() => availabilityOf('v1.apps')).toEqual(['True', 'Local']);
   expect((await server.call('GET', '/apis/apps/v1/deployments')).json.kind).toBe('DeploymentList');
 });
 
-test('a server that lists `null` or entries without names spoils discovery for nobody', async () => {
+test('a server that lists `null` or unnamed entries does not break discovery', async () => {
   for (const version of ['v2', 'v3']) {
     await create(apiServices, apiService(version, group, 'flunder'));
     await expect.poll(() => availabilityOf(`${version}.${group}`)).toEqual(['True', 'Passed']);

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { ExtensionApi } from '../../src/aggregation/extension-apis.ts';
 import { withExtensionDiscovery } from '../../src/aggregation/extension-discovery.ts';
 
-test('metrics, which an adapter lists as sub-resources of nothing, stand below a resource without a kind', () => {
+test('metrics that an adapter lists as subresources without a parent get a parent with an empty kind', () => {
   const resources = ['pods/requests', 'pods/errors'].map((name) => ({
     name,
     namespaced: true,

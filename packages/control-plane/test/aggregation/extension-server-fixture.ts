@@ -17,7 +17,7 @@ const flunder = {
 };
 const status = { name: 'flunders/status', singularName: '', namespaced: true, kind: 'Flunder', verbs: ['get'] };
 
-/** A server of another API, as people write them: it takes requests from the front proxy of its cluster alone, and repeats what it was told. */
+/** A typical extension API server. It accepts requests only from its cluster's front proxy and echoes them. */
 export class ExtensionServer implements AsyncDisposable {
   readonly caBundle: string;
   readonly #server: Server;

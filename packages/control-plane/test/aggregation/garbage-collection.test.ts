@@ -55,7 +55,7 @@ async function change(kind: KindName, name: string, to: ObjectMeta): Promise<voi
     );
 }
 
-/** As it is, whatever caches show. */
+/** Reads the current object, bypassing caches. */
 async function find(name: string): Promise<ObjectMeta | undefined> {
   const map = await cluster.registry.get(mapRef(name), { kind: 'linearizable' }).catch(() => undefined);
   return map?.metadata ?? server.objects.get(name);
@@ -81,27 +81,27 @@ describe.each([
   ['ConfigMap', 'Flunder'],
   ['Flunder', 'Flunder'],
 ] as const)('a %s that owns a %s', (above, below) => {
-  test('keeps it, and takes it along', async () => {
+  test('keeps its dependent alive, and deletes it in cascade', async () => {
     await family(above, below);
     expect(await find('child')).toBeDefined();
     await remove(above, 'owner');
     expect(await find('child')).toBeUndefined();
   });
 
-  test('leaves it to another owner', async () => {
+  test('does not delete a dependent that has another owner', async () => {
     const other = await make(above, 'other');
     await make(below, 'child', { ownerReferences: [await make(above, 'owner'), other] });
     await remove(above, 'owner');
     expect((await find('child'))?.ownerReferences).toEqual([other]);
   });
 
-  test('can orphan it', async () => {
+  test('can orphan its dependent', async () => {
     await family(above, below);
     await remove(above, 'owner', 'Orphan');
     await expectOrphaned();
   });
 
-  test('waits for it in the foreground', async () => {
+  test('waits for its dependent in foreground deletion', async () => {
     await family(above, below, { finalizers: ['example.com/hold'] });
     await remove(above, 'owner', 'Foreground');
     expect((await find('child'))?.deletionTimestamp).toBeDefined();
@@ -111,7 +111,7 @@ describe.each([
     expect(await find('owner')).toBeUndefined();
   });
 
-  test('is followed by it under a new leader, though another has its name by then', async () => {
+  test('has its dependent collected by a new leader, even if its name has been reused', async () => {
     await family(above, below);
     await newLeader(async () => {
       await remove(above, 'owner');
@@ -125,7 +125,7 @@ describe.each([
   ['Flunder', 'ConfigMap'],
   ['ConfigMap', 'Flunder'],
 ] as const)('a %s that owns a %s, while a watch lags', (above, below) => {
-  test('is not taken for gone before it is seen', async () => {
+  test('is not considered deleted before it is in the cache', async () => {
     const other = await make(below, 'other');
     await aWhile();
     watchOf(above).hold();
@@ -140,7 +140,7 @@ describe.each([
   });
 
   test.each(['Orphan', 'Foreground'] as const)(
-    'waits for a dependent that is not seen yet (%s)',
+    'waits for a dependent that is not in the cache yet (%s)',
     async (propagation) => {
       const owner = await make(above, 'owner');
       await aWhile();
@@ -155,7 +155,7 @@ describe.each([
     },
   );
 
-  test('does not take along what has left it meanwhile', async () => {
+  test('does not delete an object that has dropped its owner reference in the meantime', async () => {
     await family(above, below);
     watchOf(below).hold();
     await change(below, 'child', { ownerReferences: [] });
@@ -164,7 +164,7 @@ describe.each([
   });
 });
 
-test('flunders that own each other go in the foreground', async () => {
+test('flunders that own each other are deleted in the foreground', async () => {
   const owner = await make('Flunder', 'owner');
   await change('Flunder', 'owner', { ownerReferences: [await make('Flunder', 'child', { ownerReferences: [owner] })] });
   await remove('Flunder', 'owner', 'Foreground');
@@ -175,7 +175,7 @@ test.each([
   [404, { message: 'the server could not find the requested resource', details: {} }],
   [500, { details: { name: 'owner' } }],
   [200, { kind: 'Status' }],
-])('an owner counts as alive while its server answers %i %j', async (code, body) => {
+])('an owner is assumed to exist while its server responds with %i %j', async (code, body) => {
   await family('Flunder', 'ConfigMap');
   server.instead = () => [code, body];
   await remove('Flunder', 'owner');
@@ -185,7 +185,7 @@ test.each([
   expect(await find('child')).toBeUndefined();
 });
 
-test('owners of a kind that has vanished count as alive, and its dependents hold nobody', async () => {
+test('owners of a removed kind are assumed to exist, and its objects block no owner', async () => {
   await make('ConfigMap', 'kept', { ownerReferences: [await make('Flunder', 'vanishing')] });
   await family('ConfigMap', 'Flunder', { finalizers: ['example.com/hold'] });
   await remove('ConfigMap', 'owner', 'Foreground');
@@ -196,7 +196,7 @@ test('owners of a kind that has vanished count as alive, and its dependents hold
 });
 
 describe('while a server is down', () => {
-  test('its objects count as alive', async () => {
+  test('its objects are assumed to exist', async () => {
     await family('Flunder', 'ConfigMap');
     server.hold();
     await make('ConfigMap', 'late', { ownerReferences: [await make('Flunder', 'unseen')] });
@@ -206,7 +206,7 @@ describe('while a server is down', () => {
   });
 
   test.each(['False', undefined] as const)(
-    'an owner that orphans waits until it is back (Available: %s)',
+    'an orphaning owner waits until the server is back (Available: %s)',
     async (status) => {
       await family('ConfigMap', 'Flunder');
       await newLeader(() => {
@@ -222,7 +222,7 @@ describe('while a server is down', () => {
   );
 
   test.each(['ConfigMap', 'Flunder'] as const)(
-    'the owner of a %s says why, and goes when the APIService does',
+    'the owner of a %s reports why it waits, and is deleted when the APIService is',
     async (below) => {
       await family('ConfigMap', below);
       server.serve('False');
@@ -244,7 +244,7 @@ describe('while a server is down', () => {
   });
 });
 
-test('the successor of a server is followed, though the old one keeps its watch open', async () => {
+test('the successor of a server is watched, although the old one keeps its watch open', async () => {
   await family('Flunder', 'ConfigMap');
   server.serve('False');
   server.serve('True');
@@ -252,14 +252,14 @@ test('the successor of a server is followed, though the old one keeps its watch 
   expect(await find('child')).toBeUndefined();
 });
 
-test('an owner that orphans waits while a list fails', async () => {
+test('an orphaning owner waits while a list fails', async () => {
   await make('ConfigMap', 'owner');
   server.instead = () => [403, { message: 'not you' }];
   await remove('ConfigMap', 'owner', 'Orphan');
   expect(await find('owner')).toBeDefined();
 });
 
-test('an owner that orphans stays while one of its dependents cannot be freed', async () => {
+test('an orphaning owner stays while one of its dependents cannot be orphaned', async () => {
   const ownerReferences = [await make('Flunder', 'owner')];
   for (const name of ['a', 'child']) await make('Flunder', name, { ownerReferences });
   server.instead = (method, { pathname }) => (method === 'PATCH' && pathname.endsWith('child') ? [409, {}] : undefined);
@@ -267,7 +267,7 @@ test('an owner that orphans stays while one of its dependents cannot be freed', 
   expect(await find('owner')).toBeDefined();
 });
 
-test('an adapter of metrics is not followed, and holds nobody when it is down', async () => {
+test('a metrics adapter is not watched, and blocks no owner when it is down', async () => {
   server.serve('True', 'custom.metrics.k8s.io');
   server.asked.length = 0;
   await family('ConfigMap', 'ConfigMap');
@@ -277,7 +277,7 @@ test('an adapter of metrics is not followed, and holds nobody when it is down', 
   expect(server.asked).toEqual([]);
 });
 
-test('a watch that ends goes on where it was, and one that has expired begins with a list', async () => {
+test('a closed watch resumes, and an expired watch relists', async () => {
   await family('Flunder', 'ConfigMap');
   server.asked.length = 0;
   server.endWatches();
@@ -290,7 +290,7 @@ test('a watch that ends goes on where it was, and one that has expired begins wi
   expect(await find('child')).toBeUndefined();
 });
 
-test('a server that fails is asked less and less often', async () => {
+test('a failing server is retried with backoff', async () => {
   server.instead = () => [500, {}];
   server.asked.length = 0;
   server.endWatches({ type: 'ERROR' });
@@ -298,7 +298,7 @@ test('a server that fails is asked less and less often', async () => {
   expect(server.asked.length).toBeLessThan(6);
 });
 
-test('all pages of a list are read, and what is no object is passed over', async () => {
+test('all pages of a list are read, and invalid items are skipped', async () => {
   const gone = await make('ConfigMap', 'owner');
   await newLeader(async () => {
     server.put({ name: 'odd', ownerReferences: [null as never] });
@@ -309,7 +309,7 @@ test('all pages of a list are read, and what is no object is passed over', async
   expect(await find('child')).toBeUndefined();
 });
 
-test('a kind with too many objects is left alone', async () => {
+test('a kind with too many objects is ignored', async () => {
   await family('ConfigMap', 'Flunder');
   const items = Array.from({ length: objectsMax + 1 }, (_, at) => ({
     metadata: { name: `f${1e6 + at}`, namespace: 'default', uid: `u${at}`, resourceVersion: '1' },

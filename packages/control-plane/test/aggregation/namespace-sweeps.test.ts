@@ -71,7 +71,7 @@ async function contentAfterAWhile(sweeps: NamespaceSweeps): Promise<unknown> {
   return sweeps.contentOf(team());
 }
 
-test('objects of other servers are deleted with their namespace, and not before', async () => {
+test('aggregated objects are deleted with their namespace, and not before', async () => {
   using sweeps = openSweeps();
   await world.advance(20_000);
   expect(deleted).toEqual([]);
@@ -80,7 +80,7 @@ test('objects of other servers are deleted with their namespace, and not before'
   expect(deleted).toEqual([flunders]);
 });
 
-test('a new leader goes on, one by one where a server deletes no collections', async () => {
+test('a new leader continues, and deletes one by one if the server lacks deletecollection', async () => {
   apis = [apiWith(['list', 'delete'])];
   await deleteTeam();
   using sweeps = openSweeps();
@@ -88,7 +88,7 @@ test('a new leader goes on, one by one where a server deletes no collections', a
   expect(deleted).toEqual([`${flunders}/one`]);
 });
 
-test('they stay while the namespace has pods', async () => {
+test('aggregated objects stay while the namespace has pods', async () => {
   await server.registry.create('pods', 'team', pod('box'), admin);
   using sweeps = openSweeps();
   await deleteTeam();
@@ -96,14 +96,14 @@ test('they stay while the namespace has pods', async () => {
   expect(deleted).toEqual([]);
 });
 
-test('they stay when the name belongs to another namespace than the cache shows', async () => {
+test('aggregated objects stay if the namespace was recreated and the cache is stale', async () => {
   using sweeps = openSweeps({ read: async () => ({ object: () => ({ metadata: { uid: 'another' } }) }) as never });
   await deleteTeam();
   expect(await contentAfterAWhile(sweeps)).toBeUndefined();
   expect(deleted).toEqual([]);
 });
 
-test('a server that is down, one that fails and a finalizer are each told, until they are over', async () => {
+test('an unavailable server, a failing server and a finalizer are each reported until resolved', async () => {
   const working = apis;
   apis = [{ ...apiWith([]), availability: down }];
   objects = [{ name: 'one', finalizers: ['example.com/hold'] }];
@@ -120,7 +120,7 @@ test('a server that is down, one that fails and a finalizer are each told, until
   expect(await contentAfterAWhile(sweeps)).toEqual(nothing);
 });
 
-test('an adapter of metrics that is down holds no namespace', async () => {
+test('an unavailable metrics adapter does not block namespace deletion', async () => {
   apis = [{ ...apiWith([]), group: 'custom.metrics.k8s.io', availability: down }];
   using sweeps = openSweeps();
   await deleteTeam();

@@ -16,11 +16,14 @@ export type Propagation = 'Background' | 'Foreground' | 'Orphan';
 
 const finalizersOf = { Background: [], Foreground: ['foregroundDeletion'], Orphan: ['orphan'] };
 
-/** A server of flunders, all in the namespace `default`, that deletes as Kubernetes' library does. Its watches can be kept waiting. */
+/**
+ * A fake server of flunders, all in the namespace `default`, that deletes like Kubernetes' library. Its watches can be
+ * paused.
+ */
 export class PlayedExtension implements Apis {
   readonly objects: Map<string, ObjectMeta> = new Map();
   readonly asked: string[] = [];
-  /** Answers in the server's place. */
+  /** Overrides the server's response. */
   instead: (method: string, url: URL) => Answer | undefined = () => undefined;
   all: readonly ExtensionApi[] = [];
   readonly #listeners = new Set<() => void>();
@@ -28,18 +31,18 @@ export class PlayedExtension implements Apis {
   readonly #events: string[] = [];
   #shown = Number.POSITIVE_INFINITY;
 
-  /** Undefined: it has not been looked at yet. */
+  /** An undefined status means that it has not been probed yet. */
   serve(status: 'True' | 'False' | undefined, group = 'example.com'): void {
     const flunders = { name: 'flunders', kind: 'Flunder', namespaced: true, verbs: ['get', 'list', 'watch', 'delete'] };
     const resources = status === 'True' ? [flunders] : (this.all[0]?.resources ?? []);
     const availability = status && { status, message: 'no endpoints' };
     this.all = [{ group, version: 'v1', availability, resources } as ExtensionApi];
-    // Its watches stay open and say nothing more.
+    // Its watches stay open but receive no more events.
     if (status !== 'True') this.#watches.clear();
     for (const listener of this.#listeners) listener();
   }
 
-  /** Its APIService is deleted. */
+  /** Simulates the deletion of its APIService. */
   leave(): void {
     this.all = [];
     for (const listener of this.#listeners) listener();

@@ -9,11 +9,11 @@ export interface PageAnswer {
   readonly body: AnswerBody;
 }
 
-/** What a browser does for a page of a server: it keeps a cookie, and says of every request where it comes from. */
+/** A minimal browser: it keeps a cookie and sends the origin headers with every request. */
 export class PlainBrowser {
   cookie = '';
 
-  /** A script of the page at `url` asks its own server. `headers` say otherwise. */
+  /** Sends a same-origin request from the page at `url`. `headers` override the defaults. */
   async ask(
     url: string,
     path: string,

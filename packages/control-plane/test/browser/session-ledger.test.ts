@@ -6,7 +6,7 @@ import { ManualWorld } from '../loops/manual-world.ts';
 const minuteMs = 60_000;
 const certificate = { kind: 'certificate', der: Buffer.from('ann') } as const;
 
-test('a link is good for five minutes, and a session for a working day', async () => {
+test('a link is valid for five minutes, and a session for a working day', async () => {
   const world = new ManualWorld();
   await using store = memoryStore(world);
   const ledger = sessionLedger(store, world);
@@ -22,7 +22,7 @@ test('a link is good for five minutes, and a session for a working day', async (
   expect(await ledger.find(entrance.text, 'local')).toBeUndefined();
 });
 
-test('whoever follows the ends of sessions hears of each, also after a watch that broke off, and leaves no timer', async () => {
+test('a listener is notified of each ended session, also after an interrupted watch, and leaves no timer', async () => {
   const world = new ManualWorld();
   await using store = memoryStore(world);
   const broken: (() => void)[] = [];

@@ -29,7 +29,7 @@ async function linkOf(client: ApiClient): Promise<string> {
   return String(body['code']);
 }
 
-/** A person with a kubeconfig of her own. */
+/** A user with their own kubeconfig. */
 async function person(name: string): Promise<ApiClient> {
   const keys = await generateKeyPair();
   const certificateRequest = await createCertificateRequest(keys, name);
@@ -48,7 +48,7 @@ async function entered(client: ApiClient, at = 's1'): Promise<PlainBrowser> {
   return browser;
 }
 
-test('a link lets a browser in once, as whoever made it, at every server', async () => {
+test('a link logs a browser in once, as its creator, on every server', async () => {
   const code = await linkOf(await person('ann'));
   const browser = new PlainBrowser();
   const first = await browser.ask(urlOf('s2'), session, { method: 'POST', body: { code } });
@@ -65,7 +65,7 @@ test('a link lets a browser in once, as whoever made it, at every server', async
   expect([second.code, second.body.message]).toEqual([401, expect.stringContaining('this link was used already')]);
 });
 
-test('whoever is unknown can make no link, and sees nothing', async () => {
+test('an unauthenticated client cannot create a link or read anything', async () => {
   const stranger = new ApiClient(urlOf('s1'), {});
   expect((await stranger.send(`${session}/links`, { method: 'POST' })).status).toBe(401);
   const browser = new PlainBrowser();
@@ -79,20 +79,20 @@ test.each([
   ['another port of the same host', { 'sec-fetch-site': 'same-site' }],
   ['a link that was followed', { 'sec-fetch-mode': 'navigate' }],
   ['a page of another name', { origin: 'https://elsewhere.example' }],
-])('what %s asks for is not asked by the session', async (_who, headers) => {
+])('a request from %s does not use the session', async (_who, headers) => {
   const browser = await entered(admin);
   const body = { metadata: { name: 'stolen' } };
   expect((await browser.ask(urlOf('s1'), namespaces, { method: 'POST', body, headers })).code).toBe(401);
   expect((await browser.ask(urlOf('s1'), namespaces, { headers })).code).toBe(401);
 });
 
-test('programs in pods are not reached with a session: their pages would have its rights', async () => {
+test('a session does not work for the proxy, because pages from pods would get its permissions', async () => {
   const browser = await entered(admin);
   const path = `${namespaces}/default/services/kubernetes/proxy/`;
   expect((await browser.ask(urlOf('s1'), path)).code).toBe(401);
 });
 
-test('who leaves is out at every server, and what was open ends', async () => {
+test('logging out applies on every server and closes open connections', async () => {
   const browser = await entered(admin, 's3');
   const watch = openWatch(urlOf('s2'), browser.cookie);
   await watch.opened;
@@ -101,12 +101,12 @@ test('who leaves is out at every server, and what was open ends', async () => {
   expect(browser.cookie).toBe('');
   await watch.ended;
   browser.cookie = cookie;
-  // Each server learns of it in its own time.
+  // The servers learn of the logout at different times.
   for (const server of ['s1', 's2', 's3'])
     await expect.poll(() => browser.ask(urlOf(server), namespaces)).toMatchObject({ code: 401 });
 });
 
-test('who is shut out is so in every browser', async () => {
+test('revoking a user ends all their browser sessions', async () => {
   const browser = await entered(await person('bob'));
   const watch = openWatch(urlOf('s3'), browser.cookie);
   await watch.opened;
@@ -117,14 +117,14 @@ test('who is shut out is so in every browser', async () => {
     .toMatchObject({ code: 401, body: { message: expect.stringContaining('the kubeconfig of bob was revoked') } });
 });
 
-test('a token that nobody knows is refused with a sentence', async () => {
+test('an unknown token is rejected with a message', async () => {
   const ask = (token: unknown) => new PlainBrowser().ask(urlOf('s1'), session, { method: 'POST', body: { token } });
   expect((await ask('abc.def')).body.message).toContain('this token is not accepted');
   expect((await ask('two words')).body.message).toBe('token: must be a bearer token, which has no spaces in it');
   expect((await ask(7)).body.message).toBe('the body must have a field "token" or "code" with a text, and has neither');
 });
 
-/** Follows all namespaces as a page does. */
+/** Watches all namespaces as the dashboard does. */
 function openWatch(url: string, cookie: string): { readonly opened: Promise<void>; readonly ended: Promise<void> } {
   const [opened, ended] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   const headers = { cookie, 'sec-fetch-site': 'same-origin' };

@@ -15,9 +15,9 @@ const request: LogsTunnel = {
   previous: false,
   timestamps: false,
 };
-const noTunnel: OpenTunnel = () => Promise.reject(new Error('nobody was to be asked by way of another server'));
+const noTunnel: OpenTunnel = () => Promise.reject(new Error('the tunnel through another server must not be used'));
 
-/** An agent that says this over a connection of its own. */
+/** A fake agent that sends messages over a direct connection. */
 function agentThat(speaks: (client: ChannelSocket) => void): OpenStream {
   return async () => {
     const [near, far] = duplexPair();
@@ -30,7 +30,7 @@ async function logFrom(openStream: OpenStream, openTunnel = noTunnel): Promise<s
   return await text(await logRouter(openStream, openTunnel)('n1', request, new AbortController().signal));
 }
 
-test('a log comes over a connection that needs no other server, both outputs in their order', async () => {
+test('a log is streamed over a direct connection, with stdout and stderr in order', async () => {
   const agent = agentThat((client) => {
     void client.send(channel.output, Buffer.from('one\n'));
     void client.send(channel.output, Buffer.alloc(0));
@@ -41,14 +41,14 @@ test('a log comes over a connection that needs no other server, both outputs in 
   expect(await logFrom(agent)).toBe('one\ntwo\n');
 });
 
-test('a log that ends without a last word was broken off, and one that fails says why', async () => {
+test('a log without a final status is reported as interrupted, and a failed log reports why', async () => {
   await expect(logFrom(agentThat((client) => client.end()))).rejects.toThrow('its agent broke the log off');
   const failure = { kind: 'Status', status: 'Failure', reason: 'NotFound', message: 'the file is gone', code: 404 };
   const agent = agentThat((client) => void client.send(channel.status, Buffer.from(JSON.stringify(failure))));
   await expect(logFrom(agent)).rejects.toThrow('the file is gone');
 });
 
-test('an agent of an earlier version answers through the server that holds its session', async () => {
+test('an agent of an earlier version sends logs through the server that holds its session', async () => {
   const openTunnel: OpenTunnel = async () =>
     (async function* () {
       yield Buffer.from('by way of another\n');

@@ -7,7 +7,7 @@ import { ServerClocks } from '../../src/cluster/server-clocks.ts';
 
 const dayMs = 86_400_000;
 
-/** A leader with two peers whose clocks are off by `offsets`; undefined stands for a peer that does not answer. */
+/** A leader with two peers whose clocks are off by `offsets`. Undefined is an unreachable peer. */
 function leader(offsets: Record<string, number | undefined>) {
   const world = new FakeWorld();
   world.wallErrorMs = Date.UTC(2026, 5, 1) - world.clock.wallMs();
@@ -41,7 +41,7 @@ test('the offsets of the other servers are exposed, and large ones are named', a
   ]);
 });
 
-test('a history that is dated in the future returns to the present once the servers agree on the time', async () => {
+test('a history timestamp in the future is reset once the servers agree on the time', async () => {
   const offsets: Record<string, number | undefined> = { s2: 400 * dayMs, s3: 0 };
   const { world, write } = leader(offsets);
   world.wallErrorMs += 400 * dayMs;

@@ -21,7 +21,7 @@ async function clientOfNode(): Promise<serverV1.ServerServiceClient> {
   );
 }
 
-test('what servers ask of each other is refused to nodes', async () => {
+test('nodes are denied the calls between servers', async () => {
   const client = await clientOfNode();
   const located = new Promise<ServiceError | null>((resolve) =>
     client.locateNode({ nodeName: 'n2' }, (error) => resolve(error)),
@@ -35,7 +35,7 @@ test('what servers ask of each other is refused to nodes', async () => {
   client.close();
 });
 
-test('a server that does not lead takes no reports', async () => {
+test('a server that is not the leader accepts no session reports', async () => {
   bench.store.elect({ leaderless: 'election' });
   const call = bench.clients.to(bench.address).reportSessions();
   call.on('data', () => undefined);
@@ -43,7 +43,7 @@ test('a server that does not lead takes no reports', async () => {
   expect((await ended).code).toBe(status.FAILED_PRECONDITION);
 });
 
-test('a report that falls silent is as good as a lost server', async () => {
+test('a server whose reports stop is treated as lost', async () => {
   const call = bench.clients.to(bench.address).reportSessions();
   call.on('data', () => undefined);
   const ended = new Promise<ServiceError>((resolve) => call.once('error', resolve));

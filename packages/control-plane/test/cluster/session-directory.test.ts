@@ -11,7 +11,7 @@ function openDirectory() {
 
 const n1 = { nodeName: 'n1', connected: true };
 
-test('nobody is known when a reign begins', () => {
+test('no node is known at the start of a leadership term', () => {
   const { directory } = openDirectory();
   expect(directory.get('n1')).toBeUndefined();
   directory.update('s1', [n1]);
@@ -19,7 +19,7 @@ test('nobody is known when a reign begins', () => {
   expect(directory.get('n1')).toBeUndefined();
 });
 
-test('a node that moves from one server to another was never away', () => {
+test('a node that moves from one server to another is never disconnected', () => {
   const { clock, directory, changes } = openDirectory();
   directory.update('s1', [n1]);
   clock.nowMs = 100;
@@ -29,7 +29,7 @@ test('a node that moves from one server to another was never away', () => {
   expect(changes).toEqual(['n1 true']);
 });
 
-test('a node is away from the end of its last session on', () => {
+test('a node is disconnected from the end of its last session', () => {
   const { clock, directory, changes } = openDirectory();
   directory.update('s1', [n1]);
   clock.nowMs = 500;
@@ -40,7 +40,7 @@ test('a node is away from the end of its last session on', () => {
   expect(changes).toEqual(['n1 true', 'n1 false']);
 });
 
-test('what a whole report does not name any more has ended', () => {
+test('a session that is missing from a full report has ended', () => {
   const { directory } = openDirectory();
   directory.replace('s1', [n1, { nodeName: 'n2', connected: true }]);
   directory.replace('s1', [{ nodeName: 'n2', connected: true }]);
@@ -48,7 +48,7 @@ test('what a whole report does not name any more has ended', () => {
   expect(directory.get('n2')?.connected).toBe(true);
 });
 
-test('somebody is heard of from the first session on, until the last one ends', () => {
+test('the connected period lasts from the first session until the last one ends', () => {
   const { clock, directory } = openDirectory();
   expect(directory.heardSinceMs).toBeUndefined();
   clock.nowMs = 100;
@@ -64,7 +64,7 @@ test('somebody is heard of from the first session on, until the last one ends', 
   expect(directory.heardSinceMs).toBe(900);
 });
 
-test('with a server its agents are lost, those that have moved on are not', () => {
+test('losing a server disconnects its agents, except those that have moved', () => {
   const { directory } = openDirectory();
   directory.replace('s1', [n1, { nodeName: 'n2', connected: true }]);
   directory.update('s2', [n1]);

@@ -37,7 +37,7 @@ function known(directory: SessionDirectory, nodeName: string, connected: boolean
   return promise.finally(() => listening[Symbol.dispose]());
 }
 
-test('the leader knows of agents on every server, at once', async () => {
+test('the leader immediately learns of agents on every server', async () => {
   for (const [bench, name] of [
     [leader, 'n1'],
     [follower, 'n2'],
@@ -50,7 +50,7 @@ test('the leader knows of agents on every server, at once', async () => {
   }
 });
 
-test('a new leader learns of the sessions that were there before it', async () => {
+test('a new leader learns of existing sessions', async () => {
   const agent = await follower.agent('n2');
   agent.hello();
   await known(leader.directory, 'n2', true);
@@ -62,7 +62,7 @@ test('a new leader learns of the sessions that were there before it', async () =
   await known(leader.directory, 'n2', true);
 });
 
-test('a leader that was not one yet when it was asked is asked again', async () => {
+test('a report is retried if the server was not the leader yet', async () => {
   leader.store.elect({ leaderless: 'election' });
   follower.store.elect({ follow: memberOf(leader) });
   const agent = await follower.agent('n2');
@@ -72,7 +72,7 @@ test('a leader that was not one yet when it was asked is asked again', async () 
   await known(leader.directory, 'n2', true);
 });
 
-test('with a server that is gone its agents are gone', async () => {
+test('the agents of a stopped server are disconnected', async () => {
   const agent = await follower.agent('n2');
   agent.hello();
   await known(leader.directory, 'n2', true);
@@ -80,7 +80,7 @@ test('with a server that is gone its agents are gone', async () => {
   await known(leader.directory, 'n2', false);
 });
 
-test('a leader that is told again that it leads forgets nobody', async () => {
+test('a repeated leadership notification keeps all sessions', async () => {
   const agent = await follower.agent('n2');
   agent.hello();
   await known(leader.directory, 'n2', true);

@@ -12,7 +12,7 @@ const thing = (version: string, name: string, metadata: object = {}): ApiObject 
   metadata: { name, ...metadata },
 });
 
-/** Asks for the things `a` and `b` in v2, of a webhook that answers so. */
+/** Converts the things `a` and `b` to v2 with a webhook that gives this response. */
 async function converted(convertedObjects: readonly object[], result: object = { status: 'Success' }) {
   await using server = await WebhookServer.open(() => ({ convertedObjects, result }));
   const webhook = { clientConfig: server.client, conversionReviewVersions: ['v1'] };
@@ -30,7 +30,7 @@ async function converted(convertedObjects: readonly object[], result: object = {
   return await ask?.([thing('v1', 'a', { uid: '1' }), thing('v1', 'b', { uid: '2' })], 'example.com/v2');
 }
 
-test('each object of a list stays who it is: a webhook changes its fields, labels and annotations alone', async () => {
+test('a webhook can change fields, labels and annotations, but not the identity of an object', async () => {
   const labels = { converted: 'yes' };
   expect(await converted([thing('v2', 'a', { labels }), { ...thing('v2', 'b', { uid: '9' }), size: 2 }])).toEqual([
     thing('v2', 'a', { uid: '1', labels }),

@@ -91,7 +91,7 @@ test('selectors of lists, their pages and deletecollection see the requested ver
   expect((await stored()).map(({ metadata }) => 'deletionTimestamp' in metadata)).toEqual([false, true, false]);
 });
 
-test('so do those of a watch, in its initial state and in its changes', async () => {
+test('selectors of a watch see the requested version, in the initial state and in events', async () => {
   using watch = await openWatch(
     await server.listen('127.0.0.1', 0),
     `${things('v2')}?watch=true&fieldSelector=spec.colour=red`,
@@ -102,7 +102,7 @@ test('so do those of a watch, in its initial state and in its changes', async ()
   expect(events).toEqual(['ADDED a', 'ADDED c', 'ADDED b', 'DELETED a']);
 });
 
-test('a list that is longer than one answer of a webhook may be is converted in batches', async () => {
+test('a list that exceeds the size limit of a webhook response is converted in batches', async () => {
   for (let at = 0; at < 12; at++)
     await server.call('POST', things('v1'), {
       metadata: { name: `large-${at}` },
@@ -111,7 +111,7 @@ test('a list that is longer than one answer of a webhook may be is converted in 
   expect(await listed('')).toHaveLength(15);
 });
 
-test('every write to an object of an earlier storage version converts all of it, and only a change of the spec counts as one', async () => {
+test('every write to an object in an old storage version converts all of it, and only a spec change counts as a change', async () => {
   await storeInV2();
   await server.call('PATCH', `${things('v2')}/a`, { metadata: { annotations: { a: 'b' } } }, merge);
   await server.call('DELETE', `${things('v1')}/b`);
@@ -168,7 +168,7 @@ test('a migration of a built-in resource succeeds, and one of an unknown resourc
   });
 });
 
-test('each served version has a local APIService, which goes with it', async () => {
+test('each served version has a local APIService, which is removed with it', async () => {
   const local = async () => {
     const { items } = (await server.call('GET', '/apis/apiregistration.k8s.io/v1/apiservices')).json;
     return namesIn(items.filter(({ status }: Question) => status.conditions?.[0].status === 'True'));

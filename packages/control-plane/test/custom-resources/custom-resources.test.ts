@@ -40,7 +40,7 @@ const widget = (version: object = {}, more: object = {}): object => ({
 const widgets = '/apis/example.com/v1/namespaces/default/widgets';
 const merge = { 'content-type': 'application/merge-patch+json' };
 
-test('a kind that somebody brings along is served, discovered and described', async () => {
+test('a custom kind is served, discovered and described', async () => {
   await server.define(widget());
   const made = await server.call('POST', widgets, {
     apiVersion: 'example.com/v1',
@@ -61,7 +61,7 @@ test('a kind that somebody brings along is served, discovered and described', as
   });
 });
 
-test('the forms of patches that are published are those that are served: kubectl apply chooses among them', async () => {
+test('the published patch types are the supported ones, because kubectl apply chooses among them', async () => {
   await server.define(widget());
   await server.call('POST', widgets, { apiVersion: 'example.com/v1', kind: 'Widget', metadata: { name: 'a' } });
   const { paths } = (await server.call('GET', '/openapi/v3/apis/example.com/v1')).json;
@@ -70,7 +70,7 @@ test('the forms of patches that are published are those that are served: kubectl
   expect(published).toEqual(message.match(/application\/[\w+-]+/g));
 });
 
-test('what breaks its schema is refused by the field', async () => {
+test('a schema violation is rejected with its field', async () => {
   await server.define(widget());
   const { code, json } = await server.call('POST', widgets, {
     metadata: { name: 'a' },
@@ -83,7 +83,7 @@ test('what breaks its schema is refused by the field', async () => {
   ]);
 });
 
-test('status and scale are sub-resources where the definition says so', async () => {
+test('status and scale are subresources if the definition enables them', async () => {
   const scale = {
     specReplicasPath: '.spec.replicas',
     statusReplicasPath: '.status.replicas',
@@ -132,7 +132,7 @@ test('the table has the columns of the definition', async () => {
   ]);
 });
 
-test('several versions show the same objects, each by its own schema', async () => {
+test('several versions expose the same objects, each with its own schema', async () => {
   const versions = [
     { name: 'v1', served: true, storage: true, schema: spec({ colour: text, old: text }) },
     { name: 'v2', served: true, storage: false, schema: spec({ colour: text, size: { type: 'integer', default: 1 } }) },
@@ -150,7 +150,7 @@ test('several versions show the same objects, each by its own schema', async () 
   expect((await server.call('GET', '/apis/example.com')).json.preferredVersion.version).toBe('v2');
 });
 
-test('a default that a schema gets later shows in objects that were there before', async () => {
+test('a default that is added to a schema later appears in existing objects', async () => {
   await server.define(widget({ schema: spec({ colour: text }) }));
   await server.call('POST', widgets, { metadata: { name: 'a' }, spec: {} });
   const path = `${definitions}/widgets.example.com`;
@@ -165,7 +165,7 @@ test('a default that a schema gets later shows in objects that were there before
   await expect.poll(async () => (await server.call('GET', `${widgets}/a`)).json.spec).toEqual({ colour: 'green' });
 });
 
-test('a definition that is deleted takes its objects along, and waits for their finalizers', async () => {
+test('deleting a definition deletes its objects and waits for their finalizers', async () => {
   await server.define(widget());
   await server.call('POST', widgets, { metadata: { name: 'a', finalizers: ['example.com/wait'] } });
   const path = `${definitions}/widgets.example.com`;
@@ -180,7 +180,7 @@ test('a definition that is deleted takes its objects along, and waits for their 
   await expect.poll(async () => (await server.call('GET', widgets)).code).toBe(404);
 });
 
-test('an object that its schema has come to refuse is read, labelled and deleted', async () => {
+test('an object that no longer matches its schema can be read, labeled and deleted', async () => {
   const open = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
   const subresources = { status: {} };
   await server.define(widget({ subresources, schema: { openAPIV3Schema: open } }));
@@ -200,7 +200,7 @@ test('an object that its schema has come to refuse is read, labelled and deleted
   expect((await server.call('GET', `${widgets}/a`)).code).toBe(404);
 });
 
-test('a name that another definition has is not given twice', async () => {
+test('a name that another definition uses is not accepted', async () => {
   await server.define(widget());
   const other = {
     ...widget({}, { names: { plural: 'others', kind: 'Widget' } }),

@@ -14,11 +14,11 @@ import { openServer, type Reply, type ServerFixture } from '../http/server-fixtu
 export const definitions = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 
 export interface DefinitionServer extends ServerFixture {
-  /** Makes a definition and waits until its kind is served. */
+  /** Creates a CRD and waits until its kind is served. */
   define(definition: object): Promise<Reply>;
 }
 
-/** A server with its control loops, where definitions make kinds. */
+/** A server with controllers that serves CRDs. */
 export async function openDefinitionServer(): Promise<DefinitionServer> {
   const server = await openServer();
   const log = pino({ level: 'silent' });

@@ -104,7 +104,7 @@ test.each([
   expect((await server.call('POST', `${counters}?dryRun=All`, counter('c', fields))).code).toBe(code);
 });
 
-test('a pod keeps them through protobuf and a strategic merge patch, and can be deleted', async () => {
+test('a pod keeps large integers through protobuf and a strategic merge patch, and can be deleted', async () => {
   // Without controllers, which would delete the pod of a missing node.
   await using server = await openServer();
   const body = protobufBody(resources.pods, { metadata: { name: 'p' }, spec: { ...podSpec, nodeName: 'none' } });
@@ -130,7 +130,7 @@ test('an integer that does not fit its field is quoted as it was sent', async ()
   expect(refused.json.message).toContain(`cannot unmarshal number ${id} into Go struct field PodSpec.spec.priority`);
 });
 
-test('controllers copy them from a template to its pods', async () => {
+test('controllers copy large integers from a template to its pods', async () => {
   const labels = { app: 'w' };
   const template = { metadata: { labels }, spec: podSpec };
   await server.call('POST', '/apis/apps/v1/namespaces/default/deployments', {
@@ -147,7 +147,7 @@ test('controllers copy them from a template to its pods', async () => {
   await expect.poll(copies, { timeout: 20_000 }).toBe(2);
 });
 
-test('an admission policy reads and writes them exactly', async () => {
+test('an admission policy reads and writes large integers exactly', async () => {
   await using cluster = await openGuardedCluster();
   const rule = { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] };
   const expression =

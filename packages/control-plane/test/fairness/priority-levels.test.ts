@@ -75,7 +75,7 @@ test('a free seat goes to the waiting flow that holds the fewest', async () => {
   expect(outcomes).toEqual(['quiet served', 'busy served']);
 });
 
-test('a request is refused when its queue or the level is full, when it has waited too long, and by a level that rejects', async () => {
+test('a request is rejected when its queue or the level is full, when it has waited too long, and by a level that rejects', async () => {
   const { fill, outcomes, wait, world } = levelsOf({
     a: { nominalConcurrencyShares: 1 },
     b: { nominalConcurrencyShares: 0, limitResponse: { type: 'Reject' } },

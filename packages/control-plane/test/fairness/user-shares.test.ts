@@ -91,7 +91,7 @@ test('a user gets half of the streams to one node', async () => {
   await expect.poll(async () => (await follow('mallory', 'n1')).statusCode).toBe(200);
 });
 
-test('large bodies wait for memory, each user behind their own', async () => {
+test('large bodies wait for memory, in a separate queue for each user', async () => {
   await using shared = await openShared({ limits: { bodyBytesInFlight: 800_000 } });
   const body = (name: string) => JSON.stringify({ metadata: { name }, data: { text: 'x'.repeat(200_000) } });
   const begin = (user: string, name: string) =>
@@ -113,7 +113,7 @@ test('large bodies wait for memory, each user behind their own', async () => {
   await expect.poll(inFlight).toBe(0);
 });
 
-test('large lists wait until earlier ones are taken, also those of an administrator', async () => {
+test('large lists wait until earlier ones are read, also for an administrator', async () => {
   await using shared = await openShared({ limits: { answerBytesInFlight: 40_000_000 } });
   for (let index = 0; index < 12; index += 1)
     await shared.server.call('POST', configMaps, {
@@ -134,7 +134,7 @@ test('large lists wait until earlier ones are taken, also those of an administra
   expect((await third).statusCode).toBe(200);
 });
 
-test('a request keeps its seat until it is done, also when its client has left', async () => {
+test('a request keeps its seat until it is done, even if its client has disconnected', async () => {
   await using shared = await openShared({});
   const { store } = shared.server;
   const [reached, gate] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
@@ -157,7 +157,7 @@ test('a request keeps its seat until it is done, also when its client has left',
   await expect.poll(executing).toBe(0);
 });
 
-test('a user waits for four explanations at most', async () => {
+test('a user can have at most four pending explanations', async () => {
   const computed = Promise.withResolvers<undefined>();
   let asked = 0;
   const explain = () => {

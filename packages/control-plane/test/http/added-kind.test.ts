@@ -34,7 +34,7 @@ test('a kind that is added while the server runs is served, discovered and descr
   expect((await server.call('GET', '/openapi/v3')).json.paths).toHaveProperty('apis/example.com/v1');
 });
 
-test('a kind that is taken away is no longer served, and its objects are there when it comes back', async () => {
+test('a removed kind is no longer served, and its objects still exist when it is added again', async () => {
   const { kinds } = server.registry.typed;
   const served = kinds.add(note);
   await server.call('POST', notes, { metadata: { name: 'a' } });
@@ -45,6 +45,6 @@ test('a kind that is taken away is no longer served, and its objects are there w
   expect((await server.call('GET', `${notes}/a`)).code).toBe(200);
 });
 
-test('a path that has a kind is not given away', () => {
+test('a path that already has a kind cannot be registered again', () => {
   expect(() => server.registry.typed.kinds.add(resources.pods)).toThrow('v1 has a kind with the plural pods already');
 });

@@ -24,13 +24,13 @@ test.each([
 });
 
 test.each(['application/vnd.kubernetes.protobuf', 'text/html', table('v9'), 'application/json;q=0'])(
-  'nothing of %s is served',
+  '%s matches no supported format',
   (accept) => {
     expect(chooseForm(accept)).toBeUndefined();
   },
 );
 
-test('what is no object of a kind has no table', () => {
+test('a response that is not an object of a kind has no table format', () => {
   expect(chooseForm(`${table('v1')},application/json`, { transformed: false })).toEqual({
     kind: 'object',
     encoding: 'json',

@@ -16,7 +16,7 @@ const maps = `${home}/configmaps`;
 const leases = '/apis/coordination.k8s.io/v1/namespaces/default/leases';
 const deployments = '/apis/apps/v1/namespaces/default/deployments';
 
-describe('a deletion answers', () => {
+describe('a deletion returns', () => {
   test.each([
     ['services', service('a')],
     ['serviceaccounts', { metadata: { name: 'a' } }],
@@ -39,18 +39,18 @@ describe('a deletion answers', () => {
   });
 });
 
-describe('PUT of what is not there', () => {
+describe('PUT of a missing object', () => {
   test.each([
     [leases, { spec: { holderIdentity: 'me' } }],
     [`${home}/services`, service('a')],
     [`${home}/endpoints`, {}],
-  ])('makes it in %s', async (path, object) => {
+  ])('creates it in %s', async (path, object) => {
     const put = await server.call('PUT', `${path}/a`, { ...object, metadata: { name: 'a', resourceVersion: '1' } });
     expect(put.code).toBe(201);
     expect((await server.call('GET', `${path}/a`)).json.metadata.uid).toBe(put.json.metadata.uid);
   });
 
-  test('is refused for all other kinds, under another name, and for an object of a certain uid', async () => {
+  test('is rejected for all other kinds, for another name, and for an object with a uid', async () => {
     expect((await server.call('PUT', `${maps}/a`, configMap('a'))).code).toBe(404);
     expect((await server.call('PUT', `${leases}/a`, { metadata: { name: 'b' } })).code).toBe(400);
     expect((await server.call('PUT', `${leases}/a`, { metadata: { name: 'a', uid: 'gone' } })).code).toBe(404);
@@ -58,7 +58,7 @@ describe('PUT of what is not there', () => {
   });
 });
 
-test('labels sent to /status stay as they are with Deployments alone', async () => {
+test('labels sent to /status are ignored only for Deployments', async () => {
   const change = { metadata: { labels: { app: 'new' }, annotations: { note: 'new' } } };
   const merge = { 'content-type': 'application/merge-patch+json' };
   await server.call('POST', deployments, { ...deployment('a'), metadata: { name: 'a', labels: { app: 'old' } } });
@@ -72,22 +72,22 @@ test('labels sent to /status stay as they are with Deployments alone', async () 
 describe('a new object that names a resourceVersion', () => {
   const sent = (name: string) => ({ metadata: { name, resourceVersion: '5' } });
 
-  test('is refused', async () => {
+  test('is rejected', async () => {
     const { code, json } = await server.call('POST', maps, sent('a'));
     expect([code, json.message]).toEqual([400, 'resourceVersion should not be set on objects to be created']);
   });
 
-  test('can be tried out, as that stores nothing', async () => {
+  test('is accepted in a dry run, which stores nothing', async () => {
     expect((await server.call('POST', `${maps}?dryRun=All`, sent('a'))).code).toBe(201);
   });
 
-  test('is told first what else is wrong with it', async () => {
+  test('gets its other validation errors first', async () => {
     const { json } = await server.call('POST', maps, sent('A_'));
     expect(json.details.causes).toMatchObject([{ field: 'metadata.name' }]);
   });
 });
 
-test('the pages of one list show one moment for some minutes, then the rest is shown as it is', async () => {
+test('the pages of a list share one revision for some minutes, after which the rest shows the current state', async () => {
   for (const name of ['a', 'b', 'c', 'd']) await server.call('POST', maps, configMap(name));
   const first = await server.call('GET', `${maps}?limit=1`);
   await server.call('DELETE', `${maps}/c`);
@@ -101,7 +101,7 @@ test('the pages of one list show one moment for some minutes, then the rest is s
   expect(rest.json.items.map((item: { metadata: { name: string } }) => item.metadata.name)).toEqual(['d']);
 });
 
-test('a running pod that is evicted says why it ends', async () => {
+test('an evicted running pod reports why it is terminating', async () => {
   await addNode(server.registry);
   await server.call('POST', `${home}/pods`, pod('a', { nodeName: 'n1' }));
   await server.call('POST', `${home}/pods/a/eviction`, { metadata: { name: 'a' } });
@@ -112,9 +112,9 @@ test('a running pod that is evicted says why it ends', async () => {
   );
 });
 
-describe('every JSON answer', () => {
+describe('every JSON response', () => {
   test.each(['/api', '/apis', '/api/v1', '/version', maps, `${maps}/a`, `${maps}/none`, `${deployments}?limit=1`])(
-    'of %s ends with a line feed',
+    'of %s ends with a newline',
     async (path) => {
       await server.call('POST', maps, configMap('a'));
       expect((await server.call('GET', path)).text).toMatch(/\}\n$/);
@@ -122,14 +122,14 @@ describe('every JSON answer', () => {
   );
 
   test.each(['/api', '/apis', '/apis/apps', '/api/v1', '/version', maps])(
-    'of %s is the same with a slash behind the path',
+    'of %s is the same with a trailing slash',
     async (path) => {
       expect((await server.call('GET', `${path}/`)).text).toBe((await server.call('GET', path)).text);
     },
   );
 });
 
-test('of a list the head alone says the kind of its items', async () => {
+test('of a list has the kind only on the list, not on its items', async () => {
   await server.call('POST', maps, configMap('a'));
   for (const accept of ['application/json', 'application/yaml']) {
     const { text } = await server.call('GET', maps, undefined, { accept });

@@ -21,7 +21,7 @@ const managers = ({ json }: Reply): readonly string[] =>
     (entry: { manager: string; operation: string }) => `${entry.manager} ${entry.operation}`,
   );
 
-test('an apply makes the object, changes it, and leaves it alone when nothing is new', async () => {
+test('an apply creates the object, updates it, and writes nothing if nothing changes', async () => {
   const made = await apply('made', { a: '1' });
   expect([made.code, made.json.data, managers(made)]).toEqual([201, { a: '1' }, ['red Apply']]);
   const changed = await apply('made', { b: '1' });
@@ -30,7 +30,7 @@ test('an apply makes the object, changes it, and leaves it alone when nothing is
   expect(again.json.metadata.resourceVersion).toBe(changed.json.metadata.resourceVersion);
 });
 
-test('a conflict names field and manager, and is overcome by force', async () => {
+test('a conflict names the field and the manager, and force overrides it', async () => {
   await apply('shared', { a: '1' });
   const { code, json } = await apply('shared', { a: '2' }, '?fieldManager=blue');
   expect([code, json.reason, json.message]).toEqual([
@@ -45,7 +45,7 @@ test('a conflict names field and manager, and is overcome by force', async () =>
   expect([forced.json.data, managers(forced)]).toEqual([{ a: '2' }, ['blue Apply']]);
 });
 
-test('who creates and updates owns what it changes, by the name it gives or that of its program', async () => {
+test('create and update own the changed fields, under the given manager or the program name', async () => {
   const body = { metadata: { name: 'updated' }, data: { a: '1' } };
   await server.call('POST', `${collection}?fieldManager=hand`, body);
   const patch = { 'content-type': 'application/merge-patch+json', 'user-agent': 'tool/1.0 (linux)' };
@@ -61,7 +61,7 @@ test('who creates and updates owns what it changes, by the name it gives or that
   );
 });
 
-test('replicas that somebody has scaled are theirs', async () => {
+test('the manager that scales a workload owns its replicas', async () => {
   const path = '/apis/apps/v1/namespaces/default/deployments/web';
   const labels = { app: 'web' };
   const spec = {
@@ -114,19 +114,19 @@ test.each([
     code: 409,
     says: 'UID',
   },
-])('an apply with $what is refused', async ({ query = '?fieldManager=red', more = {}, code, says }) => {
+])('an apply with $what is rejected', async ({ query = '?fieldManager=red', more = {}, code, says }) => {
   const answer = await apply('bad', { a: '1' }, query, more);
   expect([answer.code, answer.json.message]).toEqual([code, expect.stringContaining(says)]);
 });
 
-test('force is for an apply alone', async () => {
+test('force is allowed only for an apply', async () => {
   await apply('forced', { a: '1' });
   const merge = { 'content-type': 'application/merge-patch+json' };
   const { code, json } = await server.call('PATCH', `${collection}/forced?force=true`, '{}', merge);
   expect([code, json.message]).toEqual([422, expect.stringContaining('force: Forbidden')]);
 });
 
-test('what the server itself adds to an object belongs to nobody', async () => {
+test('fields that the server adds have no manager', async () => {
   const pod = { metadata: { name: 'plain' }, spec: { containers: [{ name: 'main', image: 'web:1' }] } };
   const { json } = await server.call('POST', '/api/v1/namespaces/default/pods?fieldManager=hand', pod);
   expect(json.spec.volumes).toHaveLength(1);

@@ -26,7 +26,7 @@ async function placesOf(server: ServerFixture): Promise<Readonly<Record<string, 
   );
 }
 
-test('it places the pods that name it where most is left, and no others', async () => {
+test('it places only the pods that name it, on the node with the most free capacity', async () => {
   await using fixture = await openTlsServer();
   const { server } = fixture;
   await addNode(server, 'large', '4');
@@ -40,7 +40,7 @@ test('it places the pods that name it where most is left, and no others', async 
   expect(await placesOf(server)).toEqual({ a: 'large', b: 'small', c: undefined, d: undefined });
 });
 
-test('a pod is bound once: who comes second is refused, looks again, and oversells nothing', async () => {
+test('a pod is bound once: the second scheduler is rejected, retries, and overcommits no node', async () => {
   await using fixture = await openTlsServer();
   const { server } = fixture;
   await addNode(server, 'n1', '2');
@@ -63,7 +63,7 @@ test('a pod is bound once: who comes second is refused, looks again, and oversel
   expect([onNode('n1'), onNode('n2'), places.length]).toEqual([2, 2, 5]);
 });
 
-test('a pod of the same name that came meanwhile is not bound by mistake', async () => {
+test('a recreated pod with the same name is not bound by mistake', async () => {
   await using fixture = await openTlsServer();
   const { server } = fixture;
   await addNode(server, 'n1', '2');

@@ -8,7 +8,7 @@ const either = { 'x-kubernetes-int-or-string': true };
 const text = { type: 'string' };
 const name = 'com.example.sea.v1.Harbour';
 
-/** What clients are told of a kind with this schema, in the newer and in the older format. */
+/** The published schema of a kind, in OpenAPI v3 and v2. */
 function told(openAPIV3Schema: object): { readonly newer: Schema; readonly older: Schema } {
   const kinds = customKinds({
     apiVersion: 'apiextensions.k8s.io/v1',
@@ -31,7 +31,7 @@ interface Schema {
   readonly properties: Readonly<Record<string, Schema>>;
 }
 
-/** The same of one field of it. */
+/** The published schema of one field. */
 function toldOfField(schema: object): { readonly newer: unknown; readonly older: unknown } {
   const { newer, older } = told({ type: 'object', properties: { field: schema } });
   return { newer: newer.properties['field'], older: older.properties['field'] };
@@ -39,7 +39,7 @@ function toldOfField(schema: object): { readonly newer: unknown; readonly older:
 
 // Expected values: what a Kubernetes API server publishes for the same definition.
 describe('the published schema of a custom resource', () => {
-  test('that takes anything is an object of which older clients know no field, so that they refuse none', () => {
+  test('that allows anything has no properties in v2, so that older clients reject no field', () => {
     const { newer, older } = told({ type: 'object', description: 'A harbour', properties: { a: text }, ...keepsAll });
     expect(newer).toMatchObject({ description: 'A harbour', ...keepsAll, properties: { a: text, kind: text } });
     const type = { group: 'sea.example.com', version: 'v1', kind: 'Harbour' };
@@ -50,11 +50,11 @@ describe('the published schema of a custom resource', () => {
     ['a value', { ...text, nullable: true, description: 'A name' }, { description: 'A name' }],
     ['a list', { type: 'array', nullable: true, items: text }, {}],
     ['an object', { type: 'object', nullable: true, properties: { a: text } }, {}],
-  ])('says that %s may be null, and older clients are told no type, which would refuse null', (_, schema, older) => {
+  ])('marks %s as nullable, and has no type in v2, which would reject null', (_, schema, older) => {
     expect(toldOfField(schema)).toEqual({ newer: schema, older });
   });
 
-  test('asks older clients for no field that may be null, because they take null for nothing', () => {
+  test('does not require nullable fields in v2, where null counts as missing', () => {
     const properties = { name: text, owner: { ...text, nullable: true } };
     const schema = { type: 'object', properties, required: ['name', 'owner'] };
     expect(toldOfField(schema)).toEqual({
@@ -64,7 +64,7 @@ describe('the published schema of a custom resource', () => {
     expect(toldOfField({ ...schema, required: ['owner'] }).older).not.toHaveProperty('required');
   });
 
-  test('keeps its fields in the older format, which has no conditions and no defaults', () => {
+  test('keeps its fields in v2, which has no conditions and no defaults', () => {
     const properties = { a: text, b: { type: 'integer', default: 3 } };
     const schema = { type: 'object', properties, allOf: [{ properties: { a: { minLength: 2 } } }] };
     expect(toldOfField(schema)).toEqual({
@@ -75,7 +75,7 @@ describe('the published schema of a custom resource', () => {
     expect(toldOfField(choice).older).toEqual(keepsAll);
   });
 
-  test('tells the fields that every object has of an object within it', () => {
+  test('adds the standard object fields to an embedded resource', () => {
     const own = { type: 'object', ...embedded, properties: { spec: text } };
     const { newer, older } = toldOfField(own);
     const required = ['kind', 'apiVersion'];
@@ -87,7 +87,7 @@ describe('the published schema of a custom resource', () => {
     expect(toldOfField({ type: 'object', ...embedded, ...keepsAll }).older).not.toHaveProperty('properties');
   });
 
-  test('names both types of a number or text once', () => {
+  test('lists both types of an int-or-string once', () => {
     const both = { ...either, anyOf: [{ type: 'integer' }, text] };
     expect(toldOfField(either)).toEqual({ newer: both, older: either });
     expect(toldOfField(both)).toEqual({ newer: both, older: either });

@@ -15,7 +15,7 @@ afterEach(() => server[Symbol.asyncDispose]());
 const add = (...ephemeralContainers: readonly object[]) =>
   server.call('PATCH', `${path}/ephemeralcontainers`, { spec: { ephemeralContainers } }, merge);
 
-test('containers for debugging are added one after the other; nothing else of the pod changes', async () => {
+test('ephemeral containers are appended, and nothing else in the pod changes', async () => {
   await add({ name: 'one', image: 'tools' });
   const { code, json } = await server.call(
     'PATCH',
@@ -44,13 +44,13 @@ test.each([
     'cannot be set for an Ephemeral Container',
   ],
   ['it looks at nobody', { name: 'two', image: 'a', targetContainerName: 'x' }, 'targetContainerName: Not found: "x"'],
-])('refused when %s', async (_case, container, message) => {
+])('rejected when %s', async (_case, container, message) => {
   await add({ name: 'one', image: 'tools' });
   const { code, json } = await add(container);
   expect([code, json.message]).toEqual([422, expect.stringContaining(message)]);
 });
 
-test('none can be taken away, nor added by a plain update', async () => {
+test('ephemeral containers cannot be removed, or added by a plain update', async () => {
   await add({ name: 'one', image: 'tools' });
   const { json: stored } = await server.call('GET', path);
   const { ephemeralContainers: _, ...spec } = stored.spec;

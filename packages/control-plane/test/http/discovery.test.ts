@@ -53,14 +53,14 @@ describe('discovery', () => {
     expect(groups).toEqual([...new Set(kinds.map(({ group }) => group))].filter((group) => group !== '').sort());
   });
 
-  test('takes the first form the client names', async () => {
+  test('uses the first format that the client accepts', async () => {
     const accept = `${aggregated('v2')},${aggregated('v2beta1')},application/json`;
     expect((await server.call('GET', '/apis', undefined, { accept })).json.apiVersion).toBe('apidiscovery.k8s.io/v2');
     const plain = await server.call('GET', '/apis', undefined, { accept: 'application/json' });
     expect([plain.headers['content-type'], plain.json.kind]).toEqual(['application/json', 'APIGroupList']);
   });
 
-  test('has the old documents too', async () => {
+  test('serves the legacy documents too', async () => {
     expect((await server.call('GET', '/api')).json).toEqual({
       kind: 'APIVersions',
       versions: ['v1'],
@@ -89,7 +89,7 @@ describe('discovery', () => {
 });
 
 describe('OpenAPI', () => {
-  test('the index leads to a document per group and version whose writes know fieldValidation', async () => {
+  test('the index links to a document per group version, whose write operations have fieldValidation', async () => {
     const { json } = await server.call('GET', '/openapi/v3');
     expect(Object.keys(json.paths)).toEqual(
       expect.arrayContaining(['api/v1', 'apis/apps/v1', 'apis/coordination.k8s.io/v1']),
@@ -133,13 +133,13 @@ describe('OpenAPI', () => {
   });
 });
 
-describe('the server about itself', () => {
-  test('its version is a number of Kubernetes', async () => {
+describe('server information', () => {
+  test('the version is a Kubernetes version', async () => {
     const { json } = await server.call('GET', '/version', undefined, { authorization: '' });
     expect(json).toMatchObject({ major: '1', minor: '33', gitVersion: 'v1.33.0+berth' });
   });
 
-  test('health lists its checks when asked, and keeps reasons to itself', async () => {
+  test('verbose health output lists the checks and withholds the reasons', async () => {
     expect((await server.call('GET', '/livez')).text).toBe('ok');
     expect((await server.call('GET', '/healthz?verbose')).text).toBe('[+]ping ok\n[+]loops ok\nhealthz check passed\n');
     const ready = await server.call('GET', '/readyz');
@@ -150,7 +150,7 @@ describe('the server about itself', () => {
     expect((await server.call('GET', '/readyz?exclude=store-has-leader')).text).toBe('ok');
   });
 
-  test('requests are counted under the names of Kubernetes and logged with who and what', async () => {
+  test('requests are counted in Kubernetes metrics and logged with user and target', async () => {
     await server.call('POST', '/api/v1/namespaces/default/configmaps', { metadata: { name: 'm' } });
     await server.call('GET', '/api/v1/namespaces/default/configmaps/none');
     const text = await server.metrics.metrics();
@@ -169,7 +169,7 @@ describe('the server about itself', () => {
     expect(line).toMatchObject({ user: 'berth-admin', verb: 'create', namespace: 'default', msg: 'request' });
   });
 
-  test('a stranger writes nothing into the log of changes, and nobody much of it', async () => {
+  test('unauthenticated requests are not logged as writes, and long values are truncated', async () => {
     const headers = { 'user-agent': 'x'.repeat(8_000) };
     const path = '/api/v1/namespaces/default/configmaps';
     await server.call('POST', path, {}, { ...headers, authorization: '' });
@@ -184,7 +184,7 @@ describe('the server about itself', () => {
     for (const entry of entries) expect(JSON.stringify(entry).length).toBeLessThan(1_000);
   });
 
-  test('what nobody serves makes no label: strangers cannot fill the memory with metrics', async () => {
+  test('unknown resources create no metric labels, so clients cannot exhaust memory', async () => {
     for (const path of [
       '/api/v1/unicorns',
       '/apis/unicorns/v1/pods',
@@ -195,7 +195,7 @@ describe('the server about itself', () => {
     expect(await server.metrics.metrics()).not.toContain('unicorns');
   });
 
-  test('every answer says who served it', async () => {
+  test('every response names the server that served it', async () => {
     const { headers } = await server.call('GET', '/api/v1/namespaces/default');
     expect(headers['berth-served-by']).toBe('server-1');
     expect(headers['berth-known-leader']).toBe('true');
@@ -204,8 +204,8 @@ describe('the server about itself', () => {
   });
 });
 
-describe('routes of others', () => {
-  test('open ones are served to everybody, guarded ones to those who may; both parse JSON and answer refusals as Status', async () => {
+describe('extension routes', () => {
+  test('open routes are public and guarded routes are authorized; both parse JSON and return errors as Status', async () => {
     const { badRequest } = await import('@berth/api');
     await using extended = await openServer({
       extend: {

@@ -11,7 +11,7 @@ import { ResponseStream } from '../../src/http/response-stream.ts';
 import { watchForm } from '../../src/http/watch-form.ts';
 import { WatchStream, type WatchStreamOptions } from '../../src/http/watch-stream.ts';
 
-/** A response that takes whatever it is given, as long as `waiting` is small. */
+/** A response that accepts all writes while `waiting` is small. */
 function response(written: Uint8Array[], waiting: () => number = () => 0): ResponseStream {
   const raw = {
     write: (bytes: Uint8Array) => {
@@ -65,7 +65,7 @@ test('a change is encoded once for a thousand watchers, and they share the bytes
   }
 });
 
-test('watchers with selectors share what means the same to them', async () => {
+test('watchers with selectors share an event that has the same type for them', async () => {
   await using store = memoryStore(realWorld);
   const encodings = new EventEncodings();
   const [all, matching, other]: Uint8Array[][] = [[], [], []];
@@ -84,7 +84,7 @@ test('watchers with selectors share what means the same to them', async () => {
   expect(other).toEqual([]);
 });
 
-test('watchers to whom a change means different things get different lines', async () => {
+test('watchers for which a change has different event types get different lines', async () => {
   await using store = memoryStore(realWorld);
   const encodings = new EventEncodings();
   const all: Uint8Array[] = [];
@@ -98,7 +98,7 @@ test('watchers to whom a change means different things get different lines', asy
   expect([JSON.parse(String(all[0])).type, JSON.parse(String(labelled[0])).type]).toEqual(['MODIFIED', 'ADDED']);
 });
 
-test('watchers of tables who ask for other parts of the object share nothing', async () => {
+test('table watchers with different includeObject values share nothing', async () => {
   await using store = memoryStore(realWorld);
   const encodings = new EventEncodings();
   const asked = ['Object', 'None', 'Metadata'] as const;
@@ -119,7 +119,7 @@ test('watchers of tables who ask for other parts of the object share nothing', a
   ]);
 });
 
-test('a watcher that cannot be told what went is sent to list again', () => {
+test('a watcher must relist if the deleted object is unavailable', () => {
   const written: Uint8Array[] = [];
   const sink = stream(new EventEncodings(), written);
   const event: StoreEvent = { kind: 'delete', key, modRevision: revision(9), previous: undefined };
@@ -135,7 +135,7 @@ test('a watcher that cannot be told what went is sent to list again', () => {
   expect(JSON.parse(String(written[0]))).toMatchObject({ type: 'ERROR', object: { code: 410, reason: 'Expired' } });
 });
 
-test('encodings of old changes are forgotten', () => {
+test('encodings of old events are evicted', () => {
   const encodings = new EventEncodings();
   const events = Array.from({ length: 100 }, (_, index): StoreEvent => {
     const value = new TextEncoder().encode(
@@ -154,7 +154,7 @@ test('encodings of old changes are forgotten', () => {
   expect(encodings.encoded).toBe(101);
 });
 
-test('a bookmark is sent to those who allow it', () => {
+test('a bookmark is sent only to watchers that allow bookmarks', () => {
   const written: Uint8Array[] = [];
   stream(new EventEncodings(), written).bookmark(revision(7));
   expect(written).toEqual([]);
@@ -164,7 +164,7 @@ test('a bookmark is sent to those who allow it', () => {
   );
 });
 
-test('a watcher that has more waiting than its limit is given up, not fed', async () => {
+test('a watcher whose buffer exceeds its limit is dropped', async () => {
   await using store = memoryStore(realWorld);
   const written: Uint8Array[] = [];
   const ended = Promise.withResolvers<unknown>();

@@ -1,4 +1,5 @@
-// npm run fuzz -- [REQUESTS [SEED]]: malformed requests to every route, one seed per 10,000. Ends with 1 at a fault of the server.
+// npm run fuzz -- [REQUESTS [SEED]]: sends malformed requests to every route, one seed per 10,000. Exits with 1 on a
+// server error.
 import { sendMalformed } from './malformed-requests.ts';
 import { openServer } from './server-fixture.ts';
 
@@ -6,7 +7,7 @@ const perServer = 10_000;
 const requests = Number(process.argv[2] ?? 100_000);
 const firstSeed = Number(process.argv[3] ?? 1);
 const total = new Map<number, number>();
-/** What stays once garbage is gone. */
+/** The heap size after garbage collection. */
 function heap(): string {
   globalThis.gc?.();
   return `${Math.round(process.memoryUsage().heapUsed / 2 ** 20)} MiB held`;

@@ -66,7 +66,7 @@ const apply = (path: string, object: object): Promise<Reply> =>
     'content-type': 'application/apply-patch+yaml',
   });
 
-/** Typed clients send protobuf, and take JSON for an answer. */
+/** Typed clients send protobuf and accept JSON. */
 const typed = (method: string, path: string, kind: MadeKind, value: object): Promise<Reply> =>
   server.call(method, path, protobufBody(kind, value), {
     'content-type': 'application/vnd.kubernetes.protobuf',
@@ -79,7 +79,7 @@ const record = (version: number, status: string): object => ({
   type: 'helm.sh/release.v1',
 });
 
-/** What `--wait` sees: the objects that are there, and the mark after the last of them. */
+/** What `--wait` sees: the existing objects and the bookmark after them. */
 async function present(resource: string): Promise<readonly string[]> {
   const query = 'watch=true&allowWatchBookmarks=true&resourceVersionMatch=NotOlderThan&sendInitialEvents=true';
   using watch = await openWatch(address, `${resource}?${query}&timeoutSeconds=300`);
@@ -91,7 +91,7 @@ async function present(resource: string): Promise<readonly string[]> {
   }
 }
 
-test('a release makes its namespace, its record and its objects, and finds them by a watch', async () => {
+test('an install creates the namespace, the release record and the objects, and finds them with a watch', async () => {
   const made = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'shop', labels: { name: 'shop' } } };
   expect((await apply(namespace, { ...made, spec: {}, status: {} })).code).toBe(201);
   expect((await typed('POST', `${namespace}/secrets`, secrets, record(1, 'pending-install'))).code).toBe(201);
@@ -103,7 +103,7 @@ test('a release makes its namespace, its record and its objects, and finds them 
   expect(await present('/apis/apps/v1/namespaces/shop/deployments')).toEqual(['ADDED web']);
 });
 
-test('an upgrade changes what is new, and writes nothing else', async () => {
+test('an upgrade writes only what has changed', async () => {
   await typed('POST', `${namespace}/secrets`, secrets, record(2, 'pending-upgrade'));
   const changed: string[] = [];
   for (const [path, object] of Object.entries(release('web:2'))) {
@@ -117,7 +117,7 @@ test('an upgrade changes what is new, and writes nothing else', async () => {
   expect(records.json.items).toHaveLength(2);
 });
 
-test('an uninstall takes all of it away', async () => {
+test('an uninstall deletes everything', async () => {
   for (const path of Object.keys(release('web:2')))
     expect((await server.call('DELETE', path, { propagationPolicy: 'Background' })).code).toBe(200);
   expect(await present('/apis/apps/v1/namespaces/shop/deployments')).toEqual([]);

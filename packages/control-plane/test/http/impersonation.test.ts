@@ -20,7 +20,7 @@ function allBut(forbidden: string | undefined, asked: string[] = []): Authorize 
   };
 }
 
-test('who may take the place of the user, of each group and of all else that is said of him, counts as he', async () => {
+test('a user who may impersonate the user, every group and all extras acts as that identity', async () => {
   const asked: string[] = [];
   expect(await impersonated(allBut(undefined, asked), asker, headers)).toEqual({
     user: 'ann',
@@ -43,7 +43,7 @@ test.each([
   ['system:anonymous', 'guests', ['guests', 'system:unauthenticated']],
   ['system:anonymous', 'system:unauthenticated', ['system:unauthenticated']],
 ])(
-  '%s with the group %s is in %j: a stranger has none of the rights of those who are known',
+  '%s with the group %s is in %j: anonymous users do not get the permissions of authenticated users',
   async (user, group, groups) => {
     const wish = { 'impersonate-user': user, ...(group === undefined ? {} : { 'impersonate-group': group }) };
     expect(await impersonated(allBut(undefined), asker, wish)).toEqual({ user, groups });

@@ -14,7 +14,7 @@ type Fields = Readonly<Record<string, unknown>>;
 /** How deep below an object fields are left empty. */
 const depthMax = 3;
 
-/** Every message, list and map that a kind may hold, given as nothing, as empty, and with one member that says nothing; each alone. */
+/** Every message, list and map of a kind, one at a time: as null, as empty, and with one empty member. */
 function hollows(message: Message<object>, depth = 0): readonly Fields[] {
   return [...message.fieldsByName].flatMap(([name, { type }]) => {
     const element = type.kind === 'list' || type.kind === 'map' ? type.of : type;
@@ -32,7 +32,7 @@ const pathOf = ({ apiVersion, group, namespaced, plural }: Kind): string =>
 const creatable = kinds.filter(({ verbs }) => verbs.includes('create'));
 
 test.each(creatable.map((kind): [string, Kind] => [`${kind.apiVersion} ${kind.kind}`, kind]))(
-  'an incomplete %s is stored or refused, never a fault of the server',
+  'an incomplete %s is stored or rejected, and never causes a server error',
   async (_name, kind) => {
     const name = sampleName(kind, `a-${kind.version}${kind.group}`);
     const metadata = { name };
@@ -53,7 +53,7 @@ test.each(creatable.map((kind): [string, Kind] => [`${kind.apiVersion} ${kind.ki
   },
 );
 
-test('a pod without containers is refused by the name of the field', async () => {
+test('a pod without containers is rejected with the name of the field', async () => {
   const { code, json } = await server.call('POST', pathOf(pod), { metadata: { name: 'z' } });
   expect([code, json.message]).toEqual([422, expect.stringContaining('spec.containers: Required value')]);
 });

@@ -26,7 +26,7 @@ const started = {
   regarding: { kind: 'Pod', namespace: 'default', name: 'web' },
 };
 
-test('an event made in one version is read, listed, selected and deleted in the other', async () => {
+test('an event created in one version can be read, listed, selected and deleted in the other', async () => {
   expect((await server.call('POST', newEvents, started)).code).toBe(201);
   const { json } = await server.call('GET', `${coreEvents}/web.1`);
   expect(json).toMatchObject({
@@ -48,7 +48,7 @@ test('an event made in one version is read, listed, selected and deleted in the 
   expect((await server.call('GET', `${coreEvents}/web.1`)).code).toBe(404);
 });
 
-test('a version has rules of its own, and names its own fields in what it refuses', async () => {
+test('a version has its own validation, and errors use its field names', async () => {
   const { json } = await server.call('POST', newEvents, { metadata: { name: 'a' }, reason: 'Why' });
   expect(json.code).toBe(422);
   expect(json.details.causes.map(({ field }: { field: string }) => field)).toEqual([
@@ -71,7 +71,7 @@ test('a patch is written in the fields of the version it is sent to', async () =
   expect(changed.json.message).toContain('"It runs again.": field is immutable');
 });
 
-test('a watch tells changes in the version that it follows', async () => {
+test('a watch reports changes in the requested version', async () => {
   const address = await server.listen('127.0.0.1', 0);
   using watch = await openWatch(address, `${newEvents}?watch=true`);
   const about = { kind: 'Pod', namespace: 'default', name: 'db' };
@@ -83,7 +83,7 @@ test('a watch tells changes in the version that it follows', async () => {
   });
 });
 
-test('an autoscaler survives the way through the older version whole', async () => {
+test('an autoscaler survives a round trip through the older version', async () => {
   const memory = {
     type: 'Resource',
     resource: { name: 'memory', target: { type: 'AverageValue', averageValue: '1Gi' } },
@@ -105,7 +105,7 @@ test('an autoscaler survives the way through the older version whole', async () 
   expect(now.json.metadata.annotations).toBeUndefined();
 });
 
-test('discovery names the preferred version first, and loops see each object once', async () => {
+test('discovery lists the preferred version first, and controllers see each object once', async () => {
   const { json } = await server.call('GET', '/apis/autoscaling');
   expect(json.versions.map(({ version }: { version: string }) => version)).toEqual(['v2', 'v1']);
   expect(server.registry.typed.kinds.of('horizontalpodautoscalers.autoscaling')).toBe(

@@ -3,11 +3,11 @@ import { admin } from '../../../registry/test/engine-fixture.ts';
 import { kubectlReleases, presentReleases } from './kubectl.ts';
 import { done, kubectlStories } from './kubectl-host.ts';
 
-test('the stories below are told with every release of kubectl that this machine has', () => {
+test('the scenarios below run with every installed kubectl release', () => {
   expect(kubectlReleases).toEqual(expect.arrayContaining([...presentReleases()]));
 });
 
-/** What everybody does first, with every release that must work. */
+/** The basic commands, with every supported release. */
 describe.each(presentReleases())('kubectl %s', (release) => {
   const { story } = kubectlStories(release);
 
@@ -38,7 +38,7 @@ describe.each(presentReleases())('kubectl %s', (release) => {
     expect([code, err]).toEqual([1, 'Error from server (AlreadyExists): namespaces "typed" already exists\n']);
   });
 
-  story('apply: created, unchanged, configured; diff tells before', async ({ ok, kubectl: k }) => {
+  story('apply: created, unchanged, configured; diff previews the change', async ({ ok, kubectl: k }) => {
     const manifest = (image: string) => ({
       apiVersion: 'apps/v1',
       kind: 'Deployment',

@@ -7,15 +7,18 @@ const ends = [...new Set([presentReleases().at(0), presentReleases().at(-1)])].f
   (release) => release !== undefined,
 );
 
-test('the stories below are told with releases that must work', () => {
+test('the scenarios below run with supported kubectl releases', () => {
   expect(kubectlReleases).toEqual(expect.arrayContaining(ends));
 });
 
-/** The other commands that need no machine, with the oldest and the newest release: those in between do the same. */
+/**
+ * The other commands that need no node, with the oldest and the newest release. The releases in between behave the
+ * same.
+ */
 describe.each(ends)('kubectl %s', (release) => {
   const { story, host } = kubectlStories(release);
 
-  story('a wrong file is refused with the path of the fault', async ({ kubectl: k }) => {
+  story('an invalid file is rejected with the path of the error', async ({ kubectl: k }) => {
     const wrong = {
       apiVersion: 'v1',
       kind: 'Pod',

@@ -11,16 +11,16 @@ export interface KubectlHost {
   readonly server: TlsServer;
   readonly registry: PlainObjects;
   readonly kubectl: Kubectl;
-  /** Runs and expects success without a word on the error output. */
+  /** Runs kubectl and expects success with nothing on stderr. */
   ok(...args: readonly string[]): Promise<string>;
-  /** Resolves when somebody has asked for the deletion of an object that stays for now. */
+  /** Resolves when the object has a deletion timestamp. */
   marked(resource: string, key: string): Promise<void>;
 }
 
-/** Processes on a busy machine: nothing here waits for a fixed time. */
+/** Generous, because processes are slow on a busy machine. Nothing here waits for a fixed time. */
 const storyLimitMs = 60_000;
 
-/** Sets up one host for the stories of a `describe`. It is there once a story runs. */
+/** Sets up one host for the scenarios of a `describe`. It is available once a scenario runs. */
 export function kubectlStories(release: string): {
   readonly host: KubectlHost;
   story(title: string, run: (host: KubectlHost) => Promise<void>): void;

@@ -2,10 +2,10 @@ import { execFile, spawn } from 'node:child_process';
 import { accessSync, constants, realpathSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 
-/** The releases that must work. */
+/** The supported releases. */
 export const kubectlReleases: readonly string[] = ['1.30', '1.31', '1.32', '1.33'];
 
-/** Those that this machine has, as `kubectl.1.33` and so on beside its kubectl; oldest first. */
+/** The installed releases, found as `kubectl.1.33` and so on next to kubectl. Oldest first. */
 export function presentReleases(): readonly string[] {
   return kubectlReleases.filter((release) => kubectlPath(release) !== undefined);
 }
@@ -17,11 +17,11 @@ export interface Finished {
 }
 
 export interface Kubectl {
-  /** Runs to the end; what it prints on its error output is part of the answer. */
+  /** Runs to completion. The result includes stderr. */
   run(...args: readonly string[]): Promise<Finished>;
   /** Runs with a manifest on its input. */
   feed(manifest: unknown, ...args: readonly string[]): Promise<Finished>;
-  /** Starts and answers lines as they are printed. */
+  /** Starts kubectl and yields lines as they are printed. */
   follow(...args: readonly string[]): Following;
 }
 
@@ -29,7 +29,7 @@ interface Following extends AsyncDisposable {
   line(): Promise<string | undefined>;
 }
 
-/** Where the binary of a release lies; undefined when this machine has none. */
+/** The path of a release's binary, or undefined if it is not installed. */
 export function kubectlPath(release: string): string | undefined {
   for (const folder of (process.env['PATH'] ?? '').split(delimiter)) {
     try {
@@ -37,7 +37,7 @@ export function kubectlPath(release: string): string | undefined {
       accessSync(path, constants.X_OK);
       return path;
     } catch {
-      // not in this folder
+      // Not in this directory.
     }
   }
   return undefined;
@@ -50,7 +50,7 @@ export function kubectl(path: string, kubeconfig: string, home: string): Kubectl
     HOME: home,
     KUBECONFIG: kubeconfig,
     KUBE_EDITOR: join(home, 'editor'),
-    // It lives for a moment: Go need not collect its garbage unless that becomes much.
+    // The process is short-lived, so Go collects garbage only near the memory limit.
     GOGC: 'off',
     GOMEMLIMIT: '256MiB',
   };

@@ -8,7 +8,7 @@ import { openServer } from './server-fixture.ts';
 
 const seeds = Array.from({ length: 16 }, (_, index) => index + 1);
 
-test('a large text is read in another thread, with the same outcome as here', async () => {
+test('a large body is decoded in the worker thread with the same result as on the main thread', async () => {
   await using bodies = new LargeBodies(realWorld.timers);
   for (const seed of seeds) {
     const { bytes, contentType, shape } = madeBody(seed);
@@ -39,7 +39,7 @@ test.each<TextFormat>(['json', 'yaml'])('a %s map may have 30,000 keys, a list m
   expect(readBodyText(format, Buffer.from(`[${'0, '.repeat(50_000)}0]`)).json).toContain('0');
 });
 
-test('bodies as large as may be are stored or refused, and the server goes on', async () => {
+test('bodies of the maximum size are stored or rejected, and the server keeps working', async () => {
   await using server = await openServer();
   for (const seed of seeds) {
     const { bytes, contentType, path, shape } = madeBody(seed);
@@ -49,7 +49,7 @@ test('bodies as large as may be are stored or refused, and the server goes on', 
   expect((await server.call('GET', '/livez')).code).toBe(200);
 });
 
-test('others have their turn between the steps of a large write, a small one does not wait for them', async () => {
+test('other requests run between the steps of a large write, and a small write does not wait', async () => {
   let turns = 0;
   const timers: World['timers'] = {
     ...realWorld.timers,
@@ -72,7 +72,7 @@ test('others have their turn between the steps of a large write, a small one doe
   expect(await write('PUT', 'large', 500_001)).toBeGreaterThanOrEqual(3);
 });
 
-test('what the defaults make larger than can be stored is refused, by a dry run too', async () => {
+test('an object that defaulting makes too large is rejected, also in a dry run', async () => {
   await using server = await openServer();
   const containers = Array.from({ length: 12_000 }, (_, at) => ({ name: `c${at}`, image: 'x' }));
   const refusal = await server.call('POST', '/api/v1/namespaces/default/pods?dryRun=All', {
@@ -82,7 +82,7 @@ test('what the defaults make larger than can be stored is refused, by a dry run 
   expect([refusal.code, refusal.json.reason]).toEqual([413, 'RequestEntityTooLarge']);
 });
 
-test('an answer larger than a piece arrives whole, with its length', async () => {
+test('a response larger than one chunk arrives complete, with its length', async () => {
   await using server = await openServer();
   const data = { k: 'äöü'.repeat(150_000) };
   const path = '/api/v1/namespaces/default/configmaps';

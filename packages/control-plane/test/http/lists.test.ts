@@ -19,7 +19,7 @@ async function store(count: number): Promise<void> {
 }
 
 describe('a list', () => {
-  test('names its own version and has every object with its own', async () => {
+  test('has its own resourceVersion, and so does every object', async () => {
     await store(2);
     const { code, json } = await server.call('GET', maps);
     expect(code).toBe(200);
@@ -30,14 +30,14 @@ describe('a list', () => {
     );
   });
 
-  test('of pods is small when a glance is enough', async () => {
+  test('of pods is small with glance=true', async () => {
     await server.registry.create('pods', 'default', pod('p'), admin);
     const { json } = await server.call('GET', '/api/v1/pods?glance=true');
     expect(json).toMatchObject({ kind: 'PodList', items: [{ metadata: { name: 'p' }, status: { phase: 'Pending' } }] });
     expect(json.items[0].spec).toEqual({ containers: [{ name: 'c', resources: {} }] });
   });
 
-  test('travels packed to browsers, and as it is to programs', async () => {
+  test('is compressed for browsers but not for other clients', async () => {
     await server.call('POST', maps, { metadata: { name: 'large' }, data: { text: 'a'.repeat(100_000) } });
     const headers = { authorization: 'Bearer admin', 'accept-encoding': 'gzip, deflate, br' };
     const asked = (more: object) => server.app.inject({ method: 'GET', url: maps, headers: { ...headers, ...more } });
@@ -100,7 +100,7 @@ describe('a list', () => {
     expect(bare.json.rows[0].object).toBeUndefined();
   });
 
-  test('that the client can read in no form it names is refused with 406', async () => {
+  test('is rejected with 406 if the client accepts no supported format', async () => {
     const { code, json } = await server.call('GET', maps, undefined, {
       accept: 'application/json;as=Table;v=v9;g=meta.k8s.io',
     });
@@ -109,7 +109,7 @@ describe('a list', () => {
 });
 
 describe('a list in pages', () => {
-  test('shows the state of its first page to the end', async () => {
+  test('uses the revision of its first page for all pages', async () => {
     await store(5);
     const first = await server.call('GET', `${maps}?limit=2`);
     expect(names(first)).toEqual(['c-0', 'c-1']);
@@ -136,7 +136,7 @@ describe('a list in pages', () => {
     expect(second.json.metadata.continue).toBeUndefined();
   });
 
-  test('whose history is gone answers 410 with a token that shows the rest as it is now', async () => {
+  test('whose history is compacted returns 410 with a token that continues at the current state', async () => {
     await store(3);
     const first = await server.call('GET', `${maps}?limit=1`);
     await server.call('DELETE', `${maps}/c-1`);
@@ -161,7 +161,7 @@ describe('the version of a list', () => {
     expect(names(await server.call('GET', `${maps}?${query}resourceVersion=${version}`))).toEqual(wanted);
   });
 
-  test('of the past that was compacted is 410', async () => {
+  test('is rejected with 410 if it was compacted', async () => {
     await store(3);
     await server.store.compact(server.store.status().revision);
     const { code, json } = await server.call('GET', `${maps}?resourceVersion=2&resourceVersionMatch=Exact`);
@@ -192,7 +192,7 @@ describe('the version of a list', () => {
     ['labelSelector=a%3D%3D%3Db', 400, 'unable to parse requirement'],
     ['fieldSelector=spec.colour=red', 400, 'field label not supported: spec.colour'],
     ['consistency=sometimes', 400, 'consistency: must be linearizable, bounded or stale'],
-  ])('?%s is refused with %i', async (query, code, message) => {
+  ])('?%s is rejected with %i', async (query, code, message) => {
     const answer = await server.call('GET', `${maps}?${query}`);
     expect([answer.code, answer.json.message]).toEqual([code, expect.stringContaining(message)]);
   });

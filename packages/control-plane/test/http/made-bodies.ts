@@ -6,7 +6,7 @@ type ContentType = 'application/json' | 'application/yaml' | 'application/vnd.ku
 const protobuf = 'application/vnd.kubernetes.protobuf';
 const contentTypes: readonly ContentType[] = ['application/json', 'application/yaml', protobuf];
 
-/** A body as large as one may be, and where it is sent. */
+/** A body of the maximum size, and the path that it is sent to. */
 export interface MadeBody {
   /** For messages. */
   readonly shape: string;
@@ -26,7 +26,7 @@ const map = (count: number, length = 1): object =>
 const pod = (spec: object): object => ({ spec: { containers: [{ name: 'a', image: 'a' }], ...spec } });
 const inContainer = (fields: object): object => pod({ containers: [{ name: 'a', image: 'a', ...fields }] });
 
-/** Objects that may be stored, or nearly so, of about `count` entries. */
+/** Valid or nearly valid objects with about `count` entries. */
 const objects: Readonly<Record<string, readonly [plural: string, make: Make]>> = {
   'many keys': ['configmaps', (count) => ({ data: map(count) })],
   'long values': ['configmaps', (count) => ({ data: map(Math.ceil(count / 1_000), 20_000) })],
@@ -73,7 +73,7 @@ const objects: Readonly<Record<string, readonly [plural: string, make: Make]>> =
   ],
 };
 
-/** Texts that are repeated until the body is full, behind a beginning. */
+/** Pairs of a prefix and a text that is repeated until the body is full. */
 const repeated: Readonly<Record<ContentType, readonly (readonly [string, string])[]>> = {
   'application/json': [
     ['[', '['],
@@ -103,7 +103,7 @@ const repeated: Readonly<Record<ContentType, readonly (readonly [string, string]
     ['a: !!binary ', 'aaaa'],
     ['a: &a {b: 1}\nc: {', '<<: *a,'],
   ],
-  // Behind the beginning of a Pod: fields that nobody knows, containers without anything, owners, keys of no map.
+  // After the start of a Pod: unknown fields, empty containers, owners, and empty map entries.
   [protobuf]: [
     ['', '\x78\x01'],
     ['', '\x12\x02\x12\x00'],
@@ -112,7 +112,7 @@ const repeated: Readonly<Record<ContentType, readonly (readonly [string, string]
   ],
 };
 
-/** One body for each seed; half of them are objects, half are texts that only look like some. */
+/** One body for each seed. Half are objects, and half are pathological texts. */
 export function madeBody(seed: number): MadeBody {
   const draw = drawFrom(seed);
   const pick = <T>(from: readonly T[]): T => from[draw(from.length)] as T;
@@ -134,7 +134,7 @@ export function madeBody(seed: number): MadeBody {
   };
 }
 
-/** An object in a body that is filled up with what means nothing. */
+/** Encodes an object and pads the body to the maximum size. */
 const full: Readonly<Record<ContentType, (plural: string, value: object) => Buffer>> = {
   'application/json': (_, value) => Buffer.from(JSON.stringify(value).padEnd(bytesMax)),
   'application/yaml': (_, value) => Buffer.from(formatYaml(value).padEnd(bytesMax)),
@@ -152,7 +152,7 @@ function podOf(raw: Buffer): Buffer {
 
 const pathOf = (plural: string): string => `/api/v1/namespaces/default/${plural}`;
 
-/** Whole numbers below a bound, the same for the same seed (splitmix32). */
+/** Seeded random integers below a bound (splitmix32). */
 function drawFrom(seed: number): (below: number) => number {
   let state = seed;
   return (below) => {

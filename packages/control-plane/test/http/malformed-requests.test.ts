@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { sendMalformed } from './malformed-requests.ts';
 import { openServer } from './server-fixture.ts';
 
-test.each([1, 2, 3])('whatever is sent is answered without a fault of the server (seed %i)', async (seed) => {
+test.each([1, 2, 3])('no malformed request causes a server error (seed %i)', async (seed) => {
   await using server = await openServer();
   const answers = await sendMalformed(server, 1_000, seed);
   expect([...answers.keys()]).toEqual(expect.arrayContaining([200, 201, 400, 404, 422]));

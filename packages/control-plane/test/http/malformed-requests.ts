@@ -12,7 +12,7 @@ interface MalformedRequest {
 
 type Json = Readonly<Record<string, unknown>> | readonly unknown[];
 
-/** What no field expects, or hardly any. */
+/** Values that almost no field expects. */
 const oddities: readonly unknown[] = [
   null,
   true,
@@ -61,7 +61,7 @@ const oddTexts = [
   'metadata.name=a',
 ];
 
-/** Streams and watches are left out: they wait for somebody. */
+/** Streams and watches are omitted, because they block. */
 const parameters = [
   'allowWatchBookmarks',
   'continue',
@@ -102,7 +102,7 @@ const accepts = [
 
 const waiting: ReadonlySet<string> = new Set(['attach', 'exec', 'log', 'portforward', 'proxy']);
 
-/** A place in an object, by turns of what is there, and what comes to stand in it. */
+/** A path into an object, as indexes of existing keys, and the value to put there. */
 const change: fc.Arbitrary<readonly [steps: readonly number[], value: unknown]> = fc.tuple(
   fc.array(fc.nat(9), { minLength: 1, maxLength: 7 }),
   fc.constantFrom(...oddities),
@@ -141,7 +141,7 @@ const body: fc.Arbitrary<(kind: Kind) => string | Buffer | undefined> = fc
     return cut === null ? text : text.slice(0, cut);
   });
 
-/** A request to any route that is wrong in some way, or by chance in none. */
+/** A request to any route that is usually invalid in some way. */
 const malformedRequest: fc.Arbitrary<MalformedRequest> = fc
   .record({
     method: fc.constantFrom('GET', 'POST', 'PUT', 'PATCH', 'DELETE'),
@@ -171,8 +171,8 @@ function changed(value: Json, [steps, odd]: readonly [readonly number[], unknown
 }
 
 /**
- * Sends so many requests and counts the answers by their code. Throws at the first fault of the server, with the smallest
- * request that shows it and its seed.
+ * Sends requests and counts the responses by status code. Throws at the first server error, with the shrunk request and
+ * its seed.
  */
 export async function sendMalformed(
   server: ServerFixture,

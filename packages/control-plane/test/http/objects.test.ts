@@ -32,7 +32,7 @@ describe('one object', () => {
     expect((await server.call('GET', `${maps}/a`)).code).toBe(404);
   });
 
-  test('that takes time to end is given the seconds of the query, and none with 0', async () => {
+  test('with graceful deletion gets the grace period from the query, and none with 0', async () => {
     const pods = '/api/v1/namespaces/default/pods';
     await addNode(server.registry);
     await server.call('POST', pods, pod('a', { nodeName: 'n1' }));
@@ -42,7 +42,7 @@ describe('one object', () => {
     expect((await server.call('GET', `${pods}/a`)).code).toBe(404);
   });
 
-  test('is answered as YAML, table or metadata alone when the client asks for that', async () => {
+  test('is returned as YAML, a table or metadata if the client requests that', async () => {
     await server.call('POST', maps, map('a', { k: 'yes' }));
     const yaml = await server.call('GET', `${maps}/a`, undefined, { accept: 'application/yaml' });
     expect(yaml.headers['content-type']).toBe('application/yaml');
@@ -69,7 +69,7 @@ describe('one object', () => {
     expect((await server.call('POST', maps, JSON.stringify(map('b')))).code).toBe(201);
   });
 
-  test('of the whole cluster has no namespace, whatever its template says', async () => {
+  test('that is cluster-scoped has no namespace, whatever the body says', async () => {
     const roles = '/apis/rbac.authorization.k8s.io/v1/clusterroles';
     const role = { metadata: { name: 'a', namespace: 'default' }, rules: [] };
     const made = await server.call('POST', roles, role);
@@ -78,12 +78,12 @@ describe('one object', () => {
     expect([put.code, put.json.metadata.namespace]).toEqual([200, undefined]);
   });
 
-  test('bare of kind and apiVersion takes them from the path', async () => {
+  test('without kind and apiVersion takes them from the path', async () => {
     const made = await server.call('POST', maps, { metadata: { name: 'a' } });
     expect(made.json).toMatchObject({ kind: 'ConfigMap', apiVersion: 'v1' });
   });
 
-  test('reads accept how fresh they must be', async () => {
+  test('can be read with a consistency parameter', async () => {
     await server.call('POST', maps, map('a'));
     const now = server.store.status().revision;
     for (const query of [
@@ -148,7 +148,7 @@ describe('patch', () => {
     expect((await patch(types.merge, { metadata: { labels: { a: null } } })).json.metadata.labels).toEqual({ b: '2' });
   });
 
-  test('JSON does its operations in order', async () => {
+  test('JSON patch applies its operations in order', async () => {
     const { json } = await patch(types.json, [
       { op: 'replace', path: '/spec/replicas', value: 7 },
       { op: 'test', path: '/spec/replicas', value: 7 },
@@ -183,7 +183,7 @@ describe('patch', () => {
     ['a stale version', types.merge, { metadata: { resourceVersion: '1' } }, 409, 'the object has been modified'],
     ['broken JSON', types.merge, '{"a":', 400, 'error decoding patch: json parse error'],
     ['a value that breaks a rule', types.merge, { spec: { replicas: -1 } }, 422, 'spec.replicas: Invalid value: -1'],
-  ])('refuses %s', async (_case, type, body, code, message) => {
+  ])('rejects %s', async (_case, type, body, code, message) => {
     const answer = await patch(type, body);
     expect([answer.code, answer.json.message]).toEqual([code, expect.stringContaining(message)]);
   });
@@ -271,7 +271,7 @@ describe('sub-resources', () => {
     expect((await server.call('GET', `${pods}/a`)).code).toBe(404);
   });
 
-  test('finalize is how a namespace goes', async () => {
+  test('finalize completes the deletion of a namespace', async () => {
     await server.call('POST', '/api/v1/namespaces', { metadata: { name: 'shop' } });
     const marked = await server.call('DELETE', '/api/v1/namespaces/shop');
     expect(marked.json.status.phase).toBe('Terminating');
@@ -282,7 +282,7 @@ describe('sub-resources', () => {
 });
 
 describe('deletecollection', () => {
-  test('deletes what is selected and answers what was there', async () => {
+  test('deletes the selected objects and returns them', async () => {
     for (const [name, labels] of [
       ['a', { app: 'x' }],
       ['b', { app: 'y' }],

@@ -62,13 +62,13 @@ test('100 random moments look exactly as they did when they were the present', a
     for (const [index, [path, headers]] of questions.entries()) {
       const then = answers[index] as Reply;
       const shown = await ask(path, headers, at);
-      // Where the next page begins is told by a token that is as old as the question.
+      // The continue token depends on the time of the request.
       const content = ({ text }: Reply): string => text.replace(/"continue":"[^"]*"/, '');
       expect([shown.code, content(shown)], `seed ${seed}, ${path} at ${at}`).toEqual([then.code, content(then)]);
     }
 });
 
-test('a moment may be a revision; the answer says which one was shown, and when it was', async () => {
+test('a moment can be a revision, and the response gives its revision and time', async () => {
   const clock = new HandClock();
   await using server = await openServer({ world: clock.world });
   const first = await server.call('POST', configMaps, { metadata: { name: 'a' }, data: { text: 'old' } });
@@ -94,19 +94,19 @@ test.each([
   ['at=2&resourceVersion=2', 400, 'at: names a state already, resourceVersion must be left away'],
   ['history=true&limit=0', 400, 'limit: wanted 1 to 500, got 0'],
   ['history=true&before=x', 400, 'before: wanted a revision, got "x"'],
-])('%s is refused', async (query, code, message) => {
+])('%s is rejected', async (query, code, message) => {
   await using server = await openServer({ world: new HandClock().world });
   const { json } = await server.call('GET', `${configMaps}?${query}`);
   expect(json).toMatchObject({ code, message: expect.stringContaining(message) });
 });
 
-test('the history of an object goes through its deaths, says who did what, and can be read in pages', async () => {
+test('the history of an object spans its deletions, names the writers, and can be paged', async () => {
   const clock = new HandClock();
   await using server = await openServer({ world: clock.world });
   const write = async (method: string, path: string, body?: object): Promise<void> => {
     clock.wallMs += 1_000;
     expect((await server.call(method, `${path}?fieldManager=kubectl-edit`, body)).code).toBeLessThan(300);
-    // Others write in between.
+    // Unrelated writes happen in between.
     await server.call('POST', configMaps, { metadata: { generateName: 'other-' } });
   };
   const version = (text: string) => ({ metadata: { name: 'a' }, data: { text } });
@@ -143,7 +143,7 @@ test('the history of an object goes through its deaths, says who did what, and c
   expect(paged).toEqual(whole.json.items);
 });
 
-test('the timeline tells of all kinds, in a namespace or of some kinds, between two moments, and only what the asker may list', async () => {
+test('the timeline covers all kinds that the user may list, and filters by namespace, kind and period', async () => {
   const clock = new HandClock();
   await using server = await openServer({
     world: clock.world,
@@ -173,7 +173,7 @@ test('the timeline tells of all kinds, in a namespace or of some kinds, between 
   expect((await server.call('GET', '/berth/v1/history?kinds=pod')).json.message).toContain('got "pod"');
 });
 
-test('causes beyond what the asker may read are told without names', async () => {
+test('causes that the user may not read are reported without names', async () => {
   const clock = new HandClock();
   await using server = await openServer({
     world: clock.world,

@@ -57,7 +57,7 @@ describe('the log of a pod', () => {
     ]);
   });
 
-  test('is asked for with everything the client said', async () => {
+  test('is requested from the node with all options of the client', async () => {
     await placed('web', two);
     await server.call(
       'GET',
@@ -73,13 +73,13 @@ describe('the log of a pod', () => {
     });
   });
 
-  test('is asked for with 0 lines by who wants only what comes from now on, and that is not all of it', async () => {
+  test('with tailLines=0 requests only new lines, not the whole log', async () => {
     await placed('web');
     await server.call('GET', log('web', '?follow=true&tailLines=0'));
     const { request } = asked[0] ?? {};
     if (request?.kind !== 'logs') throw new Error('no log was asked for');
     expect(request.tailLines).toBe(0);
-    // Another server may hold the session of the node: the request goes there and is read again.
+    // Another server may hold the node's session, in which case the request is encoded and decoded again.
     const relayed = agentV1.OpenTunnel.decode(agentV1.OpenTunnel.encode(openTunnelMessage('t', request)).finish());
     expect(tunnelRequestOf(relayed)).toEqual(request);
   });
@@ -117,20 +117,20 @@ describe('the log of a pod', () => {
       'at most one of `sinceTime` or `sinceSeconds` may be specified',
     ],
     ['the beginning is no time', '?container=c1&sinceTime=yesterday', 422, 'sinceTime: Invalid value: "yesterday"'],
-  ])('is refused when %s', async (_case, query, code, message) => {
+  ])('is rejected when %s', async (_case, query, code, message) => {
     await placed('web', two);
     const answer = await server.call('GET', log('web', query));
     expect([answer.code, answer.json.message]).toEqual([code, expect.stringContaining(message)]);
     expect(asked).toEqual([]);
   });
 
-  test('of a pod without a node has nothing in it', async () => {
+  test('of an unscheduled pod is empty', async () => {
     await server.registry.create('pods', 'default', pod('web'), admin);
     const { code, text } = await server.call('GET', log('web'));
     expect([code, text]).toEqual([204, '']);
   });
 
-  test('of a node that cannot be reached is refused with the reason', async () => {
+  test('of an unreachable node fails with the reason', async () => {
     await placed('web');
     open = async () => {
       throw serviceUnavailable('the agent of node n1 is not connected');
@@ -139,7 +139,7 @@ describe('the log of a pod', () => {
     expect([code, json.message]).toEqual([503, 'the agent of node n1 is not connected']);
   });
 
-  test('that is followed arrives line by line, and ends on the node when the client leaves', async () => {
+  test('that is followed arrives line by line, and stops on the node when the client disconnects', async () => {
     await placed('web');
     const address = await server.listen('127.0.0.1', 0);
     const left = Promise.withResolvers<void>();
@@ -157,7 +157,7 @@ describe('the log of a pod', () => {
     await left.promise;
   });
 
-  test('that breaks off is cut, so that the client does not take it for the whole', async () => {
+  test('that is interrupted aborts the connection, so that the client does not consider it complete', async () => {
     await placed('web');
     const address = await server.listen('127.0.0.1', 0);
     open = async () =>

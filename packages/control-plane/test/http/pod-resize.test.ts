@@ -17,7 +17,7 @@ afterEach(() => server[Symbol.asyncDispose]());
 const resize = (resources: object, more: object = {}) =>
   server.call('PATCH', `${path}/resize`, { spec: { ...more, containers: [{ name: 'c', resources }] } }, merge);
 
-test('CPU and memory of a pod change where it runs, and nothing else does', async () => {
+test('CPU and memory of a pod change in place, and nothing else does', async () => {
   const { code, json } = await resize({ limits: { cpu: '300m' } }, { hostname: 'x' });
   expect(code).toBe(200);
   expect(json.spec.containers[0].resources).toEqual({ ...small, limits: { cpu: '300m', memory: '100Mi' } });
@@ -34,12 +34,12 @@ test.each([
     { limits: { 'ephemeral-storage': '1Gi' } },
     'only cpu and memory resources are mutable',
   ],
-])('refused when %s', async (_case, resources, message) => {
+])('rejected when %s', async (_case, resources, message) => {
   const { code, json } = await resize(resources);
   expect([code, json.message]).toEqual([422, expect.stringContaining(message)]);
 });
 
-test('a quota counts what the pod wants to have more', async () => {
+test('a quota counts the increase in resources', async () => {
   await server.registry.create(
     'resourcequotas',
     'default',

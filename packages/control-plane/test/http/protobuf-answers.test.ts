@@ -46,7 +46,7 @@ test('a client that also accepts JSON gets JSON, and a kind without protobuf is 
   expect((await ask('/apis/apiextensions.k8s.io/v1/customresourcedefinitions')).statusCode).toBe(406);
 });
 
-test('a write whose answer would not be acceptable changes nothing', async () => {
+test('a write whose response format is not acceptable changes nothing', async () => {
   expect((await ask(`${path}/r?propagationPolicy=Background`, 'text/html', 'DELETE')).statusCode).toBe(406);
   expect((await server.call('GET', `${path}/r`)).code).toBe(200);
 });

@@ -10,7 +10,7 @@ const bounds = { depth: 100, entries: 1_000_000, keys: 1_000_000 };
 const words = fc.string({ unit: 'grapheme', maxLength: 6 });
 const seconds = fc.integer({ min: 1, max: 4_000_000_000 });
 
-/** Values as they stand in JSON; protobuf has no empty lists and maps. Fields are left out the more often, the deeper they lie. */
+/** Generates JSON values without empty lists and maps, which protobuf lacks. Deeper fields are omitted more often. */
 function madeOf(type: ValueType, depth: number): fc.Arbitrary<unknown> {
   switch (type.kind) {
     case 'text':
@@ -46,7 +46,7 @@ function madeOf(type: ValueType, depth: number): fc.Arbitrary<unknown> {
 
 function objectOf(fields: readonly NamedField[], depth: number): fc.Arbitrary<object> {
   const sent = fields.filter(({ name, number }) => number > 0 && name !== 'apiVersion' && name !== 'kind');
-  // Made when they are needed: messages may hold themselves.
+  // Created lazily, because messages may be recursive.
   const entries = sent.map(({ name, type }) => {
     const value = fc.constant(undefined).chain(() => madeOf(type, depth));
     return [name, fc.oneof({ weight: depth, arbitrary: fc.constant(undefined) }, { weight: 2, arbitrary: value })];

@@ -9,7 +9,7 @@ beforeEach(async () => {
 });
 afterEach(async () => {
   await server[Symbol.asyncDispose]();
-  // Whoever is refused must not fill the log with it.
+  // Rejected clients must not be able to fill the log.
   expect(server.logged.filter((line) => line.includes('already sent'))).toEqual([]);
 });
 
@@ -17,13 +17,13 @@ const pods = '/api/v1/namespaces/default/pods';
 const strict = '?fieldValidation=Strict';
 const yaml = { 'content-type': 'application/yaml' };
 
-/** Whatever was refused, nothing was stored and the next request is served. */
+/** After a rejection, nothing was stored and the next request is served. */
 async function expectUnharmed(revision: number): Promise<void> {
   expect(server.store.status().revision).toBe(revision);
   expect((await server.call('GET', pods)).code).toBe(200);
 }
 
-describe('a faulty body is refused with the path of the fault, and nothing is stored', () => {
+describe('an invalid body is rejected with the path of the error, and nothing is stored', () => {
   const container = { name: 'c', image: 'web:1' };
   test.each([
     ['JSON that ends early', '{"kind":"Pod"', {}, 400, 'BadRequest', 'json parse error'],
@@ -143,14 +143,14 @@ describe('a faulty body is refused with the path of the fault, and nothing is st
     await expectUnharmed(revision);
   });
 
-  test('deep nesting does not reach the stack', async () => {
+  test('deep nesting does not overflow the stack', async () => {
     const body = `{"metadata":{"name":"a"},"spec":${'['.repeat(100_000)}${']'.repeat(100_000)}}`;
     const { revision } = server.store.status();
     expect((await server.call('POST', pods, body)).code).toBe(400);
     await expectUnharmed(revision);
   });
 
-  test('every fault is a cause of its own', async () => {
+  test('every error is a separate cause', async () => {
     const { json } = await server.call(
       'POST',
       pods,
@@ -173,18 +173,18 @@ describe('field validation', () => {
     expect(code).toBe(201);
     expect(headers['warning']).toEqual(['299 - "unknown field \\"spek\\""']);
   });
-  test('Ignore stores the object in silence', async () => {
+  test('Ignore stores the object without a warning', async () => {
     const { code, headers } = await server.call('POST', `${pods}?fieldValidation=Ignore`, body);
     expect([code, headers['warning']]).toEqual([201, undefined]);
   });
-  test('any other word is refused', async () => {
+  test('any other value is rejected', async () => {
     const { code, json } = await server.call('POST', `${pods}?fieldValidation=Maybe`, body);
     expect([code, json.message]).toEqual([
       422,
       'fieldValidation: Unsupported value: "Maybe": supported values: "Ignore", "Warn", "Strict"',
     ]);
   });
-  test('holds for patches too', async () => {
+  test('applies to patches too', async () => {
     await server.call('POST', pods, pod('a'));
     const patch = { metadata: { labels: { a: 'b' } }, spec: { colour: 'red' } };
     const headers = { 'content-type': 'application/strategic-merge-patch+json' };
@@ -193,7 +193,7 @@ describe('field validation', () => {
   });
 });
 
-describe('a request that cannot be', () => {
+describe('an impossible request', () => {
   test.each([
     ['GET', '/api/v1/namespaces/default/unicorns', 404, 'NotFound', 'the server could not find the requested resource'],
     [
@@ -247,7 +247,7 @@ describe('a request that cannot be', () => {
     expect(json.details).toEqual({ name: 'web', group: 'apps', kind: 'deployments' });
   });
 
-  test('a name that is taken, and a version that is old', async () => {
+  test('a duplicate name and a stale resourceVersion are conflicts', async () => {
     const made = await server.call('POST', '/apis/apps/v1/namespaces/default/deployments', deployment('web'));
     const path = '/apis/apps/v1/namespaces/default/deployments/web';
     await server.call('PUT', path, deployment('web', 4));
@@ -324,13 +324,13 @@ describe('access', () => {
     expect([code, json.reason, json.message]).toEqual([403, 'Forbidden', message]);
   });
 
-  test('a body is not even read for somebody without a credential', async () => {
+  test('the body of an unauthenticated request is not read', async () => {
     const { code } = await server.call('POST', pods, '{"broken', nobody);
     expect(code).toBe(401);
   });
 });
 
-describe('a store that refuses', () => {
+describe('a failing store', () => {
   const refuse = (code: StoreErrorCode, message: string): void => {
     server.store.txn = async () => {
       throw new StoreError(code, message);
@@ -349,14 +349,14 @@ describe('a store that refuses', () => {
     expect([answer.code, answer.json.reason, answer.json.message]).toEqual([http, reason, message]);
   });
 
-  test('without a quorum gives no Retry-After: kubectl would repeat in silence', async () => {
+  test('without a quorum gives no Retry-After, because kubectl would retry silently', async () => {
     refuse('unavailable', 'x');
     expect((await server.call('POST', pods, pod('a'))).headers['retry-after']).toBeUndefined();
     refuse('busy', 'x');
     expect((await server.call('POST', pods, pod('a'))).headers['retry-after']).toBe('1');
   });
 
-  test('by an unexpected fault tells the log, not the client', async () => {
+  test('logs an unexpected error and hides it from the client', async () => {
     server.store.txn = async () => {
       throw new Error('secret detail');
     };

@@ -11,7 +11,7 @@ import type { ApiServerOptions } from '../../src/http/server-options.ts';
 import { nodeCapacity } from '../../src/scheduling/binding-reservations.ts';
 import { newTokens, noTokens } from '../security/no-records.ts';
 
-/** The time of every stamp in these tests. */
+/** The fixed time of all timestamps in these tests. */
 const startMs: number = Date.UTC(2026, 4, 2, 10, 0, 0);
 
 const requesters: Readonly<Record<string, Requester>> = {
@@ -23,7 +23,7 @@ export interface Reply {
   readonly code: number;
   readonly headers: Readonly<Record<string, unknown>>;
   readonly text: string;
-  // biome-ignore lint/suspicious/noExplicitAny: answers are looked into by path, their types are what the tests check.
+  // biome-ignore lint/suspicious/noExplicitAny: tests inspect responses by path and check the types themselves.
   readonly json: any;
 }
 
@@ -42,8 +42,8 @@ export interface ServerFixture extends AsyncDisposable {
 type Ground = Pick<ApiServerOptions, 'cache' | 'registry' | 'store' | 'world' | 'log'>;
 
 /**
- * A server over an empty store with the namespace `default`; requests are injected unless it is told to listen. `more` makes options that need what others
- * stand on.
+ * A server over an empty store with the namespace `default`. Requests are injected unless `listen` is called. `more`
+ * creates options that depend on the fixture's store, cache or registry.
  */
 export async function openServer(
   options: Partial<ApiServerOptions> = {},

@@ -55,7 +55,7 @@ test('an upload through a proxy may take longer', async () => {
   expect(host.server.server.app.server).toMatchObject({ requestTimeout: 0, headersTimeout: 60_000 });
 });
 
-test('so may the upload of an image, which reaches the agent under the path of its namespace', async () => {
+test('an image upload may take longer, and reaches the agent under the path of its namespace', async () => {
   const time = new ManualWorld();
   const agent = createServer(async (asked, answer) => answer.end(await text(asked))).listen(0, '127.0.0.1');
   onTestFinished(() => void agent.close());

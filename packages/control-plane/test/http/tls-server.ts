@@ -14,7 +14,7 @@ import { openServer, type ServerFixture } from './server-fixture.ts';
 export interface TlsServer extends AsyncDisposable {
   readonly server: ServerFixture;
   readonly address: { readonly host: string; readonly port: number };
-  /** Made for this test and removed with it. */
+  /** Created for this test and removed afterwards. */
   readonly folder: string;
   readonly kubeconfig: string;
   readonly ca: string;
@@ -28,7 +28,7 @@ interface ClientCertificate {
   readonly key: string;
 }
 
-/** A server as users meet it: TLS on a free loopback port, client certificates, a kubeconfig in a folder of its own. */
+/** A realistic server: TLS on a free loopback port, client certificates, and a kubeconfig in its own directory. */
 export async function openTlsServer(
   options: Partial<ApiServerOptions> = {},
   tlsOptions: Partial<TlsOptions> = {},

@@ -24,7 +24,7 @@ async function fetchStatus({ address, ca }: TlsServer, path: string, options: Re
   return promise;
 }
 
-/** What a client gets that listens only after it has sent everything. */
+/** The response for a client that reads only after it has sent everything. */
 async function answerAfterSending({ address, ca, admin }: TlsServer, request: string): Promise<string> {
   const socket = connectTls({ ...address, ca, ...admin });
   socket.pause();
@@ -35,7 +35,7 @@ async function answerAfterSending({ address, ca, admin }: TlsServer, request: st
 }
 
 describe('over TLS', () => {
-  test('a certificate of the cluster opens the API, none or a foreign one does not', async () => {
+  test('a cluster certificate is accepted, and a missing or foreign one is not', async () => {
     host = await openTlsServer();
     const foreign = await createCertificateAuthority(realWorld);
     const keys = await generateKeyPair();
@@ -46,20 +46,20 @@ describe('over TLS', () => {
     expect(await fetchStatus(host, '/livez')).toBe('200 ok');
   });
 
-  test('the certificate of a node opens nothing here', async () => {
+  test('the certificate of a node is denied', async () => {
     host = await openTlsServer();
     const node = await host.issue({ kind: 'node', name: 'n1' });
     expect(await fetchStatus(host, '/api/v1/nodes', node)).toBe('403 Forbidden');
   });
 
-  test('plain text is not spoken on this port', async () => {
+  test('plain HTTP is not served on this port', async () => {
     host = await openTlsServer();
     const plain = fetch(`http://127.0.0.1:${host.address.port}/livez`);
     await expect(plain).rejects.toThrow();
     expect(await fetchStatus(host, '/livez')).toBe('200 ok');
   });
 
-  test('a body that is too large is refused with a Status, not with a broken connection', async () => {
+  test('a body that is too large is rejected with a Status, not with a broken connection', async () => {
     host = await openTlsServer();
     const head = 'POST /api/v1/namespaces/default/configmaps HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n';
     const body = ' '.repeat(16 << 20);
@@ -68,7 +68,7 @@ describe('over TLS', () => {
     expect(await fetchStatus(host, '/livez')).toBe('200 ok');
   });
 
-  test('old versions of TLS are refused', async () => {
+  test('old TLS versions are rejected', async () => {
     host = await openTlsServer();
     const { promise, reject, resolve } = Promise.withResolvers<void>();
     const socket = connectTls({ ...host.address, ca: host.ca, maxVersion: 'TLSv1.1', minVersion: 'TLSv1' }, resolve);

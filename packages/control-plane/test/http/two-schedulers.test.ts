@@ -23,7 +23,7 @@ function podsOn(server: ServerFixture, nodeName: string): readonly Stored<Pod>[]
   return server.cache.of(resources.pods).by('node', nodeName);
 }
 
-test('the scheduler and one from outside fill the same nodes at the same moment, round after round, and oversell none', async () => {
+test('the built-in and an external scheduler fill the same nodes concurrently and never overcommit one', async () => {
   await using fixture = await openTlsServer();
   const { server } = fixture;
   for (const name of nodes) await addNode(server.registry, name, { cpu: '2' });
@@ -44,7 +44,7 @@ test('the scheduler and one from outside fill the same nodes at the same moment,
   const call = connect(fixture.kubeconfig);
   const winners = new Set<string>();
   for (let round = 0; round < rounds; round += 1) {
-    // Six pods of 300m fit on each of three nodes: eighteen for twenty-four.
+    // Six pods of 300m fit on each of three nodes, so 18 of the 24 pods are placed.
     await Promise.all([addPods(server, round, 'default-scheduler', 12), addPods(server, round, 'most-room', 12)]);
     let bound = 0;
     while (bound < 18) {

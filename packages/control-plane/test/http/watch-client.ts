@@ -3,7 +3,7 @@ import { createInterface } from 'node:readline';
 
 export interface WatchEvent {
   readonly type: string;
-  // biome-ignore lint/suspicious/noExplicitAny: events are looked into by path, their types are what the tests check.
+  // biome-ignore lint/suspicious/noExplicitAny: tests inspect events by path and check the types themselves.
   readonly object: any;
 }
 
@@ -51,7 +51,7 @@ export async function openWatch(address: Address, path: string, accept = 'applic
   };
 }
 
-/** A response whose body nobody reads. */
+/** Resolves to a response whose body is not read. */
 export function get({ host, port }: Address, path: string, accept = 'application/json'): Promise<IncomingMessage> {
   const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
   const headers = { authorization: 'Bearer admin', accept };
@@ -59,7 +59,7 @@ export function get({ host, port }: Address, path: string, accept = 'application
   return promise;
 }
 
-/** `ADDED a`, `DELETED b`: events in one word each. */
+/** Summarizes events as `ADDED a`, `DELETED b`. */
 export function told(events: readonly WatchEvent[]): readonly string[] {
   return events.map(({ type, object }) => `${type} ${object.metadata?.name ?? object.code}`);
 }

@@ -27,7 +27,7 @@ const remove = (name: string) => server.call('DELETE', `${maps}/${name}`);
 const now = (): Revision => server.store.status().revision;
 
 describe('where a watch begins', () => {
-  test.each(['', 'resourceVersion=0'])('with %o: the present state, then changes', async (version) => {
+  test.each(['', 'resourceVersion=0'])('with %o: the current state, then changes', async (version) => {
     await create('a');
     using watch = await openWatch(address, watching(version));
     expect(watch.response.statusCode).toBe(200);
@@ -38,7 +38,7 @@ describe('where a watch begins', () => {
     expect(told(await watch.take(2))).toEqual(['ADDED b', 'DELETED a']);
   });
 
-  test('with a version: what came after it, without a gap', async () => {
+  test('with a version: the changes after it, without a gap', async () => {
     await create('a');
     const from = now();
     await create('b');
@@ -48,7 +48,7 @@ describe('where a watch begins', () => {
     expect(told(await watch.take(3))).toEqual(['ADDED b', 'DELETED a', 'ADDED c']);
   });
 
-  test('answers at once, before anything happens', async () => {
+  test('responds immediately, before any event', async () => {
     using watch = await openWatch(address, watching(`resourceVersion=${now()}`));
     expect(watch.response.statusCode).toBe(200);
   });
@@ -86,7 +86,7 @@ describe('where a watch begins', () => {
     ['resourceVersion=x', 400, 'resourceVersion: Invalid value: "x"'],
     ['timeoutSeconds=x', 400, 'timeoutSeconds: must be a whole number'],
     ['fieldSelector=a.b=c', 400, 'field label not supported: a.b'],
-  ])('?%s is refused', async (query, code, message) => {
+  ])('?%s is rejected', async (query, code, message) => {
     const answer = await server.call('GET', watching(query));
     expect([answer.code, answer.json.message]).toEqual([code, expect.stringContaining(message)]);
   });
@@ -95,7 +95,7 @@ describe('where a watch begins', () => {
 describe('sendInitialEvents', () => {
   const query = 'sendInitialEvents=true&resourceVersionMatch=NotOlderThan&allowWatchBookmarks=true';
 
-  test('sends the state, says that it is complete, and goes on', async () => {
+  test('sends the state, marks it as complete, and continues', async () => {
     await create('a');
     await create('b');
     using watch = await openWatch(address, watching(query));
@@ -113,7 +113,7 @@ describe('sendInitialEvents', () => {
     expect(told(await watch.take(1))).toEqual(['ADDED c']);
   });
 
-  test('false begins with what comes', async () => {
+  test('false begins with the next change', async () => {
     await create('a');
     using watch = await openWatch(address, watching('sendInitialEvents=false&resourceVersionMatch=NotOlderThan'));
     await create('b');
@@ -121,8 +121,8 @@ describe('sendInitialEvents', () => {
   });
 });
 
-describe('what a watch tells', () => {
-  test('each change once, in the order of versions, the same to all', async () => {
+describe('what a watch reports', () => {
+  test('each change once, in version order, identically to all watchers', async () => {
     const watches = await Promise.all(Array.from({ length: 5 }, () => openWatch(address, watching(''))));
     await Promise.all(
       Array.from({ length: 8 }, async (_, worker) => {
@@ -138,7 +138,7 @@ describe('what a watch tells', () => {
     for (const watch of watches) watch[Symbol.dispose]();
   });
 
-  test('the object as GET would answer it', async () => {
+  test('the object as GET would return it', async () => {
     using watch = await openWatch(address, watching(''));
     const made = await create('a', { app: 'x' }, { k: 'v' });
     expect(await watch.next()).toEqual({ type: 'ADDED', object: made.json });
@@ -209,14 +209,14 @@ describe('what a watch tells', () => {
 });
 
 describe('how a watch ends', () => {
-  test('cleanly when its time is up', async () => {
+  test('cleanly when it times out', async () => {
     await create('a');
     using watch = await openWatch(address, watching('timeoutSeconds=1'));
     expect(told(await watch.rest())).toEqual(['ADDED a']);
     expect(watch.response.complete).toBe(true);
   });
 
-  test('with an ERROR event when the history it follows is gone', async () => {
+  test('with an ERROR event when its history is compacted', async () => {
     const sinks: WatchSink[] = [];
     const { watch: original } = server.store;
     server.store.watch = (request, sink) => {
@@ -242,7 +242,7 @@ describe('how a watch ends', () => {
     expect(watches.every((watch) => watch.response.complete)).toBe(true);
   });
 
-  test('in the store when the client leaves', async () => {
+  test('in the store when the client disconnects', async () => {
     const left = Promise.withResolvers<void>();
     const { watch: original } = server.store;
     server.store.watch = (request, sink) => {
@@ -261,7 +261,7 @@ describe('how a watch ends', () => {
     await left.promise;
   });
 
-  test('before it begins, for a client that left meanwhile', async () => {
+  test('before it begins, for a client that has already disconnected', async () => {
     const gate = Promise.withResolvers<void>();
     const asked = Promise.withResolvers<void>();
     const { range, watch: original } = server.store;
@@ -289,7 +289,7 @@ describe('how a watch ends', () => {
     expect(opened).toBe(0);
   });
 
-  test('for a client that does not read, before it costs much, and for nobody else', async () => {
+  test('for a client that does not read, before it uses much memory, without affecting others', async () => {
     const stuck = await get(address, watching(''));
     const closed = new Promise((resolve) => stuck.once('close', resolve));
     using healthy = await openWatch(address, watching(''));

@@ -2,7 +2,7 @@ import { ApiError } from '@berth/api';
 import { expect, test } from 'vitest';
 import { parseYaml } from '../../src/http/yaml-text.ts';
 
-test('one document, and the paths of keys that stand twice in it', () => {
+test('parses one document and reports its duplicate keys', () => {
   const { repeated, value } = parseYaml(Buffer.from('a: 1\nspec:\n  items:\n  - name: p\n    name: q\na: 2\n'));
   expect(repeated).toEqual(['line 5: key "name" already set in map', 'line 6: key "a" already set in map']);
   expect(value).toEqual({ a: 2, spec: { items: [{ name: 'q' }] } });

@@ -2,17 +2,17 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type DefinitionServer, openDefinitionServer } from '../custom-resources/definition-server.ts';
 import { playCase, recording } from './recorded-case.ts';
 
-/** Requests, by their place in a case, that Berth answers otherwise on purpose, with the codes that it may answer. */
+/** Requests, by their index in a case, to which Berth deliberately responds differently, with the allowed codes. */
 const ownAnswers: Readonly<Record<string, Readonly<Record<number, readonly number[]>>>> = {
-  // The methods are not served there. Kubernetes takes a POST to an object for one to its collection.
+  // These methods are not served there. Kubernetes treats a POST to an object as one to its collection.
   'verbs that do not exist': { 1: [405], 2: [405] },
-  // Kubernetes fails where Berth says 0.
+  // Kubernetes fails where Berth returns 0.
   'scale of an object without replicas': { 1: [200] },
-  // A wrong version refuses without a warning besides; who names no kind means that of the path, as for built-in kinds.
+  // A wrong version is rejected without an extra warning. A missing kind means that of the path, as for built-in kinds.
   'create with another kind, version or namespace': { 1: [400], 3: [201] },
   // The recorded server had no garbage collector.
   'delete in the foreground': { 2: [200, 404] },
-  // What the object shows depends on how far the control loops have come.
+  // The object depends on the progress of the controllers.
   'two definitions with one kind': { 6: [200] },
   'deleted with its objects': { 5: [200] },
 };

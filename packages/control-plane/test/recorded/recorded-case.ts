@@ -2,13 +2,16 @@ import { readFileSync } from 'node:fs';
 import { realWorld } from '@berth/world';
 import type { Reply, ServerFixture } from '../http/server-fixture.ts';
 
-/** One request; `{ns}`, `{rv1}` and the like stand for values of this case's own namespace and earlier answers. */
+/**
+ * One request. `{ns}`, `{rv1}` and similar placeholders stand for the case's namespace and values from earlier
+ * responses.
+ */
 interface RecordedRequest {
   readonly do: string;
   readonly type?: 'merge' | 'json' | 'strategic' | 'apply' | 'yaml';
   readonly accept?: string;
   readonly body?: unknown;
-  /** Sent again until its answer holds this text. */
+  /** The request is repeated until its response contains this text. */
   readonly until?: string;
 }
 
@@ -18,12 +21,12 @@ interface Cause {
   readonly manager?: string;
 }
 
-/** What matters of an answer. */
+/** The compared parts of a response. */
 export interface RecordedAnswer {
   readonly code: number;
   readonly reason?: string;
   readonly causes?: readonly Cause[];
-  /** Unknown and repeated ones, of a refusal. */
+  /** The unknown and duplicate fields that an error names. */
   readonly fields?: readonly string[];
   readonly body?: unknown;
   readonly events?: readonly unknown[];
@@ -36,7 +39,7 @@ export interface RecordedCase {
   readonly out: readonly RecordedAnswer[];
 }
 
-/** What a real Kubernetes API server answered; `managed`: also who set which field. */
+/** The responses of a real Kubernetes API server. With `managed`, managedFields are compared too. */
 export interface Recording {
   readonly managed?: true;
   readonly definitions?: readonly object[];
@@ -55,7 +58,9 @@ const contentTypes: Readonly<Record<NonNullable<RecordedRequest['type']>, string
   yaml: 'application/yaml',
 };
 
-/** Plays a case in a namespace of its own; answers what was found, and what was wanted with the values that differ each time. */
+/**
+ * Replays a case in its own namespace. Returns the actual responses and the expected ones with placeholders filled in.
+ */
 export async function playCase(
   server: ServerFixture,
   { managed = false }: { readonly managed?: boolean },
@@ -102,14 +107,14 @@ function answerOf({ code, headers, json, text }: Reply, path: string): object {
   return { code, events: lines.map((line) => JSON.parse(line)), ...warnings };
 }
 
-/** YAML's own words name a key without its path. */
+/** YAML errors name a key without its path. */
 function fieldsIn(text: string): readonly string[] {
   return [...text.matchAll(/(unknown|duplicate) field "([^"]+)"|key "([^"]+)" already set/g)].map(
     ([, what = 'duplicate', field, key = field]) => `${what} ${key}`,
   );
 }
 
-/** Without null, which is nothing; sorted where the order means nothing. */
+/** Drops null values and sorts lists whose order is irrelevant. */
 function plain(value: unknown, managed: boolean): unknown {
   if (Array.isArray(value)) return value.map((item) => plain(item, managed));
   if (typeof value !== 'object' || value === null) return value;
@@ -125,12 +130,12 @@ function plain(value: unknown, managed: boolean): unknown {
   );
 }
 
-/** Some entries have none in Kubernetes. */
+/** In Kubernetes, some entries have no time. */
 function withoutTime(entry: object): object {
   return { ...entry, time: undefined };
 }
 
-/** Sentences are Berth's own; some objects have no grace period where others have one of 0 s. */
+/** Messages are Berth's own, and an absent grace period is equivalent to 0 s. */
 function isBeside(name: string, value: unknown): boolean {
   return name === 'message' || (name === 'deletionGracePeriodSeconds' && value === 0);
 }
@@ -143,23 +148,26 @@ function sorted(items: readonly object[]): readonly object[] {
   return items.toSorted((left, right) => (rank(left) < rank(right) ? -1 : 1));
 }
 
-/** What is a plain fault in Kubernetes' answer does not count. */
+/** Corrects obvious bugs in Kubernetes' response. */
 function meant(answer: RecordedAnswer | undefined): RecordedAnswer {
   const { body, causes = [], code = 0, ...rest } = plain(answer, true) as RecordedAnswer;
-  // Bad input is no fault of the server.
+  // Bad input is not a server error.
   if (code === 500) return { ...rest, code: 400, reason: 'BadRequest' };
-  // Berth answers a Status that says why.
+  // Berth returns a Status with the reason.
   if (body === '404 page not found\n') return { code, reason: 'NotFound' };
-  // There it is a Status in protobuf.
+  // Kubernetes returns a Status in protobuf.
   if (code === 406) return { code, reason: 'NotAcceptable' };
-  // Some causes are told twice, of those some with a dot before the path.
+  // Kubernetes reports some causes twice, sometimes with a dot before the path.
   const told = causes.filter(
     ({ field = '' }, index) => !causes.some((other, at) => other.field === field.replace(/^\./, '') && at > index),
   );
   return { ...rest, code, ...(told.length === 0 ? {} : { causes: told }), ...(body === undefined ? {} : { body }) };
 }
 
-/** The wanted answer with what was found where a value differs each time: `{uid1}` has to be the same one throughout, and another than `{uid2}`. */
+/**
+ * Fills the placeholders of the expected response from the actual one. `{uid1}` must be the same throughout and differ
+ * from `{uid2}`.
+ */
 function withValues(wanted: unknown, found: unknown, values: Map<string, string>): unknown {
   if (Array.isArray(wanted))
     return wanted.map((item, index) => withValues(item, (found as readonly unknown[] | undefined)?.[index], values));
@@ -170,7 +178,7 @@ function withValues(wanted: unknown, found: unknown, values: Map<string, string>
     );
   }
   if (typeof wanted !== 'string' || typeof found !== 'string') return wanted;
-  // How long ago a day of the recording was.
+  // The age of an object in the recording.
   if (/^\d+y\d+d$/.test(wanted)) return found;
   const name = /^\{(\w+)\}$/.exec(wanted)?.[1];
   if (name === undefined) return wanted.replaceAll('{ns}', values.get('ns') ?? '').replace('{random}', found.slice(-5));

@@ -23,7 +23,7 @@ const differences: readonly (readonly [request: RegExp, code: number])[] = [
   [/accept=application%2F\* /, 200],
   [/tolerationSeconds\W+1\.0/, 201],
   [/"path":"spec\/minReadySeconds"/, 422],
-  // Both refuse, with another code.
+  // Both reject it, with different codes.
   [/ "null"$|"replicas":"1"|\[\{"image":"x"\}\]/, 400],
   [/merge-patch\+json"\} \{"(kind|apiVersion)"(?<!strategic.*)/, 400],
   [/"resourceVersion":"x"/, 409],

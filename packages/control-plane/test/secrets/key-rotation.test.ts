@@ -22,7 +22,7 @@ beforeEach(async () => {
   rings.clear();
 });
 
-/** A server of a cluster of two. They share one store, as the members of a group do. */
+/** One server of a two-server cluster. They share one store, like the members of a Raft group. */
 async function serve(serverName: string): Promise<KeyRotation> {
   const ring = await KeyRing.open(join(folder, serverName));
   rings.set(serverName, ring);
@@ -55,7 +55,7 @@ async function keysInUse(): Promise<readonly (string | undefined)[]> {
 
 const statusOf = (rotation: KeyRotation) => (): Promise<KeyStatus | undefined> => rotation.status();
 
-test('a cluster of an earlier version writes Secrets that all its servers can read; when the last one is replaced, all are encrypted', async () => {
+test('Secrets stay readable for old servers during an upgrade, and are encrypted after the last one is upgraded', async () => {
   const first = await serve('s1');
   await expect.poll(statusOf(first)).toMatchObject({ phase: 'spreading', waitingFor: ['s2'] });
   await put('a');
@@ -67,7 +67,7 @@ test('a cluster of an earlier version writes Secrets that all its servers can re
   expect(await keysInUse()).toEqual([rings.get('s2')?.writing?.id]);
 });
 
-test('a new key takes over on all servers; the former one goes when the history needs it no longer', async () => {
+test('a new key takes over on all servers, and the old one is removed when the history no longer needs it', async () => {
   const first = await serve('s1');
   const second = await serve('s2');
   await expect.poll(statusOf(first)).toMatchObject({ phase: 'resting', waitingFor: [] });
@@ -84,13 +84,13 @@ test('a new key takes over on all servers; the former one goes when the history 
   expect(rings.get('s1')?.key(former)).toBeDefined();
   await put('d');
   await store.compact(store.status().revision as Revision);
-  // Looked at now and then, and when another server leads.
+  // Checked periodically and on a leadership change.
   store.elect('lead');
   await expect.poll(() => [...rings.values()].map((ring) => ring.key(former))).toEqual([undefined, undefined]);
   expect(await keysInUse()).toEqual([rings.get('s1')?.writing?.id]);
 });
 
-test('a key that was lost with its server while it spread is replaced by another one', async () => {
+test('a key that was lost with its server during distribution is replaced', async () => {
   const lost = await serve('s1');
   await expect.poll(statusOf(lost)).toMatchObject({ phase: 'spreading' });
   await lost[Symbol.asyncDispose]();

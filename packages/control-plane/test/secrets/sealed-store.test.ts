@@ -40,7 +40,7 @@ async function textIn(from: Store, at = key, revision?: Revision): Promise<strin
   return Buffer.from(kvs[0]?.value ?? []).toString();
 }
 
-test('a Secret is encrypted where it lies, and read as it was written: now, in the past, by watchers and in the history', async () => {
+test('a Secret is encrypted at rest and decrypted in reads, historical reads, watches and the history', async () => {
   await encrypt();
   const seen: StoreEvent[] = [];
   using _watch = store.watch(prefixRange('/'), { events: (events) => seen.push(...events) > 0, end: () => undefined });
@@ -59,7 +59,7 @@ test('a Secret is encrypted where it lies, and read as it was written: now, in t
   expect(responses).toMatchObject([{ previous: [{ value: Buffer.from('other') }] }]);
 });
 
-test('everything else passes as it is: the same bytes, the same events', async () => {
+test('other values pass through with the same bytes and events', async () => {
   await encrypt();
   const events: { readonly inner: StoreEvent[]; readonly outer: StoreEvent[] } = { inner: [], outer: [] };
   const all = prefixRange('/');
@@ -72,14 +72,14 @@ test('everything else passes as it is: the same bytes, the same events', async (
   expect(events.outer[0]).toBe(events.inner[0]);
 });
 
-test('Secrets of before are read; as long as there is no key, new ones lie beside them', async () => {
+test('existing plaintext Secrets are readable, and new ones are plaintext while there is no key', async () => {
   await put(key, plain);
   expect(await textIn(inner)).toBe(plain);
   await encrypt();
   expect(await textIn(store)).toBe(plain);
 });
 
-test('a Secret that was put in the place of another one does not open', async () => {
+test('a Secret that was moved to another storage key cannot be decrypted', async () => {
   await encrypt();
   await put(key, plain);
   const [kv] = (await inner.range({ from: key, consistency: local })).kvs;
@@ -88,7 +88,7 @@ test('a Secret that was put in the place of another one does not open', async ()
   await expect(textIn(store, elsewhere)).rejects.toThrow();
 });
 
-test('without its key a Secret is refused by name, and a watch ends instead of passing it over', async () => {
+test('without its key, reading a Secret fails with its name, and a watch ends instead of skipping it', async () => {
   const id = await encrypt();
   const revision = await put(key, plain);
   await ring.keepOnly([]);

@@ -9,7 +9,7 @@ import { identityOf, requesterOf } from '../../src/security/identity.ts';
 import { generateKeyPair } from '../../src/security/x509.ts';
 import { noRecords, noTokens, oneAuthority } from './no-records.ts';
 
-/** A connection whose client showed a certificate of an administrator. */
+/** A connection whose client presented an administrator certificate. */
 async function connection({ authorized = true, clock = realWorld.clock } = {}): Promise<TLSSocket> {
   const authority = await createCertificateAuthority({ ...realWorld, clock });
   const { publicKey } = await generateKeyPair();
@@ -22,7 +22,7 @@ async function connection({ authorized = true, clock = realWorld.clock } = {}): 
   }) as unknown as TLSSocket;
 }
 
-describe('who asks', () => {
+describe('the requester', () => {
   const path = '/api/v1/pods';
   const { authenticate } = openApiDoor({
     ledger: noRecords,
@@ -43,24 +43,24 @@ describe('who asks', () => {
     expect(requesterOf({ subject } as never)?.groups).toEqual(['dev', 'ops', 'system:authenticated']);
   });
 
-  test('is nobody without a connection, or when TLS did not accept the certificate', async () => {
+  test('is unauthenticated without a connection, or when TLS did not accept the certificate', async () => {
     for (const socket of [undefined, await connection({ authorized: false })])
       expect(await authenticate({ socket, authorization: undefined, path })).toBeUndefined();
   });
 
-  test('is nobody once the certificate has ended, on an open connection too', async () => {
+  test('is unauthenticated once the certificate has expired, also on an open connection', async () => {
     const clock = { ...realWorld.clock, wallMs: () => Date.now() - 91 * 24 * 3_600_000 };
     const socket = await connection({ clock });
     expect(await authenticate({ socket, authorization: undefined, path })).toBeUndefined();
   });
 
-  test('a bearer token is refused even beside a good certificate', async () => {
+  test('an invalid bearer token is rejected even with a valid certificate', async () => {
     const socket = await connection();
     expect(await authenticate({ socket, authorization: 'Bearer abc', path })).toBeUndefined();
   });
 });
 
-describe('which machine', () => {
+describe('the identity of a subject', () => {
   test.each([
     { user: 'system:node:n1', groups: ['system:nodes'], identity: { kind: 'node', name: 'n1' } },
     { user: 'system:server:s1', groups: ['system:servers'], identity: { kind: 'server', name: 's1' } },
@@ -72,7 +72,7 @@ describe('which machine', () => {
     expect(identityOf({ user, groups })).toEqual(identity);
   });
 
-  test('a subject without anything is nobody', () => {
+  test('an empty subject has no identity', () => {
     expect(requesterOf({ subject: undefined } as never)).toBeUndefined();
   });
 });

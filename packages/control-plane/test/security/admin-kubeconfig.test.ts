@@ -55,7 +55,7 @@ async function clusterOptions() {
 
 const text = (): Promise<string> => readFile(join(dataDir, 'admin.kubeconfig'), 'utf8');
 
-test('the file is for its owner alone, names the server and carries a certificate of an administrator', async () => {
+test('the file is readable only by its owner, names the server and has an administrator certificate', async () => {
   const { options } = await clusterOptions();
   await using kept = await keepAdminKubeconfig(options, unexpected);
   expect((await stat(kept.path)).mode & 0o777).toBe(0o600);
@@ -63,7 +63,7 @@ test('the file is for its owner alone, names the server and carries a certificat
   expect(clusters[0].cluster.server).toBe('https://10.0.0.1:6443');
   const certificate = new X509Certificate(Buffer.from(users[0].user['client-certificate-data'], 'base64'));
   expect(certificate.subject).toBe('O=system:masters\nCN=berth-admin@s1');
-  // In the one form that client libraries for Java read too.
+  // The only key format that Java client libraries can read.
   const key = Buffer.from(users[0].user['client-key-data'], 'base64').toString();
   expect(key).toMatch(/^-----BEGIN EC PRIVATE KEY-----\n/);
   expect(certificate.checkPrivateKey(createPrivateKey(key))).toBe(true);
@@ -80,7 +80,7 @@ test('a restart keeps it, unless the server has moved', async () => {
   expect(await opened('https://10.0.0.2:6443')).not.toBe(first);
 });
 
-test('a server that runs for years renews it, and stops looking when it is closed', async () => {
+test('a server that runs for years renews it, and stops checking when it is closed', async () => {
   const { world, looks, options } = await clusterOptions();
   await using disposed = new AsyncDisposableStack();
   disposed.use(await keepAdminKubeconfig(options, unexpected));

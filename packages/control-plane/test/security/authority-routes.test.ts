@@ -11,7 +11,7 @@ import { shiftedWorld } from './shifted-world.ts';
 
 const hourMs = 3_600_000;
 
-test('the old CA does not end while a node, an administrator or a user has a certificate of it alone', async () => {
+test('the old CA is not retired while a node, an administrator or a user still depends on it', async () => {
   await using open = new AsyncDisposableStack();
   const world = shiftedWorld();
   const store = open.use(memoryStore(world));

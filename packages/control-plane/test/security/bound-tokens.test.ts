@@ -10,7 +10,7 @@ const bound = {
   'a node': { node: named },
 };
 
-/** Judges a token with these claims while the object of one resource has another uid, or none. */
+/** Verifies a token with these claims while the object of one resource has another uid or is missing. */
 async function isAccepted(claims: Partial<AccountClaims>, changed: string, uid: string | undefined): Promise<boolean> {
   const objectOf = (resource: string) => {
     if (resource !== changed) return { metadata: named };
@@ -31,7 +31,7 @@ test.each([
   ['a secret', ['serviceaccounts', 'secrets']],
   ['a node', ['serviceaccounts', 'nodes']],
 ] as const)(
-  'a token that is bound to %s ends with its %j, gone or made anew, and with nothing else',
+  'a token that is bound to %s is invalidated only when its %j is deleted or recreated',
   async (to, wanted) => {
     for (const uid of [undefined, 'second']) {
       const ending: string[] = [];

@@ -24,7 +24,7 @@ const namesOf = (trust: ClusterTrust) => {
   return { signs: name(trust.issuer), shown: name(trust.shown), trusted };
 };
 
-test('who signs, what servers show and who is trusted, from phase to phase, also after a restart in each', async () => {
+test('the signing CA, the serving CA and the trusted CAs in each phase, also after a restart', async () => {
   const both = ['former', 'next'];
   expect(namesOf(await open())).toEqual({ signs: 'former', shown: 'former', trusted: ['former'] });
   await (await open()).learn(next);
@@ -43,11 +43,11 @@ test('who signs, what servers show and who is trusted, from phase to phase, also
   expect((await readdir(folder)).sort()).toEqual(['ca.crt', 'ca.key']);
 });
 
-test('a crash while the old one is being put away leaves the new one', async () => {
+test('a crash while the old CA is being retired leaves the new one', async () => {
   const trust = await open();
   await trust.learn(next);
   await trust.enter('ending');
-  // The first of the files was replaced, and the power went.
+  // The power failed after the first file was replaced.
   await writeFile(join(folder, 'rotation'), 'ended');
   await cp(join(folder, 'next-ca.key'), join(folder, 'ca.key'));
   expect(namesOf(await open())).toEqual({ signs: 'next', shown: 'next', trusted: ['next'] });

@@ -27,7 +27,7 @@ class ReplaceableTls implements TlsSource {
   }
 }
 
-/** Serial number of the certificate that a new connection is shown. */
+/** The serial number of the certificate that a new connection receives. */
 function serialAt(address: string, ca: string): Promise<string> {
   const [host, port] = address.split(':');
   return new Promise((resolve, reject) => {
@@ -46,7 +46,7 @@ function serialAt(address: string, ca: string): Promise<string> {
   });
 }
 
-test('a renewed certificate is shown to new connections while open sessions go on', async () => {
+test('new connections get a renewed certificate while open sessions continue', async () => {
   const authority = await createCertificateAuthority(realWorld);
   const material = async (): Promise<TlsMaterial> => {
     const keys = await generateKeyPair();

@@ -29,7 +29,7 @@ export interface JoinServer extends AsyncDisposable {
   token(role: 'server' | 'agent', ttlSeconds?: number): Promise<{ readonly id: string; readonly text: string }>;
 }
 
-/** One server's joining side over real TLS on a free loopback port. */
+/** A join service over real TLS on a free loopback port. */
 export async function startJoinServer(options: { readonly leafLifetimeMs?: number } = {}): Promise<JoinServer> {
   const world = shiftedWorld();
   const store = memoryStore(world);

@@ -45,7 +45,7 @@ describe('an agent', () => {
     expect(joined.server).toBeUndefined();
   });
 
-  test('stops at a server of another cluster, says so in one sentence, and has sent nothing', async () => {
+  test('stops at a server of another cluster with a clear error, and sends no secret', async () => {
     await using other = await startJoinServer();
     const token = await other.token('agent');
     const before = server.requests.length;
@@ -57,7 +57,7 @@ describe('an agent', () => {
     expect(server.requests.slice(before)).toEqual(['/berth/v1/ca']);
   });
 
-  test('is told when its token has expired, and when it was revoked', async () => {
+  test('gets a specific error for an expired token and for a revoked one', async () => {
     const expired = await server.token('agent', 60);
     server.world.advance(61_000);
     const late = await refusalOf(joinCluster({ url: server.url, token: expired.text, name: 'n3' }));
@@ -103,7 +103,7 @@ describe('an agent', () => {
 });
 
 describe('a server', () => {
-  test('gets a certificate with its names, the key of the CA, those of Secrets and the peers', async () => {
+  test('gets a certificate with its names, the CA key, the Secret encryption keys and the peers', async () => {
     const token = await server.token('server');
     const joined = await joinCluster({ url: server.url, token: token.text, name: 's2', server: addresses });
     const certificate = new X509Certificate(joined.certificate);
@@ -118,7 +118,7 @@ describe('a server', () => {
     });
   });
 
-  test('cannot be made from a token for agents', async () => {
+  test('cannot join with a token for agents', async () => {
     const token = await server.token('agent');
     const refusal = await refusalOf(joinCluster({ url: server.url, token: token.text, name: 's3', server: addresses }));
     expect(refusal.message).toBe(
@@ -140,7 +140,7 @@ describe('a server', () => {
   });
 });
 
-test('who tries out tokens has to wait after ten of them, even with a good one', async () => {
+test('a client has to wait after ten invalid tokens, even with a valid one', async () => {
   await using guarded = await startJoinServer();
   const good = await guarded.token('agent');
   const guess = (digit: number): string => good.text.replace(/\.[0-9a-f]{32}\./, `.${String(digit).repeat(32)}.`);
@@ -155,7 +155,7 @@ test('who tries out tokens has to wait after ten of them, even with a good one',
   await expect(joinCluster({ url: guarded.url, token: good.text, name: 'n1' })).resolves.toBeDefined();
 });
 
-test('who has waited and goes on trying has to wait again, and nobody else has', () => {
+test('a client that fails again after waiting is limited again, and other clients are not', () => {
   let nowMs = 0;
   const limiter = new FailureLimiter({ monotonicMs: () => nowMs, wallMs: () => nowMs });
   for (nowMs of [0, 60_000]) {
@@ -167,7 +167,7 @@ test('who has waited and goes on trying has to wait again, and nobody else has',
   }
 });
 
-test('a server that cannot be reached is worth another try', async () => {
+test('an unreachable server is a retryable error', async () => {
   const token = await server.token('agent');
   await using gone = await startJoinServer();
   const { url } = gone;

@@ -5,7 +5,7 @@ import type { IdentityLedger } from '../../src/security/identity-ledger.ts';
 import { ServiceAccountTokens } from '../../src/security/service-account-tokens.ts';
 import { generateKeyPair } from '../../src/security/x509.ts';
 
-/** The records of a cluster in which nobody was ever struck out. */
+/** The identity cache of a cluster without revocations. */
 export const noRecords: IdentityLedger = {
   standing: () => ({ kind: 'good' }),
   entry: () => ({}),
@@ -17,16 +17,16 @@ export const noRecords: IdentityLedger = {
   onChange: () => ({ [Symbol.dispose]: () => undefined }),
 };
 
-/** Whoever TLS has accepted, always. */
+/** Trusts every certificate that TLS has accepted. */
 export const oneAuthority: Pick<ClusterTrust, 'vouchesFor' | 'onChange'> = {
   vouchesFor: () => true,
   onChange: () => ({ [Symbol.dispose]: () => undefined }),
 };
 
-/** Knows no token at all. */
+/** Recognizes no token. */
 export const noTokens: JudgeToken = async () => undefined;
 
-/** Tokens of a cluster whose authority has this moment's key. */
+/** Service account tokens with a newly generated CA key. */
 export async function newTokens(): Promise<ServiceAccountTokens> {
   const authority = await generateKeyPair();
   return new ServiceAccountTokens({ authorities: () => [authority], clusterDomain: 'cluster.local', world: realWorld });

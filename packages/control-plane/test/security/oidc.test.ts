@@ -9,7 +9,7 @@ import { createCertificateAuthority } from '../../src/security/certificate-autho
 import { type OidcSettings, oidcAuthentication } from '../../src/security/oidc.ts';
 import { generateKeyPair } from '../../src/security/x509.ts';
 
-/** An identity provider of this test's own. */
+/** A local identity provider. */
 let provider: HttpsServer;
 let settings: OidcSettings;
 let signing: Awaited<ReturnType<typeof generateSigningKey>>;
@@ -74,7 +74,7 @@ function tokenWith(more: object = {}, audience = 'berth', ends = '1h'): Promise<
     .sign(signing.privateKey);
 }
 
-test('a token of the provider says who asks, and in which groups he is', async () => {
+test('a token of the provider identifies the user and their groups', async () => {
   expect(await judge(await tokenWith())).toEqual({
     kind: 'accepted',
     requester: { user: 'jane@example.org', groups: ['id:shop', 'system:authenticated'] },
@@ -82,7 +82,7 @@ test('a token of the provider says who asks, and in which groups he is', async (
   });
 });
 
-test('tokens of others are not looked at', async () => {
+test('tokens of other issuers are ignored', async () => {
   expect(await judge('no token')).toBeUndefined();
   const other = new SignJWT(claims).setProtectedHeader({ alg: 'RS256' }).setIssuer('https://elsewhere.example.org');
   expect(await judge(await other.sign(signing.privateKey))).toBeUndefined();
@@ -95,24 +95,24 @@ test.each([
   ['whose mail is not verified', { email_verified: false }, 'berth', '1h', /not verified/],
   ['that says so as a text', { email_verified: 'false' }, 'berth', '1h', /not verified/],
   ['for a name of the cluster', { email: 'system:admin' }, 'berth', '1h', /one of the cluster itself/],
-])('one %s is refused', async (_what, more, audience, ends, reason) => {
+])('a token %s is rejected', async (_what, more, audience, ends, reason) => {
   expect(await judge(await tokenWith(more, audience, ends))).toMatchObject({
     kind: 'refused',
     reason: expect.stringMatching(reason),
   });
 });
 
-test.each([undefined, 'true'])('a mail counts when email_verified is %j', async (verified) => {
+test.each([undefined, 'true'])('an email is accepted when email_verified is %j', async (verified) => {
   expect(await judge(await tokenWith({ email_verified: verified }))).toMatchObject({ kind: 'accepted' });
 });
 
-test('one that somebody else has signed is refused', async () => {
+test('a token that is signed with another key is rejected', async () => {
   const { privateKey } = await generateSigningKey('RS256');
   signing = { ...signing, privateKey };
   expect(await judge(await tokenWith())).toMatchObject({ kind: 'refused' });
 });
 
-test('nobody becomes an administrator by a group of the provider', async () => {
+test('a group from the provider cannot make a user an administrator', async () => {
   const open = oidcAuthentication({
     settings: { ...settings, groupsPrefix: '' },
     world: realWorld,
@@ -127,7 +127,7 @@ const verdict = async (token: Promise<string>): Promise<string | undefined> => (
 const bare = (): SignJWT =>
   new SignJWT(claims).setProtectedHeader({ alg: 'RS256' }).setIssuer(settings.issuer).setAudience('berth');
 
-test('a token must expire, and the allowance for clocks applies to its beginning only', async () => {
+test('a token must expire, and the clock skew tolerance applies only to nbf', async () => {
   const nowSeconds = Math.floor(Date.now() / 1000);
   expect(await judge(await bare().sign(signing.privateKey))).toMatchObject({
     reason: expect.stringContaining('"exp"'),

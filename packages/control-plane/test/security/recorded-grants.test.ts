@@ -19,7 +19,7 @@ interface Answer {
   readonly missing: readonly PolicyRule[];
 }
 
-/** What the rules name, each thing in a request of its own. */
+/** One request for each combination that the rules name. */
 function accessesOf(rules: readonly PolicyRule[]): readonly Access[] {
   return rules.flatMap(({ apiGroups = [], nonResourceURLs = [], resourceNames, resources = [], verbs }) =>
     verbs.flatMap((verb) => [
@@ -57,7 +57,7 @@ async function writeRole(name: string, rules: readonly PolicyRule[], context: Wr
   );
 }
 
-/** Somebody with a role of these rules. */
+/** Creates a user with a role of these rules. */
 async function holderOf(rules: readonly PolicyRule[], name: string): Promise<Requester> {
   await writeRole(name, rules, admin);
   const binding = {
@@ -70,12 +70,12 @@ async function holderOf(rules: readonly PolicyRule[], name: string): Promise<Req
   return { user: name, groups: [] };
 }
 
-// A rule without verbs is in no role: it is refused before anybody asks who has it.
+// A rule without verbs fails validation before the escalation check.
 const cases = recorded<Question, Answer>('rbac').filter(({ in: { servant } }) =>
   servant.every(({ verbs }) => verbs.length > 0),
 );
 
-describe('whoever holds a role may do, and give to others, what Kubernetes says that its rules cover', () => {
+describe('the holder of a role may do and grant what its rules cover according to Kubernetes', () => {
   test.each(cases.map((each, at) => ({ ...each, user: `user-${at}` })))('$name', async ({ in: asked, out, user }) => {
     const requester = await holderOf(asked.owner, user);
     const refused: Access[] = [];

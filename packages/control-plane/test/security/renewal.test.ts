@@ -53,7 +53,7 @@ async function joined(server: JoinServer, name: string): Promise<Joined> {
   return await joinCluster({ url: server.url, token: token.text, name });
 }
 
-test('a node exchanges its certificate for one with a new key and goes on as the same node', async () => {
+test('a node renews its certificate with a new key and keeps its identity', async () => {
   await using server = await startJoinServer();
   const node = await joined(server, 'n1');
   const keys = await generateKeyPair();
@@ -61,12 +61,12 @@ test('a node exchanges its certificate for one with a new key and goes on as the
   expect(answer.status).toBe(200);
   const certificate = new X509Certificate(answer.body['certificate'] ?? '');
   expect(certificate.subject).toBe('O=system:nodes\nCN=system:node:n1');
-  // The old one is good until it ends: the answer may have been lost.
+  // The old certificate stays valid until it expires, because the response may have been lost.
   for (const still of [node, { certificate: answer.body['certificate'] ?? '', privateKey: keys.privateKey }])
     expect((await renew(server, still, await createCertificateRequest(keys, 'n1'))).status).toBe(200);
 });
 
-test('a certificate that ended while its machine slept is still good for a renewal', async () => {
+test('a certificate that expired while its machine was offline can still be renewed', async () => {
   await using server = await startJoinServer({ leafLifetimeMs: -60_000 });
   const node = await joined(server, 'n1');
   expect(new X509Certificate(node.certificate).validToDate.getTime()).toBeLessThan(Date.now());
@@ -74,7 +74,7 @@ test('a certificate that ended while its machine slept is still good for a renew
   expect(answer.status).toBe(200);
 });
 
-test('after 90 more days it is not, and the answer says in one line how to come back', async () => {
+test('a certificate that expired over 90 days ago cannot be renewed, and the error says how to rejoin', async () => {
   await using server = await startJoinServer({ leafLifetimeMs: -60_000 });
   const node = await joined(server, 'n1');
   server.world.advance(90 * dayMs);
@@ -131,7 +131,7 @@ test.each(['no certificate', 'a certificate of another cluster', 'a forged autho
   expect(answer.status).toBe(401);
 });
 
-test('servers renew themselves and are told so', async () => {
+test('a renewal by a server is rejected, because servers renew their own certificates', async () => {
   await using server = await startJoinServer();
   const keys = await generateKeyPair();
   const certificate = await server.authority.issue({ kind: 'server', name: 's2' }, keys.publicKey, ['s2']);
@@ -140,7 +140,7 @@ test('servers renew themselves and are told so', async () => {
   expect(answer).toMatchObject({ status: 403, body: { reason: 'Forbidden' } });
 });
 
-test.each(['in its life', 'after its end'])('the certificate of a person is never exchanged: %s', async (when) => {
+test.each(['in its life', 'after its end'])('a user certificate is never renewed: %s', async (when) => {
   await using server = await startJoinServer(when === 'after its end' ? { leafLifetimeMs: -60_000 } : {});
   const keys = await generateKeyPair();
   for (const kind of ['admin', 'user'] as const) {
@@ -175,13 +175,13 @@ async function serverOptions(overrides: Partial<ServerCertificateOptions> = {}) 
   return { world, options, reports };
 }
 
-test('a server certificate is replaced after two thirds of its life, and every endpoint hears of it', async () => {
+test('a server certificate is replaced after two thirds of its lifetime, and every endpoint is notified', async () => {
   const { world, options, reports } = await serverOptions();
   using certificate = await openServerCertificate(options);
   const first = certificate.current;
   const seen: string[] = [];
   certificate.onChange((material) => void seen.push(material.certificate));
-  // Its life is 15 minutes, five of which were over when it was made.
+  // Its lifetime is 15 minutes, of which five are backdated.
   world.advance(4 * 60_000);
   await certificate.renewIfDue();
   expect(certificate.current).toBe(first);
@@ -192,7 +192,7 @@ test('a server certificate is replaced after two thirds of its life, and every e
   expect(reports).toEqual(['renewed']);
 });
 
-test('a restart finds the certificate again, unless it is due or other names are wanted', async () => {
+test('a restart reuses the certificate, unless it is due or other names are required', async () => {
   const { world, options } = await serverOptions();
   const open = async (alternativeNames = options.alternativeNames): Promise<string> => {
     using certificate = await openServerCertificate({ ...options, alternativeNames });
@@ -219,7 +219,7 @@ test('a server certificate from a clock that was ahead is replaced, at a start a
   expect([isValid(restarted), isValid(running)]).toEqual([true, true]);
 });
 
-test.each([400, -9000])('a CA that was made by a clock %d days off is valid today', async (days) => {
+test.each([400, -9000])('a CA that was created with a clock %d days off is valid today', async (days) => {
   const world = shiftedWorld();
   world.advance(days * dayMs);
   const { validFromDate, validToDate } = new X509Certificate((await createCertificateAuthority(world)).certificate);
@@ -238,14 +238,14 @@ test('a crash between the key file and the certificate file leads to a new pair'
   expect(second.current.certificate).not.toBe(first.current.certificate);
 });
 
-test('nobody but the owner can read keys, and no temporary files stay behind', async () => {
+test('only the owner can read keys, and no temporary files are left', async () => {
   const { options } = await serverOptions();
   using _certificate = await openServerCertificate(options);
   expect((await readdir(folder)).sort()).toEqual(['server.crt', 'server.key']);
   expect((await stat(join(folder, 'server.key'))).mode & 0o777).toBe(0o600);
 });
 
-test('a failed renewal is reported, the old certificate stays, and the next look tries again', async () => {
+test('a failed renewal is reported, the old certificate stays, and the next check retries', async () => {
   const { world, options, reports } = await serverOptions();
   let fails = false;
   const authority = {

@@ -9,7 +9,7 @@ const reading = (resource: string) => [{ verbs: ['get'], apiGroups: [''], resour
 const bindingOf = (name: string) => ({ roleRef: { apiGroup, kind: 'ClusterRole', name } });
 const collecting = { aggregationRule: { clusterRoleSelectors: [{ matchLabels: { any: 'thing' } }] } };
 
-/** Whoever asks may read pods. */
+/** The requester may read pods. */
 const cache = {
   of: () => ({
     by: () => [{ kind: 'ClusterRoleBinding', metadata: { name: 'own' }, ...bindingOf('pods') }],
@@ -27,7 +27,7 @@ test.each<[string, string, object, string | undefined]>([
   ['rolebindings', 'for secrets', bindingOf('secrets'), 'bind'],
   ['clusterrolebindings', 'for pods', bindingOf('pods'), undefined],
   ['clusterrolebindings', 'for secrets', bindingOf('secrets'), 'bind'],
-])('who may read pods needs a verb of its own only to give away more: %s %s', async (plural, _what, fields, needed) => {
+])('a user who may read pods needs escalate or bind only to grant more: %s %s', async (plural, _what, fields, needed) => {
   let granted = '';
   const authorize: Authorize = async (_requester, { verb }) =>
     verb === granted ? { allowed: true, reason: '' } : { allowed: false, reason: '' };

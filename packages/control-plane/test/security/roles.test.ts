@@ -127,7 +127,7 @@ const accesses: readonly Access[] = [
   ),
 ];
 
-/** The rules of Kubernetes' page about roles, one after the other, with a look at everything. */
+/** A naive reference implementation of Kubernetes' documented RBAC rules. */
 function plainly(
   { clusterRoleBindings, clusterRoles, roleBindings, roles }: World,
   who: Requester,
@@ -190,7 +190,7 @@ async function replaceAll(next: World): Promise<void> {
 }
 
 describe('roles', () => {
-  test('are followed as their rules say, whatever the roles and bindings', async () => {
+  test('match the reference implementation for any roles and bindings', async () => {
     await server.call('POST', '/api/v1/namespaces', { metadata: { name: 'team' } });
     await fc.assert(
       fc.asyncProperty(world, async (next) => {
@@ -206,7 +206,7 @@ describe('roles', () => {
           for (const access of accesses) {
             const wanted = plainly(next, who, access);
             if ((await ask(who, access)).allowed !== wanted) wrong.push([who.user, access, { wanted }]);
-            // What `kubectl auth can-i --list` shows: of one namespace, and of paths.
+            // What `kubectl auth can-i --list` shows: the rules for one namespace and for non-resource URLs.
             const shown = lists.get(access.resource === undefined ? 'team' : access.resource.namespace);
             const isShown = shown?.some((rule) => ruleAllows(rule, access)) ?? wanted;
             if (isShown !== wanted) wrong.push([who.user, access, { wanted, isShown }]);
@@ -218,7 +218,7 @@ describe('roles', () => {
     );
   });
 
-  test('a right counts as soon as its binding is stored', async () => {
+  test('a permission applies as soon as its binding is stored', async () => {
     await replaceAll({ clusterRoles: [], clusterRoleBindings: [], roles: [], roleBindings: [] });
     const access = { verb: 'get', path: '/metrics' };
     const eve = { user: 'eve', groups: [] };

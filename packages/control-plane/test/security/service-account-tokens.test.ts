@@ -5,7 +5,7 @@ import { ManualWorld } from '../loops/manual-world.ts';
 
 const claims = { namespace: 'default', serviceaccount: { name: 'web', uid: 'u' } };
 
-test('a token is good until its end also where it is known, and no longer than its key', async () => {
+test('a cached token is valid only until it expires and while its key is trusted', async () => {
   const world = new ManualWorld();
   const [first, next] = [await generateKeyPair(), await generateKeyPair()];
   let authorities = [first];
@@ -24,7 +24,7 @@ test('a token is good until its end also where it is known, and no longer than i
   expect(await areGood()).toEqual([false, false]);
 });
 
-test('a token lives for a year at most, and says so', async () => {
+test('the lifetime of a token is capped at a year, and the expiry is reported', async () => {
   const world = new ManualWorld();
   const authority = await generateKeyPair();
   const tokens = new ServiceAccountTokens({ authorities: () => [authority], clusterDomain: 'cluster.local', world });

@@ -1,11 +1,11 @@
 import { realWorld, type World } from '@berth/world';
 
 export interface ShiftedWorld extends World {
-  /** Moves the wall clock and the monotonic clock on. */
+  /** Advances the wall clock and the monotonic clock. */
   advance(ms: number): void;
 }
 
-/** The real world with clocks that can be put forward. */
+/** The real world with clocks that can be advanced. */
 export function shiftedWorld(): ShiftedWorld {
   let shiftMs = 0;
   return {

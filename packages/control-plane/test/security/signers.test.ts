@@ -14,7 +14,7 @@ const hourMs = 3_600_000;
 const world = { clock: { wallMs: () => nowMs } } as Parameters<typeof podCertificates>[0]['world'];
 const signerName = 'example.com/mesh';
 
-/** Who is asked for a right has it for these signers. */
+/** The signer permissions that the requester has. */
 const allowed = new Set<string>();
 const authorize = async (_who: unknown, { resource, verb }: { resource?: { name?: string }; verb: string }) => ({
   allowed: allowed.has(`${verb} ${resource?.name}`),
@@ -48,7 +48,7 @@ const request = await Pkcs10CertificateRequestGenerator.create({ keys, signingAl
 const bytes = Buffer.from(request.rawData);
 const spec = { signerName, maxExpirationSeconds: 7_200, stubPKCS10Request: bytes.toString('base64') };
 
-test('whoever asks for the certificate of a pod has its key', async () => {
+test('the requester of a pod certificate must own its key', async () => {
   const ask = (stub: Buffer): Promise<string> => {
     const draft = { metadata: {}, spec: { ...spec, stubPKCS10Request: stub.toString('base64') } };
     return admitted(ofPods, resources.podCertificateRequests, draft, { operation: 'create' });
@@ -60,7 +60,7 @@ test('whoever asks for the certificate of a pod has its key', async () => {
   expect(await ask(forged)).toMatch(/invalid signature/);
 });
 
-test('a signer answers with a certificate for that key, of the times that he tells', async () => {
+test('a signer must issue a certificate for the requested key, with the times in the status', async () => {
   const answer = (certificateChain: string, lifeMs: number, times: object = {}): Promise<string> => {
     const at = (ms: number): string => new Date(nowMs + ms).toISOString().replace('.000', '');
     const conditions = [{ type: 'Issued', status: 'True', reason: 'Test', message: '' }];
@@ -84,7 +84,7 @@ test('a signer answers with a certificate for that key, of the times that he tel
   expect(await answer('', hourMs)).toMatch(/must contain at least one certificate/);
 });
 
-test('a bundle holds authorities, and who makes one for a signer may attest for him', async () => {
+test('a bundle must contain CA certificates, and its creator needs the attest permission for the signer', async () => {
   const bundle = async (trustBundle: string, more: object = {}): Promise<string> => {
     const draft = { metadata: {}, spec: { trustBundle, ...more } };
     return await admitted(trustBundles(authorizeAs), resources.clusterTrustBundles, draft, { operation: 'create' });

@@ -34,11 +34,11 @@ test.each([
   `berth2.agent.abcdefghij.0123456789abcdef0123456789abcdef.${'ab'.repeat(32)}`,
   `berth1.agent.abcdefghij.0123456789abcdef0123456789abcdef.${'ab'.repeat(31)}`,
   `berth1.agent.abcdefghij.0123456789abcdef0123456789abcde.${'ab'.repeat(32)}`,
-])('%j is no token', (text) => {
+])('%j is not a token', (text) => {
   expect(parseJoinToken(text)).toBeUndefined();
 });
 
-test('a fresh token is accepted, as often as wanted', async () => {
+test('a new token is accepted any number of times', async () => {
   const { ledger } = openLedger();
   const { parsed, record } = await created(ledger);
   expect(await ledger.verify(parsed)).toEqual({ kind: 'accepted', token: record });
@@ -54,7 +54,7 @@ test('the store holds the hash of the secret and never the secret', async () => 
   expect(stored).not.toContain(parsed.secret);
 });
 
-test('an expired token is refused with the time of its end', async () => {
+test('an expired token is rejected with its expiry time', async () => {
   const { ledger, world } = openLedger();
   const { parsed, record } = await created(ledger, 'agent', 3600);
   world.advance(hourMs - 60_000);
@@ -66,7 +66,7 @@ test('an expired token is refused with the time of its end', async () => {
   });
 });
 
-test('a revoked token is refused', async () => {
+test('a revoked token is rejected', async () => {
   const { ledger } = openLedger();
   const { parsed } = await created(ledger);
   expect(await ledger.revoke(parsed.id)).toBe(true);
@@ -82,7 +82,7 @@ test('neither the secret nor the role of a token can be altered', async () => {
   expect(await ledger.verify({ ...parsed, role: 'server' })).toMatchObject({ kind: 'refused', message });
 });
 
-test('the list shows tokens in the order of their making, without secrets', async () => {
+test('the list shows tokens in creation order, without secrets', async () => {
   const { ledger, world } = openLedger();
   const first = await created(ledger, 'agent');
   world.advance(1000);
@@ -91,7 +91,7 @@ test('the list shows tokens in the order of their making, without secrets', asyn
   expect(Object.keys(first.record).sort()).toEqual(['createdMs', 'description', 'expiresMs', 'id', 'role']);
 });
 
-test('a token that expired more than a day ago is forgotten when the next one is made', async () => {
+test('a token that expired more than a day ago is deleted when the next one is created', async () => {
   const { ledger, world } = openLedger();
   const old = await created(ledger, 'agent', 60);
   world.advance(25 * hourMs);
@@ -100,7 +100,7 @@ test('a token that expired more than a day ago is forgotten when the next one is
   expect(await ledger.verify(old.parsed)).toMatchObject({ message: expect.stringContaining('revoked or never made') });
 });
 
-test('a store that cannot forget old tokens still takes a new one', async () => {
+test('a token can be created even if old tokens cannot be deleted', async () => {
   const { ledger, store, world } = openLedger();
   await created(ledger, 'agent', 60);
   world.advance(25 * hourMs);

@@ -8,7 +8,7 @@ import { createCertificateRequest, generateKeyPair, publicKeyOfRequest } from '.
 
 const dayMs = 24 * 3_600_000;
 
-test('an authority lives ten years and may sign leaf certificates only', async () => {
+test('a CA is valid for ten years and may sign only leaf certificates', async () => {
   const authority = new X509Certificate((await createCertificateAuthority(realWorld)).certificate);
   expect(authority.ca).toBe(true);
   expect(authority.verify(authority.publicKey)).toBe(true);
@@ -16,7 +16,7 @@ test('an authority lives ten years and may sign leaf certificates only', async (
   expect(authority.toLegacyObject()).toMatchObject({ subject: { CN: expect.stringMatching(/^berth-ca-/) } });
 });
 
-test('a server certificate names every way to reach the server and serves both ends of a connection', async () => {
+test('a server certificate has all names of the server, and is valid for server and client authentication', async () => {
   const authority = await createCertificateAuthority(realWorld);
   const keys = await generateKeyPair();
   const names = ['s1', 'berth.example.org', 'kubernetes.default.svc', '10.0.0.1', '::1'];
@@ -72,7 +72,7 @@ test('nothing of a request but its key reaches the certificate', async () => {
   expect(certificate.subjectAltName).toBeUndefined();
 });
 
-test('a request gives its key when it is signed by it', async () => {
+test('the key of a correctly self-signed request is returned', async () => {
   const keys = await generateKeyPair();
   expect(await publicKeyOfRequest(await createCertificateRequest(keys, 'n1'))).toBe(keys.publicKey);
 });
@@ -84,17 +84,17 @@ test.each([
     request: '-----BEGIN CERTIFICATE-----\nMAMCAQE=\n-----END CERTIFICATE-----\n',
     sentence: 'must be PKCS #10 in PEM',
   },
-])('$what is refused', async ({ request, sentence }) => {
+])('$what is rejected', async ({ request, sentence }) => {
   await expect(publicKeyOfRequest(request)).rejects.toThrow(sentence);
 });
 
-test('a request signed by another key is refused', async () => {
+test('a request signed by another key is rejected', async () => {
   const [own, other] = [await generateKeyPair(), await generateKeyPair()];
   const forged = await createCertificateRequest({ publicKey: other.publicKey, privateKey: own.privateKey }, 'n1');
   await expect(publicKeyOfRequest(forged)).rejects.toThrow('not signed by its own key');
 });
 
-test('a key of another curve is refused', async () => {
+test('a key of another curve is rejected', async () => {
   const pair = await crypto.subtle.generateKey({ name: 'ECDSA', namedCurve: 'P-384' }, true, ['sign', 'verify']);
   const request = await Pkcs10CertificateRequestGenerator.create({
     name: 'CN=n1',
@@ -104,7 +104,7 @@ test('a key of another curve is refused', async () => {
   await expect(publicKeyOfRequest(request.toString('pem'))).rejects.toThrow('must be for an ECDSA P-256 key');
 });
 
-test('a key that is no EC key cannot be certified', async () => {
+test('a key that is not an EC key cannot be certified', async () => {
   const { publicKey } = generateKeyPairSync('ed25519', {
     publicKeyEncoding: { type: 'spki', format: 'pem' },
     privateKeyEncoding: { type: 'pkcs8', format: 'pem' },

@@ -47,7 +47,7 @@ interface Line {
 
 async function linesAbout(path: string, name = 'audit.log'): Promise<readonly Line[]> {
   const text = await readFile(join(folder.path, name), 'utf8').catch(() => '');
-  // Behind the last line end may stand one that is just being written.
+  // A partly written line may follow the last newline.
   const lines = text.split('\n').slice(0, -1);
   return lines.map((line) => JSON.parse(line) as Line).filter(({ requestURI }) => requestURI.startsWith(path));
 }
@@ -60,7 +60,7 @@ async function untilWritten(path: string): Promise<readonly Line[]> {
   }
 }
 
-test('says who did what, with what was sent and answered where the policy asks for it', async () => {
+test('records who did what, with request and response bodies if the policy requires them', async () => {
   const body = { metadata: { name: 'a' }, data: { x: 'y' } };
   const headers = { 'impersonate-user': 'jane', 'impersonate-group': 'system:masters' };
   await admin.send(`${core}/configmaps`, { method: 'POST', body, headers });
@@ -79,7 +79,7 @@ test('says who did what, with what was sent and answered where the policy asks f
   ]);
 });
 
-test('leaves out what the policy leaves out, and never tells a secret', async () => {
+test('omits what the policy omits, and never logs a secret', async () => {
   await admin.get(`${core}/pods`);
   await admin.get(`${core}/configmaps`);
   const body = { metadata: { name: 's' }, stringData: { word: 'do not tell' } };
@@ -94,7 +94,7 @@ test('leaves out what the policy leaves out, and never tells a secret', async ()
   expect(await readFile(join(folder.path, 'audit.log'), 'utf8')).not.toContain('do not tell');
 });
 
-test('holds what admission wants to have noted', async () => {
+test('includes audit annotations from admission', async () => {
   const labels = { 'pod-security.kubernetes.io/audit': 'restricted' };
   await admin.send(core, { method: 'PUT', body: { metadata: { name: 'default', labels } } });
   const template = { spec: { containers: [{ name: 'web', image: 'web:1' }] } };
@@ -104,7 +104,7 @@ test('holds what admission wants to have noted', async () => {
   ]);
 });
 
-test('begins a new file when one is full, and keeps so many as it should', async () => {
+test('rotates a full file and keeps the configured number of files', async () => {
   const data = { x: 'x'.repeat(600_000) };
   for (let at = 0; at < 4; at += 1)
     await admin.send(`${core}/configmaps`, { method: 'POST', body: { metadata: { name: `large-${at}` }, data } });
@@ -112,7 +112,7 @@ test('begins a new file when one is full, and keeps so many as it should', async
   expect(await linesAbout(core, 'audit.log.3')).toEqual([]);
 });
 
-test('goes on in a new file when the full one was taken away', async () => {
+test('continues in a new file if the full one was removed', async () => {
   const create = (name: string, length: number) =>
     admin.send(`${core}/configmaps?fieldManager=${name}`, {
       method: 'POST',
@@ -132,6 +132,6 @@ test.each([
   ['rules: [{ level: Everything }]', /rules\[0\]\.level: Unsupported value: "Everything"/],
   ['rules: [{ level: None, user: jane }]', 'unknown field "rules[0].user"'],
   ['kind: Policy', 'rules: Required value'],
-])('a policy with %s is refused by the name of the field', (text, message) => {
+])('a policy with %s is rejected with the name of the field', (text, message) => {
   expect(() => parseAuditPolicy(text)).toThrow(message);
 });

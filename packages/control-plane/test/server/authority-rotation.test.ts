@@ -29,7 +29,7 @@ async function phaseIs(wanted: string): Promise<void> {
   }
 }
 
-test('the authority is replaced while clients read and write, without a request that fails', async () => {
+test('the CA is rotated while clients read and write, and no request fails', async () => {
   const former = await caOf('s1');
   const admin = await cluster.admin('s1');
   const token = (await admin.send('/berth/v1/tokens', { method: 'POST', body: { role: 'agent' } })).body.token;
@@ -37,7 +37,7 @@ test('the authority is replaced while clients read and write, without a request 
   const node = await joinCluster({ url, token, name: 'n1' });
   await admin.until('/api/v1/namespaces/default', ({ status }) => status === 200);
 
-  // People read their kubeconfig for every command.
+  // Like kubectl, read the kubeconfig for every command.
   const stop = new AbortController();
   const failures: string[] = [];
   let written = 0;
@@ -84,13 +84,13 @@ test('the authority is replaced while clients read and write, without a request 
   await expect(admin.get('/api/v1/namespaces')).rejects.toThrow();
 });
 
-test('all servers start again under the new one', async () => {
+test('all servers restart with the new CA', async () => {
   await Promise.all(names.map((name) => cluster.stop(name)));
   await Promise.all(names.map((name) => cluster.run(name)));
   for (const name of names) expect((await (await cluster.admin(name)).get('/api/v1/namespaces')).status).toBe(200);
 });
 
-test('a server that is away holds the next replacement up, and takes part when it is back', async () => {
+test('a server that is down delays the next rotation, and takes part when it is back', async () => {
   await cluster.stop('s3');
   const admin: ApiClient = await cluster.admin('s1');
   expect((await admin.send(`${authority}/begin`, { method: 'POST' })).status).toBe(200);

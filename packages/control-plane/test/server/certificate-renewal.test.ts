@@ -4,12 +4,12 @@ import { expect, test } from 'vitest';
 import { shiftedWorld } from '../security/shifted-world.ts';
 import { freePorts, inMemory, startTestServer, temporaryFolder } from './running-server.ts';
 
-// Whole servers, with threads and processes of their own, on a machine that may have other things to do.
+// These tests run complete servers, with their own threads and processes, on a machine that may be busy.
 
 const dayMs = 24 * 3_600_000;
 const renewalCheckMs = 60_000;
 
-/** When the certificate ends that a new connection is shown, in days from now, rounded. */
+/** The days, rounded, until the certificate that a new connection receives expires. */
 function daysLeftAt(port: number): Promise<number> {
   return new Promise((resolve, reject) => {
     const socket = connect({ host: '127.0.0.1', port, rejectUnauthorized: false, ALPNProtocols: ['h2', 'http/1.1'] });
@@ -21,7 +21,7 @@ function daysLeftAt(port: number): Promise<number> {
   });
 }
 
-test('after two thirds of its life a running server shows a new certificate on all its ports', async () => {
+test('a running server serves a new certificate on all ports after two thirds of the lifetime', async () => {
   await using folder = await temporaryFolder();
   const ports = await freePorts(3);
   const [api = 0, gateway = 0] = ports;

@@ -25,7 +25,7 @@ afterAll(async () => {
   await folder[Symbol.asyncDispose]();
 });
 
-/** Key and request as people make them with openssl: RSA, and the names in the subject. */
+/** A key and request as users create them with openssl: RSA, with the names in the subject. */
 async function asked(name: string): Promise<{ readonly key: string; readonly request: string }> {
   const algorithm = { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256' } as const;
   const size = { modulusLength: 2048, publicExponent: new Uint8Array([1, 0, 1]) };
@@ -53,7 +53,7 @@ async function decide(name: string, type: 'Approved' | 'Denied'): Promise<Answer
 const certificateIn = ({ body }: Answer): string =>
   Buffer.from((body.status as { readonly certificate?: string }).certificate ?? '', 'base64').toString();
 
-/** Connections that are open when somebody is shut out break off; then he is told why. */
+/** A revocation closes open connections. Only a new connection gets the reason. */
 async function refusalOf(somebody: ApiClient): Promise<Answer> {
   for (;;) {
     const answer = await somebody.get('/api').catch(() => undefined);
@@ -61,8 +61,8 @@ async function refusalOf(somebody: ApiClient): Promise<Answer> {
   }
 }
 
-describe('a request for a certificate', () => {
-  test('says who asked, is answered when it is approved, and opens the API to its sender', async () => {
+describe('a CertificateSigningRequest', () => {
+  test('records its requester, is signed on approval, and gives access to the API', async () => {
     const { key, request } = await asked('CN=ann, O=shop');
     const made = await ask('ann', { request, username: 'somebody-else' });
     expect(made.body.spec).toMatchObject({ username: 'berth-admin@s1' });
@@ -78,7 +78,7 @@ describe('a request for a certificate', () => {
     expect(body.status).toMatchObject({ userInfo: { username: 'ann', groups: ['shop', 'system:authenticated'] } });
   });
 
-  test('who got one that way can be shut out, and let in again by another one', async () => {
+  test('gives a certificate that can be revoked, and a new request restores access', async () => {
     const { key, request } = await asked('CN=bob');
     await ask('bob', { request });
     const bob = new ApiClient(server.url, {
@@ -95,7 +95,7 @@ describe('a request for a certificate', () => {
     await refusalOf(bob);
   });
 
-  test('makes nobody an administrator', async () => {
+  test('cannot make a user an administrator', async () => {
     const refusal = await ask('climber', { request: (await asked('CN=eve, O=system:masters')).request });
     expect([refusal.status, refusal.body.message]).toEqual([
       403,
@@ -103,7 +103,7 @@ describe('a request for a certificate', () => {
     ]);
   });
 
-  test('is refused when it is none, and fails when it wants more than a client needs', async () => {
+  test('is rejected if it is malformed, and fails if it has usages beyond those of a client', async () => {
     const refusal = await ask('nonsense', { request: Buffer.from('x').toString('base64') });
     expect([refusal.status, refusal.body.message]).toEqual([422, expect.stringContaining('must be PKCS #10 in PEM')]);
     await ask('greedy', { request: (await asked('CN=mail')).request, usages: ['client auth', 'server auth'] });
@@ -113,14 +113,14 @@ describe('a request for a certificate', () => {
     ]);
   });
 
-  test('that was denied stays so', async () => {
+  test('that was denied stays denied', async () => {
     await ask('denied', { request: (await asked('CN=dan')).request });
     expect(certificateIn(await decide('denied', 'Denied'))).toBe('');
     expect(await decide('denied', 'Approved')).toMatchObject({ status: 422 });
   });
 });
 
-test('an administrator can certify a user at once, with groups, but not into the ranks', async () => {
+test('an administrator can issue a user certificate directly, with groups that are not privileged', async () => {
   const keys = await generateKeyPair();
   const certificateRequest = await createCertificateRequest(keys, 'x');
   const add = (body: object) =>

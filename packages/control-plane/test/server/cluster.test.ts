@@ -6,7 +6,7 @@ import { type EtcdServer, startEtcd } from './etcd-server.ts';
 import { temporaryFolder } from './running-server.ts';
 import { TestCluster } from './test-cluster.ts';
 
-// Whole servers, with threads and processes of their own, on a machine that may have other things to do.
+// These tests run complete servers, with their own threads and processes, on a machine that may be busy.
 
 describe.each(['embedded', 'etcd'])('three servers over the %s store', (engine) => {
   let folder: Awaited<ReturnType<typeof temporaryFolder>>;
@@ -47,7 +47,7 @@ describe.each(['embedded', 'etcd'])('three servers over the %s store', (engine) 
     }
   });
 
-  test('serve a node wherever its agent is connected, and keep it when the leader goes', async () => {
+  test('serve a node wherever its agent is connected, and keep it when the leader stops', async () => {
     const before = await cluster.admin('s1');
     const leader = (await before.get('/berth/v1/servers')).body.leader;
     const [home, other] = ['s1', 's2', 's3'].filter((name) => name !== leader);
@@ -68,7 +68,7 @@ describe.each(['embedded', 'etcd'])('three servers over the %s store', (engine) 
       ));
     await isReady();
 
-    // Scheduled by the leader, run where its agent is, its logs asked for at the third server.
+    // The leader schedules the pod, a second server holds the agent's session, and the third serves the logs.
     const pods = '/api/v1/namespaces/default/pods';
     await admin.until('/api/v1/namespaces/default/serviceaccounts/default', ({ status }) => status === 200);
     const pod = {
@@ -90,7 +90,7 @@ describe.each(['embedded', 'etcd'])('three servers over the %s store', (engine) 
     await agent.answerLogs('from another server\n');
     expect(await logs).toEqual({ status: 200, body: 'from another server\n' });
 
-    // What it uses goes to one server, and is known to all.
+    // Usage is reported to one server and shared with all.
     const usage = { cpuNanocores: 250_000_000, memoryBytes: 64 * 2 ** 20, windowMs: 10_000 };
     const { uid } = created.body.metadata;
     const used = {
@@ -99,7 +99,7 @@ describe.each(['embedded', 'etcd'])('three servers over the %s store', (engine) 
       pods: [{ uid, containers: [{ name: 'c', usage }] }],
       series: [],
     };
-    // Again and again, as agents do: servers give up on a report that is late.
+    // Report repeatedly, as agents do, because servers discard a late report.
     using _reports = realWorld.timers.every(500, () => agent.send({ $case: 'usage', value: used }));
     for (const name of ['s1', 's2', 's3']) {
       const { body } = await (await cluster.admin(name)).until(
@@ -126,7 +126,7 @@ describe.each(['embedded', 'etcd'])('three servers over the %s store', (engine) 
     expect((await back.get('/api/v1/namespaces/default/configmaps/after')).status).toBe(200);
   });
 
-  test('a server that was removed is refused by the others, and says so itself', async () => {
+  test('a removed server is rejected by the others and reports its removal', async () => {
     const [one, removed] = [await cluster.admin('s1'), await cluster.admin('s3')];
     const remove = (name: string): ReturnType<typeof one.send> =>
       one.send(`/berth/v1/members/${name}/remove`, { method: 'POST' });

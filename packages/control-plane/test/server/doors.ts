@@ -10,7 +10,7 @@ import {
 import { createCertificateRequest, keyPairOf } from '../../src/security/x509.ts';
 import type { AgentIdentity } from '../gateway/scripted-agent.ts';
 
-/** Where one server listens, and a join token that is good. */
+/** The listeners of one server, and a valid join token. */
 export interface House {
   readonly apiUrl: string;
   readonly gateway: string;
@@ -18,32 +18,32 @@ export interface House {
   readonly agentToken: string;
 }
 
-/** What a door says: `let in` also when it then has nothing for the caller. */
-export type Answer = 'let in' | 'refused' | 'not now';
+/** The result of authentication. A caller counts as accepted even if the request then fails. */
+export type Answer = 'accepted' | 'rejected' | 'unavailable';
 
-/** A visitor: certificate and key, and the name in it. */
+/** A client certificate and key, and the name in the certificate. */
 export interface Visitor extends AgentIdentity {
   readonly name: string;
 }
 
 export type Door =
   | 'the API'
-  | 'what is told without a quorum'
+  | 'the routes that work without a quorum'
   | 'renewal'
   | 'joining with the old key'
   | 'sessions of agents'
   | 'tunnels of agents'
   | 'streams of agents'
-  | 'questions between servers'
+  | 'queries between servers'
   | 'reports between servers'
-  | 'questions to agents of other servers'
+  | 'requests to agents of other servers'
   | 'relays between servers'
-  | 'the consensus group';
+  | 'the Raft transport';
 
-/** Every way into a server that asks for a certificate, or takes a key. */
+/** Every endpoint of a server that authenticates by certificate or accepts a key. */
 export const doors: Readonly<Record<Door, (house: House, visitor: Visitor) => Promise<Answer>>> = {
   'the API': async ({ apiUrl }, visitor) => httpAnswer(await call(apiUrl, visitor, 'GET', '/api/v1/namespaces')),
-  'what is told without a quorum': async ({ apiUrl }, visitor) =>
+  'the routes that work without a quorum': async ({ apiUrl }, visitor) =>
     httpAnswer(await call(apiUrl, visitor, 'GET', '/berth/v1/members')),
   renewal: async ({ apiUrl }, visitor) => {
     const certificateRequest = await createCertificateRequest(keyPairOf(visitor.privateKey), visitor.name);
@@ -51,7 +51,7 @@ export const doors: Readonly<Record<Door, (house: House, visitor: Visitor) => Pr
   },
   'joining with the old key': async ({ agentToken: token, apiUrl }, visitor) => {
     const certificateRequest = await createCertificateRequest(keyPairOf(visitor.privateKey), 'x');
-    const body = { token, name: 'somebody-new', certificateRequest };
+    const body = { token, name: 'new-node', certificateRequest };
     return httpAnswer(await call(apiUrl, {}, 'POST', '/berth/v1/join', body));
   },
   'sessions of agents': async ({ gateway }, visitor) => {
@@ -70,10 +70,10 @@ export const doors: Readonly<Record<Door, (house: House, visitor: Visitor) => Pr
   },
   'streams of agents': async ({ apiUrl }, visitor) => {
     const answer = await call(apiUrl, visitor, 'GET', '/berth/v1/streams/unknown');
-    // Whoever is told how to ask is inside.
-    return answer.code === 400 ? 'let in' : httpAnswer(answer);
+    // A 400 response means that authentication has passed.
+    return answer.code === 400 ? 'accepted' : httpAnswer(answer);
   },
-  'questions between servers': async ({ gateway }, visitor) => {
+  'queries between servers': async ({ gateway }, visitor) => {
     const client = new serverV1.ServerServiceClient(gateway, tls(visitor), named);
     return await unaryAnswer(client, (done) => client.locateNode({ nodeName: 'n' }, done));
   },
@@ -83,7 +83,7 @@ export const doors: Readonly<Record<Door, (house: House, visitor: Visitor) => Pr
     report.write({ serverName: visitor.name, whole: true, sessions: [] });
     return await streamAnswer(client, report);
   },
-  'questions to agents of other servers': async ({ gateway }, visitor) => {
+  'requests to agents of other servers': async ({ gateway }, visitor) => {
     const client = new serverV1.ServerServiceClient(gateway, tls(visitor), named);
     return await unaryAnswer(client, (done) => client.askNode({ nodeName: 'n', openTunnel: Buffer.alloc(0) }, done));
   },
@@ -93,7 +93,7 @@ export const doors: Readonly<Record<Door, (house: House, visitor: Visitor) => Pr
     relay.write({ frame: { $case: 'data', value: Buffer.alloc(0) } });
     return await streamAnswer(client, relay);
   },
-  'the consensus group': async ({ peers }, visitor) => {
+  'the Raft transport': async ({ peers }, visitor) => {
     const client = new consensusV1.ConsensusServiceClient(peers, tls(visitor), named);
     return await unaryAnswer(client, (done) => client.administer({ groupId: 'another' }, done));
   },
@@ -136,19 +136,19 @@ function call(
 }
 
 function httpAnswer({ code, text }: HttpAnswer): Answer {
-  if (code === 200) return 'let in';
-  if (code === 401 || code === 403) return 'refused';
-  if (code === 503) return 'not now';
+  if (code === 200) return 'accepted';
+  if (code === 401 || code === 403) return 'rejected';
+  if (code === 503) return 'unavailable';
   throw new Error(`unexpected answer ${code}: ${text}`);
 }
 
 const refusals: ReadonlySet<status> = new Set([status.PERMISSION_DENIED, status.UNAUTHENTICATED]);
 
 function rpcAnswer(error: ServiceError | null): Answer {
-  if (error === null) return 'let in';
-  if (error.code === status.UNAVAILABLE) return 'not now';
-  // Whoever is told what is wrong with his request is inside.
-  return refusals.has(error.code) ? 'refused' : 'let in';
+  if (error === null) return 'accepted';
+  if (error.code === status.UNAVAILABLE) return 'unavailable';
+  // An error about the request itself means that authentication has passed.
+  return refusals.has(error.code) ? 'rejected' : 'accepted';
 }
 
 async function unaryAnswer(
@@ -160,12 +160,12 @@ async function unaryAnswer(
   return answer;
 }
 
-/** By its first message, or its end. */
+/** Decides by the first message or the end of the stream. */
 async function streamAnswer<In, Out>(client: { close(): void }, stream: ClientDuplexStream<In, Out>): Promise<Answer> {
   const { promise, resolve } = Promise.withResolvers<Answer>();
-  stream.on('data', () => resolve('let in'));
+  stream.on('data', () => resolve('accepted'));
   stream.on('error', (error: ServiceError) => resolve(rpcAnswer(error)));
-  stream.on('end', () => resolve('let in'));
+  stream.on('end', () => resolve('accepted'));
   const answer = await promise;
   stream.cancel();
   client.close();

@@ -41,7 +41,7 @@ async function answering(url: string, server: ChildProcess): Promise<void> {
       () => false,
     );
   while (!(await isHealthy())) {
-    if (server.exitCode !== null) throw new Error(`etcd ended with code ${server.exitCode}`);
+    if (server.exitCode !== null) throw new Error(`etcd exited with code ${server.exitCode}`);
     await realWorld.timers.sleep(50);
   }
 }

@@ -5,7 +5,7 @@ import { openGatewayBench, serverAddress } from '../gateway/gateway-bench.ts';
 import { ScriptedAgent } from '../gateway/scripted-agent.ts';
 import { ApiClient, freePorts, inMemory, startTestServer, temporaryFolder } from './running-server.ts';
 
-test('a server without a leader tells its agents, accepts only agents without a session, and reports its recovery', async () => {
+test('a server without a leader notifies its agents, accepts only agents without a session, and reports its recovery', async () => {
   await using folder = await temporaryFolder();
   const ports = await freePorts(3);
   const { openStore, store } = inMemory();
@@ -35,7 +35,7 @@ test('a server without a leader tells its agents, accepts only agents without a 
   expect(await connected.next('impairment')).toEqual({ reason: '' });
 });
 
-test('an impaired server says goodbye to an agent of an earlier version, and keeps its session', async () => {
+test('an impaired server sends a goodbye message to an agent of an earlier version, and keeps its session', async () => {
   await using bench = await openGatewayBench({
     servers: () => [serverAddress('s1', '10.0.0.1'), serverAddress('s2', '10.0.0.2')],
     impairment: () => 'the server has no leader',

@@ -36,7 +36,7 @@ describe.each([...new Set([releases.at(0), releases.at(-1)])])('kubectl %s', (re
     client = kubectl(kubectlPath(release) ?? '', server.kubeconfigPath, home);
   });
 
-  test('says who one is', { timeout: limitMs }, async () => {
+  test('auth whoami reports the user', { timeout: limitMs }, async () => {
     expect(await said('auth', 'whoami')).toMatch(
       /Username +berth-admin@s1\nGroups +\[system:masters system:authenticated\]/,
     );
@@ -45,7 +45,7 @@ describe.each([...new Set([releases.at(0), releases.at(-1)])])('kubectl %s', (re
     );
   });
 
-  test('says what one may do, also in place of somebody else', { timeout: limitMs }, async () => {
+  test('auth can-i reports permissions, also with impersonation', { timeout: limitMs }, async () => {
     const jane = `--as=jane-${release}`;
     expect(await said('auth', 'can-i', '*', '*')).toBe('yes');
     expect(await said('auth', 'can-i', 'list', 'pods', jane)).toBe('no');
@@ -61,7 +61,7 @@ describe.each([...new Set([releases.at(0), releases.at(-1)])])('kubectl %s', (re
     expect(list).not.toContain('secrets');
   });
 
-  test('who may not impersonate is refused', { timeout: limitMs }, async () => {
+  test('impersonation without the permission is denied', { timeout: limitMs }, async () => {
     const { body } = await (await ApiClient.admin(server)).send(
       '/api/v1/namespaces/default/serviceaccounts/default/token',
       {
@@ -84,7 +84,7 @@ describe.each([...new Set([releases.at(0), releases.at(-1)])])('kubectl %s', (re
     });
   });
 
-  test('writes roles as files say them, and makes tokens', { timeout: limitMs }, async () => {
+  test('applies roles from files and creates tokens', { timeout: limitMs }, async () => {
     const role = {
       apiVersion: 'rbac.authorization.k8s.io/v1',
       kind: 'Role',

@@ -50,7 +50,7 @@ test('a token may read what a role allows on the subresources of the asking node
   expect(await review({ authorization: `${authorization}x` })).toEqual({ user: '', allowed: false });
 });
 
-test("an administrator's certificate is accepted, and a serving certificate is no client's", async () => {
+test("an administrator's certificate is accepted, and a serving certificate is not accepted as a client certificate", async () => {
   const admin = await adminIdentity(cluster.server.kubeconfigPath);
   expect(await review({ certificate: new X509Certificate(admin.certificate).raw })).toEqual({
     user: 'berth-admin@s1',

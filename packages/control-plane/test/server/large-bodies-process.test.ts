@@ -14,10 +14,10 @@ const limitMs = 100;
 const launcher = fileURLToPath(new URL('../../../../berth', import.meta.url));
 const meter = new URL('turn-meter.ts', import.meta.url).href;
 
-/** Processor time of the same work on the machine where `/livez` is promised within 100 ms. */
+/** The CPU time of the same work on the reference machine, where `/livez` must respond within 100 ms. */
 const referenceMs = 130;
 
-/** How much slower this one is. */
+/** How much slower this machine is. */
 function slowness(): number {
   const text = JSON.stringify(Array.from({ length: 60_000 }, (_, at) => ({ name: `v${at}`, value: [at] })));
   const begun = process.threadCpuUsage();
@@ -26,7 +26,7 @@ function slowness(): number {
   return Math.max(1, (system + user) / 1_000 / referenceMs);
 }
 
-test('while bodies as large as may be come in, others are answered within 100 ms; the memory comes back', async () => {
+test('while maximum-size bodies arrive, other requests are served within 100 ms, and the memory is released', async () => {
   await using folder = await temporaryFolder();
   const [api, gateway, peer] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
   const flags = ['--name', 's1', '--data-dir', folder.path, '--log-level', 'warn'];
@@ -66,14 +66,16 @@ test('while bodies as large as may be come in, others are answered within 100 ms
     }
   };
   await Promise.all(Array.from({ length: atOnce }, sendAll));
-  // A long turn may be that of a neighbour, or of the memory that all have left: it counts when the body has it by itself.
+  // A long turn may be caused by a concurrent body or by garbage collection, so it counts only if the body causes it
+  // alone.
   for (const number of slow) {
     const turns = [await send(number), await send(number)].sort((a, b) => a.ms - b.ms);
     if (turns[0] !== undefined && turns[0].ms > longest.ms) longest = turns[0];
   }
   if (process.env['BODIES'] !== undefined) console.log(longest, { atFirst, most });
   expect(longest.ms / slowness(), longest.during).toBeLessThan(limitMs);
-  // The limit alone would not tell: to read the worst of these texts takes hardly longer than it allows.
+  // The limit alone would not detect a regression: decoding the worst of these bodies takes barely longer than it
+  // allows.
   expect((await report()).textsReadAside, 'texts that were read in the other thread').toBe(texts);
   const kept = async (): Promise<number> => ((await report()).residentBytes - atFirst) / (most - atFirst);
   await expect.poll(kept, { interval: 1_000 }).toBeLessThan(0.5);

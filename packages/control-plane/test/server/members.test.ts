@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Answer, ApiClient, freePorts, inMemory, startTestServer, temporaryFolder } from './running-server.ts';
 import { TestCluster } from './test-cluster.ts';
 
-// Whole servers, with threads of their own, on a machine that may have other things to do.
+// These tests run complete servers, with their own threads, on a machine that may be busy.
 
 let folder: Awaited<ReturnType<typeof temporaryFolder>>;
 let cluster: TestCluster;
@@ -36,7 +36,7 @@ interface MemberList {
 }
 
 const listOf = ({ body }: Answer): MemberList => body as unknown as MemberList;
-/** In the order of their names: that of the list is the order in which they joined. */
+/** Sorted by name, because the list is in join order. */
 const named = (members: readonly { readonly name: string }[]): readonly string[] =>
   members.map(({ name }) => name).sort();
 const voters = (answer: Answer): readonly string[] =>
@@ -50,7 +50,7 @@ function leads(name: string): (answer: Answer) => boolean {
   return (answer) => listOf(answer).items.some((member) => member.leader && member.name === name);
 }
 
-test('members are listed with their role, place and directory, and the log of the one that was asked', async () => {
+test('members are listed with their role, zone and data directory, and the log position of the queried server', async () => {
   const admin = await cluster.admin('s1');
   const { items, log } = await members(
     admin,
@@ -62,7 +62,7 @@ test('members are listed with their role, place and directory, and the log of th
   expect(log.quarantined).toBe(false);
 });
 
-test('the leadership goes where it is told to', async () => {
+test('leadership is transferred to the named member', async () => {
   const admin = await cluster.admin('s2');
   for (const heir of ['s3', 's1']) {
     const { body, status } = await admin.send(`/berth/v1/members/${heir}/transfer`, { method: 'POST' });
@@ -75,7 +75,7 @@ test('a voter becomes a learner and a voter again', async () => {
   const admin = await cluster.admin('s1');
   expect((await admin.send('/berth/v1/members/s3/demote', { method: 'POST' })).status).toBe(200);
   await members(admin, (answer) => voters(answer).join() === 's1,s2');
-  // Refused as long as it is not known to have caught up.
+  // Promotion is rejected until the member is known to have caught up.
   while ((await admin.send('/berth/v1/members/s3/promote', { method: 'POST' })).status === 409);
   await members(admin, (answer) => voters(answer).join() === 's1,s2,s3');
 });
@@ -87,15 +87,15 @@ test.each([
     expect.stringMatching(/^there is no member "s9": the members are s1, s\d, s\d$/),
   ],
   ['/berth/v1/members/s1/sing', 404, 'members can be asked to promote, demote, remove, transfer, not to "sing"'],
-])('%s is refused', async (path, code, message) => {
+])('%s is rejected', async (path, code, message) => {
   const admin = await cluster.admin('s1');
   const { body, status } = await admin.send(path, { method: 'POST' });
   expect([status, body.message]).toEqual([code, message]);
 });
 
-test('a Secret is in no file of any server as it was written, and every server reads it', async () => {
+test('no file on any server contains a Secret in plaintext, and every server can read it', async () => {
   const admin = await cluster.admin('s2');
-  // Random, so that LevelDB leaves it as it is when it compresses.
+  // Random, so that LevelDB's compression does not change it.
   const [secret = '', open = ''] = [randomBytes(64), randomBytes(64)].map((bytes) => bytes.toString('base64'));
   const path = '/api/v1/namespaces/default';
   const create = (resource: string, body: object) =>
@@ -115,7 +115,7 @@ test('a Secret is in no file of any server as it was written, and every server r
   expect(await holding(secret)).toEqual([]);
 });
 
-test('a snapshot over the API is whole and holds what was written before', async () => {
+test('a snapshot from the API is complete and contains earlier writes', async () => {
   const admin = await cluster.admin('s2');
   const file = `${folder.path}/state.snapshot`;
   await admin.download('/berth/v1/snapshot', createWriteStream(file));
@@ -127,7 +127,7 @@ test('a snapshot over the API is whole and holds what was written before', async
   expect([status, body.message]).toEqual([400, 'consistency: must be "linearizable" or "local", got "maybe"']);
 });
 
-test('a change that would lose the quorum is refused with the reason', async () => {
+test('a change that would lose the quorum is rejected with the reason', async () => {
   const admin = await cluster.admin('s1');
   await admin.send('/berth/v1/members/s1/transfer', { method: 'POST' });
   await members(admin, leads('s1'));
@@ -144,7 +144,7 @@ test('a change that would lose the quorum is refused with the reason', async () 
   ]);
 });
 
-test('a member that is gone for good is removed, and the rest goes on', async () => {
+test('a permanently lost member is removed, and the others continue', async () => {
   const admin = await cluster.admin('s1');
   expect((await admin.send('/berth/v1/members/s3/remove', { method: 'POST' })).status).toBe(200);
   const { items } = await members(admin, (answer) => voters(answer).join() === 's1,s2');
@@ -154,7 +154,7 @@ test('a member that is gone for good is removed, and the rest goes on', async ()
   expect((await admin.send(path, { method: 'POST', body })).status).toBe(201);
 });
 
-test('a server that was removed while it was down says so to whoever asks it', async () => {
+test('a server that was removed while it was down reports that to clients', async () => {
   await using removed = await startTestServer({ ...cluster.member('s3'), flags: cluster.flags });
   const admin = await ApiClient.admin(removed);
   const { body, status } = await admin.until('/readyz', ({ body: text }) => String(text).includes('[-]member-of'));
@@ -166,7 +166,7 @@ test('a server that was removed while it was down says so to whoever asks it', a
   expect(servers.body).toMatchObject({ leader: '', reason: expect.stringMatching(sentence) });
 });
 
-test('a cluster whose state lies elsewhere says so', async () => {
+test('a cluster with an external store reports that it has no members', async () => {
   await using other = await temporaryFolder();
   const { openStore } = inMemory();
   await using server = await startTestServer({ name: 'm1', dataDir: other.path, ports: await freePorts(3), openStore });

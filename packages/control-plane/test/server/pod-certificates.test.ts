@@ -65,7 +65,7 @@ describe('trust bundles', () => {
   });
   const isBundle = ({ kind }: { readonly kind: string }): boolean => kind === 'ClusterTrustBundle';
 
-  test('an agent has those that its pods select, and is told when one comes, changes or goes', async () => {
+  test('an agent receives the bundles that its pods select, and their creation, changes and deletion', async () => {
     const path = `${certificates}/clustertrustbundles`;
     for (const [number, live] of [
       [1, 'true'],
@@ -106,7 +106,7 @@ describe('certificates of pods', () => {
     );
   }
 
-  test('a node asks for its pod, and hears what the signer says', async () => {
+  test('a node requests a certificate for its pod and receives the result from the signer', async () => {
     const { metadata } = await podWith('mesh', { podCertificate });
     const name = await ask({ podUid: metadata.uid ?? '' });
     const { body } = await admin.get(`${requests}/${name}`);
@@ -136,7 +136,7 @@ describe('certificates of pods', () => {
     expect(objectOf<PodCertificateRequest>(told.object).status.certificateChain).toBe(chain);
   });
 
-  test('a node gets none for pods of others, nor for volumes that want none', async () => {
+  test('a node gets no certificate for pods of other nodes or for volumes that request none', async () => {
     const elsewhere = await podWith('elsewhere', { podCertificate }, { schedulerName: 'nobody' });
     await expect(ask({ podUid: elsewhere.metadata.uid ?? '' })).rejects.toThrow(/^node n1 has no pod/);
     const own = await podWith('plain', { downwardAPI: {} });

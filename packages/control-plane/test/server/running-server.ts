@@ -26,7 +26,7 @@ export interface ServerArguments {
   readonly world?: World;
 }
 
-/** A whole server on loopback. Ports: API, gateway, peers. */
+/** A complete server on loopback. The ports are API, gateway and peers. */
 export async function startTestServer({ flags = [], openStore, world, ...server }: ServerArguments): Promise<Server> {
   const { dataDir, name } = server;
   const [api, gateway, peer] = server.ports;
@@ -46,7 +46,7 @@ export async function startTestServer({ flags = [], openStore, world, ...server 
   });
 }
 
-/** A store in memory; `store` is a hand on its leadership. */
+/** An in-memory store. `store` gives access to its leadership. */
 export function inMemory(): { readonly openStore: OpenServerStore; readonly store: () => MemoryStore } {
   let store: MemoryStore | undefined;
   return {
@@ -68,7 +68,7 @@ export async function temporaryFolder(): Promise<AsyncDisposable & { readonly pa
   };
 }
 
-/** The fields that tests look at, of whatever kind the answer is. */
+/** The fields that tests inspect, for responses of any kind. */
 export interface AnswerBody {
   readonly [field: string]: unknown;
   readonly id: string;
@@ -109,7 +109,7 @@ export class ApiClient {
   readonly #identity: Partial<AgentIdentity>;
   readonly #agent: Agent | false;
 
-  /** With an agent it keeps its connection; the caller ends that. */
+  /** With an agent, the connection stays open until the caller closes it. */
   constructor(url: string, identity: Partial<AgentIdentity>, agent: Agent | false = false) {
     this.#url = url;
     this.#identity = identity;
@@ -156,7 +156,7 @@ export class ApiClient {
     return await promise;
   }
 
-  /** Writes the body of an answer to a stream as it comes. */
+  /** Pipes a response body to a stream. */
   async download(path: string, to: Writable, headers: Readonly<Record<string, string>> = {}): Promise<void> {
     const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
     const { caCertificate: ca, certificate: cert, privateKey: key } = this.#identity;
@@ -166,7 +166,7 @@ export class ApiClient {
     await pipeline(await promise, to);
   }
 
-  /** Asks until the answer is as wanted. */
+  /** Polls until the response satisfies the condition. */
   async until(path: string, holds: (answer: Answer) => boolean): Promise<Answer> {
     for (;;) {
       const answer = await this.get(path);
@@ -186,7 +186,7 @@ export async function adminIdentity(kubeconfigPath: string): Promise<AgentIdenti
   };
 }
 
-/** Text that is no JSON is answered as it is. */
+/** Returns text that is not JSON unchanged. */
 function parsed(text: string): AnswerBody {
   try {
     return JSON.parse(text);

@@ -9,7 +9,7 @@ profiles:
     strategy: spread
 `;
 
-test('a server schedules by the profiles of its file: each pod as the scheduler that it names', async () => {
+test('a server schedules each pod with the configured profile that the pod names', async () => {
   await using folder = await temporaryFolder();
   const file = join(folder.path, 'profiles.yaml');
   await writeFile(file, configuration);

@@ -23,7 +23,7 @@ function open(overrides: Partial<ServerHomeOptions> = {}) {
   return openServerHome({ world: realWorld, dataDir, name: 's1', settings: {}, ...overrides });
 }
 
-test('the first start makes a cluster, later ones find it again', async () => {
+test('the first start creates a cluster, and later starts reopen it', async () => {
   const first = await open({ settings: { podCidr: '10.1.0.0/16' } });
   expect(first).toMatchObject({
     origin: 'founded',
@@ -36,13 +36,13 @@ test('the first start makes a cluster, later ones find it again', async () => {
   expect((await stat(dataDir)).mode & 0o777).toBe(0o700);
 });
 
-test('a server that is made anew around the authority of a lost one keeps it', async () => {
+test('a server that is recreated with the CA of a lost one keeps that CA', async () => {
   const lost = await open();
   await rm(join(dataDir, 'server.json'));
   expect((await open()).authority.hash).toBe(lost.authority.hash);
 });
 
-test('what is fixed for a cluster cannot be changed by a flag', async () => {
+test('immutable cluster settings cannot be changed by a flag', async () => {
   await open();
   await expect(open({ settings: { podCidr: '10.9.0.0/16' } })).rejects.toThrow(
     'podCidr is 10.244.0.0/16 since the cluster was made and cannot become 10.9.0.0/16',
@@ -61,7 +61,7 @@ test('without its certificate authority a server does not start', async () => {
   await expect(open()).rejects.toThrow('the certificate authority is missing');
 });
 
-test('a server that joins gets all from the cluster, once; a second attempt after a crash comes with the same key', async () => {
+test('a joining server gets its identity from the cluster once, and a retry after a crash uses the same key', async () => {
   const authority = await createCertificateAuthority(realWorld);
   const keys: string[] = [];
   const crash = open({
@@ -106,7 +106,7 @@ test.each([
   { settings: { serviceCidr: '10.96.0.1/16' }, message: '--service-cidr: 10.96.0.1/16 has bits set' },
   { settings: { serviceCidr: '10.244.128.0/20' }, message: 'must not overlap' },
   { settings: { clusterDomain: 'Cluster' }, message: '--cluster-domain: ' },
-])('a cluster is not made with $settings, and nothing is written', async ({ settings, message }) => {
+])('a cluster is not created with $settings, and nothing is written', async ({ settings, message }) => {
   await expect(open({ settings })).rejects.toThrow(message);
   await expect(open()).resolves.toMatchObject({ settings: { podCidr: '10.244.0.0/16' } });
 });

@@ -5,7 +5,7 @@ import { parseServerOptions, serverFlags, serverUsage } from '../../src/server-o
 const sources = { readFile: (path: string): string => `contents of ${path}\n` };
 const parse = (...argv: readonly string[]) => parseServerOptions(argv, sources);
 
-test('nothing but defaults makes a new cluster with the embedded store', () => {
+test('the defaults create a new cluster with the embedded store', () => {
   expect(parse('--name', 's1', '--advertise-address', '10.0.0.1')).toEqual({
     name: 's1',
     dataDir: '/var/lib/berth/server',
@@ -66,7 +66,7 @@ test('an etcd is named by its members, with files for TLS', () => {
   });
 });
 
-test('snapshots go where and as often as told, or nowhere', () => {
+test('snapshots use the configured directory and interval, or are disabled', () => {
   const flags = ['--snapshot-every', '1h', '--snapshot-dir', '/backup', '--snapshot-keep', '48'];
   expect(parse(...flags).snapshots).toEqual({ folder: '/backup', everyMs: 3_600_000, keep: 48 });
   expect(parse('--snapshot-every', 'off').snapshots).toBeUndefined();
@@ -104,7 +104,7 @@ test.each([
   { argv: ['--name', ''], message: '--name must not be empty' },
   { argv: ['--unknown'], message: "Unknown option '--unknown'" },
   { argv: ['extra'], message: 'extra' },
-])('$argv is refused: $message', ({ argv, message }) => {
+])('$argv is rejected: $message', ({ argv, message }) => {
   const parsing = (): unknown => parse(...argv);
   expect(parsing).toThrow(UsageError);
   expect(parsing).toThrow(message);

@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { ApiClient, adminIdentity, freePorts, temporaryFolder } from './running-server.ts';
 
-// Whole servers, with threads and processes of their own, on a machine that may have other things to do.
+// These tests run complete servers, with their own threads and processes, on a machine that may be busy.
 
 const main = fileURLToPath(new URL('../../src/main.ts', import.meta.url));
 
@@ -41,7 +41,7 @@ function run(...flags: readonly string[]): Run {
   };
 }
 
-/** What machines that hang leave at a port: a connection before its handshake and one after it, neither of which ever ends. */
+/** Simulates hung peers: one connection before its handshake and one after it, neither of which ever closes. */
 async function hangingConnections(port: number, kubeconfigPath: string): Promise<readonly Socket[]> {
   const { certificate: cert, privateKey: key } = await adminIdentity(kubeconfigPath);
   const open = (): Socket => connect({ host: '127.0.0.1', port, allowHalfOpen: true }).on('error', () => undefined);
@@ -53,7 +53,7 @@ async function hangingConnections(port: number, kubeconfigPath: string): Promise
   return [plain, secured.on('error', () => undefined)];
 }
 
-test('a mistake on the command line ends with code 2 and a sentence', async () => {
+test('a usage error exits with code 2 and a message', async () => {
   const server = run('--listen', 'nowhere');
   expect(await server.end()).toBe(2);
   expect(server.output()).toBe(
@@ -61,7 +61,7 @@ test('a mistake on the command line ends with code 2 and a sentence', async () =
   );
 });
 
-test('a server says when it is ready, keeps what it acknowledged through SIGKILL, and ends in order on SIGTERM, also when its peers hang', async () => {
+test('a server reports readiness, keeps acknowledged writes through SIGKILL, and stops gracefully on SIGTERM, even if its peers hang', async () => {
   await using folder = await temporaryFolder();
   const [api, gateway, peer] = await freePorts(3);
   const flags = ['--name', 's1', '--data-dir', folder.path, '--listen', `127.0.0.1:${api}`, '--log-level', 'warn'];
@@ -91,7 +91,7 @@ test('a server says when it is ready, keeps what it acknowledged through SIGKILL
   const watched = admin.download(`${path}?watch=true`, events);
   await once(events, 'data');
   second.process.kill('SIGTERM');
-  // A watch that is broken off is an error to its client.
+  // An interrupted watch is an error for its client.
   await expect(watched).resolves.toBeUndefined();
   expect(await second.end()).toBe(0);
 
@@ -102,7 +102,7 @@ test('a server says when it is ready, keeps what it acknowledged through SIGKILL
   );
 });
 
-test('a server whose data directory has become empty founds no second cluster until its marker is deleted', async () => {
+test('a server whose data directory has become empty creates no second cluster until its marker is deleted', async () => {
   await using folder = await temporaryFolder();
   const dataDir = `${folder.path}/data`;
   const [api, gateway, peer] = await freePorts(3);

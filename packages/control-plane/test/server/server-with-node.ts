@@ -10,7 +10,7 @@ interface ServerWithNode extends AsyncDisposable {
   readonly agent: ScriptedAgent;
 }
 
-/** A whole server over a store in memory, with the scripted node `n1`, ready for pods in `default`. */
+/** A complete server over an in-memory store, with the scripted node `n1`, ready for pods in `default`. */
 export async function startServerWithNode(): Promise<ServerWithNode> {
   await using starting = new AsyncDisposableStack();
   const { path: dataDir } = starting.use(await temporaryFolder());
@@ -25,7 +25,7 @@ export async function startServerWithNode(): Promise<ServerWithNode> {
   return { dataDir, server, admin, agent, [Symbol.asyncDispose]: () => started.disposeAsync() };
 }
 
-/** Joins with a new token and reports a node with room for pods. `ports` are those that the server was started with. */
+/** Joins with a new token and reports a node with capacity for pods. `ports` are the server's ports. */
 export async function joinScriptedNode(
   {
     admin,

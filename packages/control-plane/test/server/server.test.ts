@@ -6,7 +6,7 @@ import { objectOf, ScriptedAgent } from '../gateway/scripted-agent.ts';
 import { type Answer, ApiClient, freePorts, inMemory, startTestServer, temporaryFolder } from './running-server.ts';
 import { joinScriptedNode } from './server-with-node.ts';
 
-// Whole servers, with threads and processes of their own, on a machine that may have other things to do.
+// These tests run complete servers, with their own threads and processes, on a machine that may be busy.
 
 let folder: Awaited<ReturnType<typeof temporaryFolder>>;
 let ports: readonly number[];
@@ -44,7 +44,7 @@ describe('the API', () => {
     expect((await admin.get(`${path}/a`)).body['data']).toEqual({ x: 'y' });
   });
 
-  test('asks everybody else who they are', async () => {
+  test('requires authentication from all other clients', async () => {
     const nobody = new ApiClient(server.url, {});
     expect(await nobody.get('/api/v1/pods')).toMatchObject({ status: 401, body: { reason: 'Unauthorized' } });
     const bearer = { headers: { authorization: 'Bearer made-up' } };
@@ -55,7 +55,7 @@ describe('the API', () => {
       expect((await nobody.get(path)).status).toBe(200);
   });
 
-  test('refuses a node, in the words of Kubernetes', async () => {
+  test('denies a node with the Kubernetes error message', async () => {
     const identity = await joinCluster({ url: server.url, token: await newToken('agent'), name: 'curious' });
     const node = new ApiClient(server.url, identity);
     const { status, body } = await node.get('/api/v1/namespaces/default/secrets');
@@ -66,7 +66,7 @@ describe('the API', () => {
     expect((await node.get('/berth/v1/tokens')).status).toBe(403);
   });
 
-  test('makes, lists and revokes join tokens', async () => {
+  test('creates, lists and revokes join tokens', async () => {
     const created = await admin.send('/berth/v1/tokens', {
       method: 'POST',
       body: { role: 'agent', ttlSeconds: 600, description: 'rack 7' },
@@ -93,12 +93,12 @@ describe('the API', () => {
       message: 'ttlSeconds: must be a whole number from 60 to 31536000, got 0',
     },
     { body: { role: 'agent', description: 7 }, message: 'description: must be a text of at most 200 characters' },
-  ])('refuses a token like $body', async ({ body, message }) => {
+  ])('rejects a token like $body', async ({ body, message }) => {
     const answer = await admin.send('/berth/v1/tokens', { method: 'POST', body });
     expect(answer).toMatchObject({ status: 400, body: { reason: 'BadRequest', message } });
   });
 
-  test('tells of its servers', async () => {
+  test('lists its servers', async () => {
     const { body } = await admin.until('/berth/v1/servers', ({ body }) => body.items[0]?.zone !== undefined);
     expect(body).toMatchObject({
       servedBy: 's1',
@@ -107,7 +107,7 @@ describe('the API', () => {
     });
   });
 
-  test('measures itself, also on the loopback port', async () => {
+  test('exposes metrics, also on the loopback port', async () => {
     const { body } = await admin.get('/metrics');
     for (const name of ['berth_store_has_leader 1', 'berth_gateway_sessions', 'nodejs_eventloop_lag_seconds'])
       expect(body).toContain(name);
@@ -153,7 +153,7 @@ describe('a node', () => {
     await admin.until(`${pods}/web`, ({ status }) => status === 404);
   });
 
-  test('that goes away without a word is Unknown soon after, and Ready again when it is back', async () => {
+  test('that disappears becomes Unknown soon after, and Ready again when it is back', async () => {
     const readyOf = ({ body }: Answer) => body.status?.conditions?.find(({ type }) => type === 'Ready');
     const agent = await joinedAgent('n2');
     await admin.until('/api/v1/nodes/n2', (answer) => readyOf(answer)?.status === 'True');
@@ -169,7 +169,7 @@ describe('a node', () => {
   });
 });
 
-test('a server that stops sends its agents away and frees its ports; started again it is the same server', async () => {
+test('a stopping server redirects its agents and frees its ports, and keeps its identity after a restart', async () => {
   await using own = await temporaryFolder();
   const ownPorts = await freePorts(3);
   const start = () =>

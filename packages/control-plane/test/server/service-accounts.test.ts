@@ -27,7 +27,7 @@ async function tokenOf(account: string, spec: object = {}): Promise<string> {
   return (body.status as { readonly token?: string }).token ?? '';
 }
 
-/** Whoever has nothing but a token. */
+/** Sends a request with only a bearer token. */
 async function ask(token: string, path: string): Promise<Answer> {
   return new ApiClient(server.url, {}).send(path, { headers: { authorization: `Bearer ${token}` } });
 }
@@ -54,7 +54,7 @@ function askAsNode(request: Partial<agentV1.PodTokenRequest>): Promise<string> {
 }
 
 describe('a token of a service account', () => {
-  test('says who asks; what he may do is up to roles', async () => {
+  test('identifies the account, whose permissions come from RBAC', async () => {
     await create(`${core}/serviceaccounts`, { metadata: { name: 'app' } });
     const token = await tokenOf('app');
     expect(await ask(token, `${core}/pods`)).toMatchObject({
@@ -77,7 +77,7 @@ describe('a token of a service account', () => {
     expect((await ask(token, `${core}/secrets`)).status).toBe(403);
   });
 
-  test('is refused for another audience than the API, when it was changed, and when it has ended', async () => {
+  test('is rejected if it has another audience, was modified, or has expired', async () => {
     const token = await tokenOf('app', { audiences: ['vault'] });
     expect(await ask(token, `${core}/pods`)).toMatchObject({
       status: 401,
@@ -95,7 +95,7 @@ describe('a token of a service account', () => {
     ).toContain('may not specify a duration less than 10 minutes');
   });
 
-  test('ends with its account, and is not good for the next one of that name', async () => {
+  test('is invalidated with its account, and is not valid for a new account with that name', async () => {
     await create(`${core}/serviceaccounts`, { metadata: { name: 'short' } });
     const token = await tokenOf('short');
     expect((await ask(token, '/api')).status).toBe(200);
@@ -156,7 +156,7 @@ describe('a pod', () => {
       await expect(askAsNode({ ...request, ...other })).rejects.toThrow('no volume of the pod asks for a token');
   });
 
-  test('has a token by its node, which gets none for anything else', async () => {
+  test('gets a token through its node, which cannot get any other token', async () => {
     const pod = await podOnNode('own');
     const token = await askAsNode({ podUid: pod.metadata.uid ?? '' });
     expect((await ask(token, '/api')).status).toBe(200);
@@ -173,7 +173,7 @@ describe('a pod', () => {
     await expect(askAsNode({ podUid: elsewhere.metadata.uid })).rejects.toThrow(/^node n1 has no pod/);
   });
 
-  test('takes its token with it when it goes', async () => {
+  test('invalidates its token when it is deleted', async () => {
     const pod = await podOnNode('gone');
     const token = await askAsNode({ podUid: pod.metadata.uid ?? '' });
     expect((await ask(token, '/api')).status).toBe(200);
@@ -201,7 +201,7 @@ describe('a Secret for a service account', () => {
     expect((await ask(token, `${core}/pods`)).status).toBe(401);
   });
 
-  test('gets it when the account comes later, and goes with the account', async () => {
+  test('gets its token when the account is created later, and is deleted with the account', async () => {
     expect(tokenIn(await create(`${core}/secrets`, secret('late-token', 'late')))).toBe('');
     await create(`${core}/serviceaccounts`, { metadata: { name: 'late' } });
     const filled = await admin.until(`${core}/secrets/late-token`, (answer) => tokenIn(answer) !== '');
@@ -211,7 +211,7 @@ describe('a Secret for a service account', () => {
   });
 });
 
-/** A controller as its users write it: for each ConfigMap with a label it makes another one. */
+/** A typical user-written controller: for each ConfigMap with a label, it creates another one. */
 describe('an operator with the official client', () => {
   let config: KubeConfig;
   beforeAll(async () => {
@@ -226,7 +226,7 @@ describe('an operator with the official client', () => {
     );
   });
 
-  test('is refused without a role, in a sentence that names verb, resource, namespace and user', async () => {
+  test('is denied without a role, with a message that names the verb, resource, namespace and user', async () => {
     const refusal = await config
       .makeApiClient(CoreV1Api)
       .listNamespacedConfigMap({ namespace: 'default' })
@@ -236,7 +236,7 @@ describe('an operator with the official client', () => {
     );
   });
 
-  test('works with one', async () => {
+  test('works with a role', async () => {
     const rules = [{ apiGroups: [''], resources: ['configmaps'], verbs: ['get', 'list', 'watch', 'create'] }];
     await create(`${rbac}/roles`, { metadata: { name: 'operator' }, rules });
     await create(`${rbac}/rolebindings`, {

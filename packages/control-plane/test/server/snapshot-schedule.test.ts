@@ -3,7 +3,7 @@ import { verifySnapshot } from '@berth/store';
 import { expect, test } from 'vitest';
 import { ApiClient, freePorts, startTestServer, temporaryFolder } from './running-server.ts';
 
-test('a server saves snapshots by itself, keeps the newest, and tells when the last one was saved', async () => {
+test('a server saves scheduled snapshots, keeps the newest, and reports the time of the last one', async () => {
   await using folder = await temporaryFolder();
   const snapshots = `${folder.path}/snapshots`;
   const flags = ['--snapshot-every', '1s', '--snapshot-keep', '2', '--snapshot-dir', snapshots];

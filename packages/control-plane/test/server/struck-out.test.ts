@@ -12,25 +12,25 @@ import { type Answer, type Door, doors, type House, type Visitor } from './doors
 import { ApiClient, startTestServer, temporaryFolder } from './running-server.ts';
 import { TestCluster } from './test-cluster.ts';
 
-type Kind = 'an administrator' | 'an administrator of before' | 'a node' | 'a server' | 'a server of before';
+type Kind = 'an administrator' | 'an administrator without a record' | 'a node' | 'a server' | 'a server without a record';
 
-/** The doors that are there for each: open as long as nobody strikes it out. */
+/** The endpoints that each kind of client may use until it is revoked. */
 const ownDoors: Readonly<Record<Kind, readonly Door[]>> = {
-  'an administrator': ['the API', 'what is told without a quorum'],
-  'an administrator of before': ['the API', 'what is told without a quorum'],
+  'an administrator': ['the API', 'the routes that work without a quorum'],
+  'an administrator without a record': ['the API', 'the routes that work without a quorum'],
   'a node': ['sessions of agents', 'tunnels of agents', 'streams of agents', 'renewal'],
   'a server': [
     'the API',
-    'questions between servers',
-    'questions to agents of other servers',
+    'queries between servers',
+    'requests to agents of other servers',
     'relays between servers',
-    'the consensus group',
+    'the Raft transport',
   ],
-  'a server of before': ['the API', 'questions between servers', 'reports between servers', 'the consensus group'],
+  'a server without a record': ['the API', 'queries between servers', 'reports between servers', 'the Raft transport'],
 };
 const kinds = Object.keys(ownDoors) as Kind[];
 
-/** A key that nobody ever wrote down is like any new one to a cluster that is joined with a token. */
+/** A key that was never registered can join with a token like any new key. */
 const everyDoor = (kind: Kind): readonly Door[] =>
   (Object.keys(doors) as Door[]).filter((door) => door !== 'joining with the old key' || !kind.endsWith('of before'));
 
@@ -46,11 +46,11 @@ beforeAll(async () => {
   const authority = await authorityOf('s1');
   visitors = {
     'an administrator': await newAdmin(admin, authority, 'jane'),
-    'an administrator of before': await certified(authority, { kind: 'admin', name: 'berth-admin' }),
+    'an administrator without a record': await certified(authority, { kind: 'admin', name: 'berth-admin' }),
     'a node': { name: 'n1', ...(await join('s1', { token: agentToken, name: 'n1' })) },
     'a server': await newServer(admin, 's4'),
     // Since it joined it has renewed its certificate, with another key.
-    'a server of before':
+    'a server without a record':
       (await newServer(admin, 's0')) && (await certified(authority, { kind: 'server', name: 's0' })),
   };
 });
@@ -66,7 +66,7 @@ function houseOf(name: string): House {
   return { apiUrl: urlOf(name), gateway: `127.0.0.1:${gateway}`, peers: `127.0.0.1:${peers}`, agentToken };
 }
 
-/** The authority as every server has it on disk. */
+/** The CA, which every server has on disk. */
 async function authorityOf(name: string): Promise<CertificateAuthority> {
   const pki = `${cluster.member(name).dataDir}/pki`;
   const [certificate, privateKey] = await Promise.all(
@@ -75,7 +75,7 @@ async function authorityOf(name: string): Promise<CertificateAuthority> {
   return certificateAuthority(realWorld, { certificate: certificate ?? '', privateKey: privateKey ?? '' });
 }
 
-/** As versions did it that kept no records. */
+/** Issues a certificate without a record, as earlier versions did. */
 async function certified(authority: CertificateAuthority, identity: Identity): Promise<Visitor> {
   const { privateKey, publicKey } = await generateKeyPair();
   const certificate = await authority.issue(identity, publicKey, [identity.name]);
@@ -103,7 +103,7 @@ async function newServer(admin: ApiClient, name: string): Promise<Visitor> {
   return { name, ...(await join('s1', { token: body.token, name, server })) };
 }
 
-/** Asks again, as machines do, while an election goes on. */
+/** Retries during an election, as real machines do. */
 async function join(server: string, options: Omit<JoinClusterOptions, 'url' | 'keys'>): Promise<Joined> {
   const keys = await generateKeyPair();
   for (;;) {
@@ -115,25 +115,25 @@ async function join(server: string, options: Omit<JoinClusterOptions, 'url' | 'k
   }
 }
 
-/** What every given door of every running server says; one line for each that says something else. */
+/** Tries the given endpoints on every running server, and returns a line for each unexpected result. */
 async function others(wanted: Answer, kind: Kind, asked: readonly Door[]): Promise<readonly string[]> {
   const lines: string[] = [];
   for (const server of cluster.running.keys())
     for (const door of asked) {
       let answer = await doors[door](houseOf(server), visitors[kind]);
       // An election may be going on.
-      while (answer === 'not now') answer = await doors[door](houseOf(server), visitors[kind]);
+      while (answer === 'unavailable') answer = await doors[door](houseOf(server), visitors[kind]);
       if (answer !== wanted) lines.push(`${server}, ${door}: ${answer}`);
     }
   return lines;
 }
 
 test.each(kinds)('%s is let in where it belongs', async (kind) => {
-  expect(await others('let in', kind, ownDoors[kind])).toEqual([]);
+  expect(await others('accepted', kind, ownDoors[kind])).toEqual([]);
 });
 
-describe('struck out', () => {
-  test('while one server is away: what was open ends on the others', async () => {
+describe('revocation', () => {
+  test('while one server is down closes open connections on the others', async () => {
     await cluster.stop('s2');
     const admin = await cluster.admin('s1');
     await admin.until('/api/v1/namespaces/default', ({ status: code }) => code === 200);
@@ -155,7 +155,7 @@ describe('struck out', () => {
     expect((await agent.end())?.code).toBe(status.UNAUTHENTICATED);
   });
 
-  test('the server that was away lets nobody in before it can know, not even to what it has', async () => {
+  test('the server that was down accepts no client before it has loaded the revocations, even for cached data', async () => {
     await cluster.stopAll();
     const alone = await startTestServer({ ...cluster.member('s2'), flags: cluster.flags });
     cluster.running.set('s2', alone);
@@ -165,39 +165,39 @@ describe('struck out', () => {
     await Promise.all(['s1', 's3'].map((name) => cluster.run(name)));
     await alone.ready();
     expect([code, body.message]).toEqual([503, expect.stringContaining('does not know yet who was shut out')]);
-    // The connection ends as soon as the server knows: then a new one tells.
+    // The connection closes as soon as the server has the revocation, so a new connection gives the result.
     const path = '/api/v1/namespaces?consistency=stale';
     const known = await client.until(path, ({ status }) => status !== 503).catch(() => client.get(path));
     expect(known.status).toBe(401);
   });
 
   test.each(kinds)('%s is refused at every door of every server', async (kind) => {
-    expect(await others('refused', kind, everyDoor(kind))).toEqual([]);
+    expect(await others('rejected', kind, everyDoor(kind))).toEqual([]);
   });
 
-  test('and still is after all servers were started again', async () => {
+  test('persists after all servers are restarted', async () => {
     const names = [...cluster.running.keys()];
     await cluster.stopAll();
     await Promise.all(names.map((name) => cluster.run(name)));
-    for (const kind of kinds) expect(await others('refused', kind, everyDoor(kind)), kind).toEqual([]);
+    for (const kind of kinds) expect(await others('rejected', kind, everyDoor(kind)), kind).toEqual([]);
   });
 
-  test('the kubeconfigs of the servers themselves are as good as before', async () => {
+  test('does not affect the kubeconfigs of the servers themselves', async () => {
     for (const name of cluster.running.keys())
       expect((await (await cluster.admin(name)).get('/api/v1/namespaces')).status).toBe(200);
   });
 
-  test('a node comes back by joining anew, with another key', async () => {
+  test('a revoked node can rejoin with another key', async () => {
     const identity = await join('s2', { token: agentToken, name: 'n1' });
     using agent = new ScriptedAgent(cluster.gatewayOf('s3'), 'n1', identity);
     agent.hello();
     agent.keepAlive();
     await agent.next('synced');
-    expect(await others('refused', 'a node', ['sessions of agents', 'renewal'])).toEqual([]);
+    expect(await others('rejected', 'a node', ['sessions of agents', 'renewal'])).toEqual([]);
   });
 });
 
-test('a node whose object was deleted stays away until it joins anew, and is cordoned as it was', async () => {
+test('a node whose object was deleted is rejected until it rejoins, and keeps its cordon', async () => {
   const admin = await cluster.admin('s1');
   const path = '/api/v1/nodes/n2';
   const identity = await join('s1', { token: agentToken, name: 'n2' });
@@ -220,7 +220,7 @@ test('a node whose object was deleted stays away until it joins anew, and is cor
   expect(body.spec).toMatchObject({ unschedulable: true });
 });
 
-/** Follows all namespaces. */
+/** Watches all namespaces. */
 function openWatch(
   url: string,
   { caCertificate: ca, certificate: cert, privateKey: key }: Visitor,

@@ -12,7 +12,7 @@ import { generateKeyPair, issueCertificate } from '../../src/security/x509.ts';
 import type { Server } from '../../src/server.ts';
 import { ApiClient, freePorts, inMemory, startTestServer, temporaryFolder } from './running-server.ts';
 
-/** Every route of a whole server, as the HTTP framework was told of it. */
+/** Every route of a complete server, as registered with Fastify. */
 const routes: { readonly method: string; readonly url: string }[] = [];
 
 let folder: Awaited<ReturnType<typeof temporaryFolder>>;
@@ -69,7 +69,7 @@ afterAll(async () => {
   await folder[Symbol.asyncDispose]();
 });
 
-/** Somebody with a certificate of the cluster's authority. */
+/** A user with a certificate from the cluster CA. */
 async function member(commonName: string, organization: string): Promise<ApiClient> {
   const [certificate, privateKey] = await Promise.all(
     ['ca.crt', 'ca.key'].map((name) => readFile(join(folder.path, 'pki', name), 'utf8')),
@@ -128,7 +128,7 @@ function collectionOf({ apiVersion, group, plural }: Kind, place: string): strin
   return `/${group === '' ? 'api' : 'apis'}/${apiVersion}${place}/${plural}`;
 }
 
-/** All that can be asked of a kind in a place, sub-resources too. */
+/** Every possible request for a kind in a scope, including subresources. */
 function requestsFor(kind: Kind, place: string): readonly Asked[] {
   const { subresources, verbs } = kind;
   const root = collectionOf(kind, place);
@@ -149,7 +149,7 @@ function requestsFor(kind: Kind, place: string): readonly Asked[] {
   ];
 }
 
-/** Asks with the team's certificate and with its token: one line for a request, or two where they are answered differently. */
+/** Sends each request with the team's certificate and its token. Returns one line, or two if the responses differ. */
 async function answers(asked: readonly Asked[]): Promise<readonly string[]> {
   const headers = { authorization: `Bearer ${token}` };
   const lines = asked.flatMap(({ method, path }) => {
@@ -160,7 +160,7 @@ async function answers(asked: readonly Asked[]): Promise<readonly string[]> {
   return [...new Set(await Promise.all(lines))];
 }
 
-describe('what is open', () => {
+describe('an open watch', () => {
   /** Resolves when the first event is there. */
   const watching = async (
     who: ApiClient,
@@ -175,7 +175,7 @@ describe('what is open', () => {
     return { ended };
   };
 
-  test('ends when a role is taken away, and what others have open goes on', async () => {
+  test('is closed when its role is removed, while those of other users continue', async () => {
     await create('/api/v1/namespaces', { metadata: { name: 'short' } });
     await bind('short', 'view', 'jane');
     await admin.until('/api/v1/namespaces/short/configmaps/kube-root-ca.crt', ({ status }) => status === 200);
@@ -187,7 +187,7 @@ describe('what is open', () => {
     expect(await Promise.race([kept.ended, 'open'])).toBe('open');
   });
 
-  test('ends with the service account whose token opened it', async () => {
+  test('is closed when the service account whose token opened it is deleted', async () => {
     const accounts = '/api/v1/namespaces/team/serviceaccounts';
     await create(accounts, { metadata: { name: 'robot' } });
     await create('/apis/rbac.authorization.k8s.io/v1/namespaces/team/rolebindings', {
@@ -213,7 +213,7 @@ describe('a team with the role admin in its namespace', () => {
     expect((await answers(asked)).filter((answer) => !answer.endsWith(' 403'))).toEqual([]);
   });
 
-  test('may do nothing with what belongs to the whole cluster, or with all namespaces at once', async () => {
+  test('may do nothing with cluster-scoped resources or across all namespaces', async () => {
     const everywhere = kinds.flatMap((kind) =>
       requestsFor(kind, '').filter(({ path }) => !kind.namespaced || !path.includes('/x')),
     );
@@ -222,7 +222,7 @@ describe('a team with the role admin in its namespace', () => {
     expect(open.filter((answer) => !/^GET \S*\/clustertrustbundles\b/.test(answer))).toEqual([]);
   });
 
-  test('may ask on no path of its own but who and what is there', async () => {
+  test('may use no non-resource path except those for identity and discovery', async () => {
     const own = routes.filter(({ url }) => !/^\/(api\/:version|apis\/:group\/:version)\/\*$|^\/api\/v1\//.test(url));
     const asked = own.map(({ method, url }) => ({ method, path: url.replaceAll(/:\w+|\*/g, 'x') }));
     expect(asked.length).toBeGreaterThan(30);
@@ -265,7 +265,7 @@ describe('a team with the role admin in its namespace', () => {
     `);
   });
 
-  test('reads and changes every kind in its own namespace, but for those that default roles leave out', async () => {
+  test('reads and changes every kind in its own namespace, except those that the default roles omit', async () => {
     const refused = async (method: string, query: string): Promise<readonly string[]> => {
       const asked = kinds
         .filter(({ namespaced }) => namespaced)
@@ -308,7 +308,7 @@ describe('a team with the role admin in its namespace', () => {
     expect((await jane.send('/api/v1/namespaces/team/secrets/a', { method: 'DELETE' })).status).toBe(200);
   });
 
-  test('is refused in the sentence that clients know', async () => {
+  test('is denied with the standard Kubernetes message', async () => {
     const refusal = async (path: string) => (await jane.get(path)).body.message;
     expect(await refusal('/api/v1/namespaces/others/pods')).toBe(
       'pods is forbidden: User "jane" cannot list resource "pods" in API group "" in the namespace "others"',
@@ -323,7 +323,7 @@ describe('a team with the role admin in its namespace', () => {
   });
 });
 
-describe('whoever gives roles to others', () => {
+describe('a user who grants roles', () => {
   const rbac = '/apis/rbac.authorization.k8s.io/v1/namespaces/team';
   const role = (name: string, resource: string) => ({
     metadata: { name },
@@ -336,13 +336,13 @@ describe('whoever gives roles to others', () => {
   });
   const post = (path: string, body: object) => jane.send(`${rbac}/${path}`, { method: 'POST', body });
 
-  test('can write and bind what he may do himself', async () => {
+  test('can write and bind roles with permissions that they hold', async () => {
     expect((await post('roles', role('reader', 'pods'))).status).toBe(201);
     expect((await post('rolebindings', binding('Role', 'reader'))).status).toBe(201);
     expect((await post('rolebindings', binding('ClusterRole', 'view'))).status).toBe(201);
   });
 
-  test('cannot write a role with more than that', async () => {
+  test('cannot write a role with more permissions', async () => {
     const { body, status } = await post('roles', role('climber', 'nodes'));
     expect(status).toBe(403);
     expect(body.message).toBe(
@@ -351,7 +351,7 @@ describe('whoever gives roles to others', () => {
     );
   });
 
-  test('cannot add it to a role later, nor bind a role that has it', async () => {
+  test('cannot add such a permission to a role later, or bind a role that has it', async () => {
     const path = `${rbac}/roles/reader`;
     const patch = { rules: [{ apiGroups: ['*'], resources: ['*'], verbs: ['*'] }] };
     const headers = { 'content-type': 'application/merge-patch+json' };
@@ -360,7 +360,7 @@ describe('whoever gives roles to others', () => {
     expect((await post('rolebindings', binding('Role', 'absent'))).status).toBe(404);
   });
 
-  test('can bind a role that he lacks when another role allows him to', async () => {
+  test('can bind a role that they lack if they have the bind permission', async () => {
     await create(rbac.replace('/namespaces/team', '/clusterroles'), {
       metadata: { name: 'binder' },
       rules: [

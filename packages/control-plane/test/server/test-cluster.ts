@@ -7,7 +7,7 @@ interface Member {
   readonly ports: readonly number[];
 }
 
-/** A hand-over of the leadership has to fit into it, with its writes to a busy disk: these alone can take 400 ms. */
+/** A leadership transfer must fit into it, including writes to a busy disk, which alone can take 400 ms. */
 export const electionTimeout = '2s';
 
 /** Three servers in this process, the second and third joined by token. */
@@ -56,7 +56,7 @@ export class TestCluster implements AsyncDisposable {
     await server?.[Symbol.asyncDispose]();
   }
 
-  /** One after the other: a leader that goes together with its heir waits seconds for it to take over. */
+  /** Stops the servers one by one: a leader that stops together with its successor waits seconds for the transfer. */
   async stopAll(): Promise<void> {
     for (const name of [...this.running.keys()]) await this.stop(name);
   }

@@ -1,15 +1,16 @@
 import { isMainThread } from 'node:worker_threads';
 
 /**
- * Loaded into a process before anything else (`--import`): measures how much processor time its main thread spends without looking whether
- * somebody has come, which is how long `/livez` has to wait where nothing else runs. Any message asks for what was found since the last one.
+ * Preloaded with `--import`. Measures the longest CPU time that the main thread spends without yielding to the event
+ * loop, which is how long `/livez` waits on an idle machine. Any IPC message requests a report and resets the
+ * measurement.
  */
 export interface TurnReport {
-  /** Processor time, not time on the clock: what other processes do does not count. */
+  /** CPU time, not wall time, so that other processes do not count. */
   readonly longestMs: number;
   /** Of the whole process, as the kernel counts it. */
   readonly residentBytes: number;
-  /** Texts that the thread for large bodies has read or refused, since the process began. */
+  /** The bodies that the worker thread has decoded or rejected since the process started. */
   readonly textsReadAside: number;
 }
 

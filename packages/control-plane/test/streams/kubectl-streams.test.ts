@@ -16,12 +16,12 @@ beforeAll(async () => {
 });
 afterAll(() => host[Symbol.asyncDispose]());
 
-/** Every release: they speak SPDY, WebSocket, or one inside the other. */
+/** Runs with every release, because they use SPDY, WebSocket, or SPDY over WebSocket. */
 describe.each(presentReleases())('kubectl %s', (release) => {
   const path = kubectlPath(release) ?? '';
   const start = (...args: readonly string[]) => spawn(path, ['--kubeconfig', host.server.kubeconfig, ...args]);
 
-  test('exec shows both outputs and ends with the code of the command', async () => {
+  test('exec shows stdout and stderr and exits with the code of the command', async () => {
     const home = join(host.server.folder, release);
     await mkdir(home);
     const script = 'echo to see; echo to hear >&2; exit 3';
@@ -44,7 +44,7 @@ describe.each(presentReleases())('kubectl %s', (release) => {
     expect(Buffer.concat(chunks).equals(bytes)).toBe(true);
   });
 
-  test('attach -i speaks to the program of the container', async () => {
+  test('attach -i connects to the process of the container', async () => {
     const child = start('attach', '-i', 'box');
     child.stdin.end('hello\n');
     expect(await text(child.stdout)).toBe('hello\n');
@@ -67,7 +67,7 @@ describe.each(presentReleases())('kubectl %s', (release) => {
   });
 });
 
-/** Goes on reading: kubectl ends when nobody does. */
+/** Keeps reading afterwards, because kubectl exits if its output is not read. */
 async function localPort(output: Readable): Promise<number> {
   let said = '';
   for await (const bytes of output.iterator({ destroyOnReturn: false })) {

@@ -8,16 +8,16 @@ import type { ExecStream, OpenStream, StreamRequest } from '../../src/http/strea
 
 const success = Buffer.from('{"metadata":{},"status":"Success"}');
 
-/** A node whose containers are this machine: commands run here, connections are made here. */
+/** A fake node that runs commands and opens connections on this machine. */
 export class LocalNode {
   readonly asked: StreamRequest[] = [];
-  /** What clients have said about the size of their terminals. */
+  /** The terminal sizes that clients have sent. */
   readonly sizes: string[] = [];
   /** Programs and connections that are open. */
   open = 0;
-  /** Called instead of running anything, when it is there. */
+  /** If set, called instead of opening a stream. */
   refuse: ((signal: AbortSignal) => Promise<never>) | undefined;
-  /** Streams are opened only once this resolves, as by an agent that takes its time to connect. */
+  /** Streams open only after this resolves, which simulates an agent that connects slowly. */
   connecting: Promise<void> | undefined;
 
   readonly openStream: OpenStream = async (_nodeName, request, signal) => {

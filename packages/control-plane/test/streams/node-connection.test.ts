@@ -7,7 +7,7 @@ import { join, NodeConnection } from '../../src/streams/node-connection.ts';
 
 const words = Buffer.alloc(50_000, 'x');
 
-/** A program has said something and closed the connection, all before anybody reads. */
+/** A connection whose remote side has written data and closed before any read. */
 async function endedConnection() {
   const [near, far] = duplexPair();
   const agent = new ChannelSocket(far);
@@ -20,14 +20,14 @@ async function endedConnection() {
   return connection;
 }
 
-test('a reader who is slow gets all that a program said before it closed the connection', async () => {
+test('a slow reader gets all data that was sent before the connection closed', async () => {
   const connection = await endedConnection();
   const closed = once(connection, 'close');
   expect(Buffer.concat(await connection.toArray())).toEqual(words);
   await closed;
 });
 
-test('a client who leaves without reading leaves no connection behind', async () => {
+test('a client that disconnects without reading leaves no connection open', async () => {
   const connection = await endedConnection();
   const client = new PassThrough({ highWaterMark: 1 });
   const over = join(client, connection);

@@ -20,7 +20,7 @@ test.each([
   expect(portOf(name, ports)).toBe(wanted);
 });
 
-/** Of a service with two ports and one endpoint, which is no pod. */
+/** The target for a Service with two ports and one endpoint that is not a pod. */
 function serviceTarget(name: string, address: string): ProxyTarget {
   const named = (http: number, metrics: number) =>
     Object.entries({ http, metrics }).map(([portName, port]) => ({ name: portName, port }));
@@ -40,11 +40,11 @@ test.each([
   expect(serviceTarget(name, '192.0.2.7').port).toBe(wanted);
 });
 
-test.each(['0.0.0.0', '127.0.0.2', '169.254.1.1', '224.0.0.1', '::1'])('an endpoint at %s is no target', (address) => {
+test.each(['0.0.0.0', '127.0.0.2', '169.254.1.1', '224.0.0.1', '::1'])('an endpoint at %s is not allowed', (address) => {
   expect(() => serviceTarget('web:80', address)).toThrow(`address not allowed: ${address}`);
 });
 
-/** Of a service in `a` whose only endpoint, 10.244.0.7, refers to a pod. */
+/** The route for a Service in `a` whose only endpoint, 10.244.0.7, refers to a pod. */
 function referredWay(namespace: string, podIP: string): ProxyTarget['way'] {
   const endpoints = [{ addresses: ['10.244.0.7'], targetRef: { kind: 'Pod', namespace, name: 'web' } }];
   const objects: Readonly<Record<string, object>> = {

@@ -62,7 +62,7 @@ const objects = '/api/v1/namespaces/default';
 
 describe('a request through the API', () => {
   test.each(['GET', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'])(
-    '%s reaches the program of a pod as it is',
+    '%s reaches the application in a pod unchanged',
     async (method) => {
       const { answer, body } = await ask(`${objects}/pods/box:${port}/proxy/a//b%2Fc?d=e&f`, method);
       expect([answer.statusCode, answer.headers['x-of'], body]).toEqual([
@@ -73,16 +73,16 @@ describe('a request through the API', () => {
     },
   );
 
-  test('carries a body longer than those of the API', async () => {
+  test('can have a body above the size limit of the API', async () => {
     const { body } = await ask(`${objects}/pods/box:${port}/proxy/`, 'POST', Buffer.alloc(5_000_000));
     expect(body).toContain('POST / 5000000');
   });
 
-  test('is answered with the code of the program', async () => {
+  test('returns the status code of the application', async () => {
     expect((await ask(`${objects}/pods/box:${port}/proxy/teapot`)).answer.statusCode).toBe(418);
   });
 
-  test('to the program itself is sent on to its folder, and its own ways stay below', async () => {
+  test('without a trailing slash is redirected, and redirects of the application stay below the proxy path', async () => {
     const bare = await ask(`${objects}/pods/box:${port}/proxy?a=b`);
     expect([bare.answer.statusCode, bare.answer.headers.location]).toEqual([
       301,
@@ -92,7 +92,7 @@ describe('a request through the API', () => {
     expect(moved.answer.headers.location).toBe(`${objects}/pods/box:${port}/proxy/there?a=b`);
   });
 
-  test('shows pages whose links lead on', async () => {
+  test('returns pages with rewritten links', async () => {
     const prefix = `${objects}/pods/box:${port}/proxy`;
     expect((await ask(`${prefix}/page`)).body).toBe(
       `<a class=x href="${prefix}/there">/there</a><img src='${prefix}/b.png'><a href="//other/">\u00e4</a>`,
@@ -146,7 +146,7 @@ describe('a request through the API', () => {
     .flatMap((addresses = []) => addresses)
     .find(({ family, internal }) => family === 'IPv4' && !internal)?.address;
 
-  test('to a service reaches what is no pod, but nothing of the server itself', async () => {
+  test('to a service reaches endpoints that are not pods, but not the server itself', async () => {
     site.close();
     site.listen(0, '0.0.0.0');
     await once(site, 'listening');
@@ -165,7 +165,7 @@ describe('a request through the API', () => {
     expect((await ask(`${objects}/services/itself/proxy/x`)).answer.statusCode).not.toBe(200);
   });
 
-  test('may go on as a WebSocket', async () => {
+  test('can be upgraded to a WebSocket', async () => {
     const echo = new WebSocketServer({ server: site });
     echo.on('connection', (socket) => socket.on('message', (data) => socket.send(`${data} again`)));
     const { address, admin, ca } = host.server;
@@ -183,7 +183,7 @@ describe('a request through the API', () => {
     ['to nobody', 'pods/none:80/proxy/', 404, 'pods "none" not found'],
     ['to a port that is none', 'pods/box:x/proxy/', 400, 'port: must be a whole number from 1 to 65535, got "x"'],
     ['for a kind without programs', 'configmaps/a/proxy/', 404, 'the server could not find the requested resource'],
-  ])('%s is refused', async (_what, path, code, message) => {
+  ])('%s is rejected', async (_what, path, code, message) => {
     const { answer, body } = await ask(`${objects}/${path}`);
     expect([answer.statusCode, JSON.parse(body).message]).toEqual([code, message]);
   });

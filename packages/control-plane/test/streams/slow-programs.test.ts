@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { acceptWebSocket } from '../../src/streams/web-socket.ts';
 
-test('a client whose data nobody reads hears that the server is there, until it leaves', async () => {
+test('a client whose input is not read receives pongs until it disconnects', async () => {
   const ticks = new Set<() => void>();
   const timers = {
     every(_intervalMs: number, run: () => void) {

@@ -6,7 +6,7 @@ import { openTlsServer } from '../http/tls-server.ts';
 
 const namespace = '/api/v1/namespaces/default';
 
-test('a watch by WebSocket is one message of text per event, until the client leaves', async () => {
+test('a watch over WebSocket sends one text message per event until the client disconnects', async () => {
   await using host = await openTlsServer();
   const { address, ca, server } = host;
   const socket = new WebSocket(`wss://127.0.0.1:${address.port}${namespace}/configmaps?watch=true`, {
@@ -31,7 +31,7 @@ test('a watch by WebSocket is one message of text per event, until the client le
   expect(code).toBe(1005);
 });
 
-test('a log by WebSocket is its bytes in messages', async () => {
+test('a log over WebSocket sends its bytes as messages', async () => {
   await using host = await openTlsServer({
     openTunnel: async () =>
       (async function* () {

@@ -10,14 +10,14 @@ beforeEach(async () => {
 });
 afterEach(() => host[Symbol.asyncDispose]());
 
-/** As client libraries open it: with the sub-protocols that they know. */
+/** Opens a WebSocket with subprotocols, as client libraries do. */
 function open(path: string, ...protocols: readonly string[]): WebSocket {
   const { address, admin, ca } = host.server;
   const url = `wss://127.0.0.1:${address.port}/api/v1/namespaces/default/pods/box/${path}`;
   return new WebSocket(url, [...protocols], { ca, ...admin });
 }
 
-/** What was said on each channel, once the connection is closed. */
+/** The output of each channel, once the connection is closed. */
 async function said(socket: WebSocket): Promise<Readonly<Record<string, string>>> {
   const channels: Record<string, string> = {};
   socket.on('message', (data: Buffer, isBinary) => {
@@ -42,7 +42,7 @@ describe('exec by WebSocket', () => {
   );
 
   test.each([['channel.k8s.io'], ['base64.channel.k8s.io'], []])(
-    'in the first version (%s) it ends with a sentence',
+    'in the first version (%s) it ends with a plain error message',
     async (...protocols) => {
       expect(await said(open(`exec?${script}`, ...protocols))).toEqual({
         1: 'out\n',
@@ -52,7 +52,7 @@ describe('exec by WebSocket', () => {
     },
   );
 
-  test('from version 5 on a client can end the input alone', async () => {
+  test('from version 5 on, a client can close only stdin', async () => {
     const socket = open('exec?command=cat&stdin=true&stdout=true', 'v5.channel.k8s.io');
     const all = said(socket);
     await once(socket, 'open');
@@ -70,7 +70,7 @@ describe('exec by WebSocket', () => {
     socket.terminate();
   });
 
-  test('a client that leaves before its command runs is no fault of the server', async () => {
+  test('a client that disconnects before its command runs causes no server error', async () => {
     const asked = Promise.withResolvers<AbortSignal>();
     host.node.refuse = (signal) => {
       asked.resolve(signal);
@@ -85,7 +85,7 @@ describe('exec by WebSocket', () => {
     expect(host.server.server.logged.filter((line) => line.includes('Internal error'))).toEqual([]);
   });
 
-  test('a client that is lost takes its command with it', async () => {
+  test('the command of a lost client is terminated', async () => {
     const socket = open('exec?command=sleep&command=1000&stdout=true', 'v5.channel.k8s.io');
     await once(socket, 'open');
     expect(host.node.open).toBe(1);
@@ -97,7 +97,7 @@ describe('exec by WebSocket', () => {
     ['no command', 'exec?stdout=true', 'you must specify at least 1 command for the container'],
     ['no stream', 'exec?command=ls&stdout=false', 'you must specify at least one of stdin, stdout, stderr'],
     ['an unknown container', 'exec?command=ls&container=x', 'container x is not valid for pod box'],
-  ])('with %s is refused before anything runs', async (_what, path, message) => {
+  ])('with %s is rejected before anything runs', async (_what, path, message) => {
     const socket = open(path, 'v5.channel.k8s.io');
     socket.on('error', () => undefined);
     const [, answer] = await once(socket, 'unexpected-response');
@@ -106,7 +106,7 @@ describe('exec by WebSocket', () => {
     expect(host.node.asked).toEqual([]);
   });
 
-  test('without an upgrade is refused with the reason', async () => {
+  test('without an upgrade is rejected with the reason', async () => {
     const { call } = host.server.server;
     const { code, json } = await call('GET', `/api/v1/namespaces/default/pods/box/exec?${script}`);
     expect([code, json.message]).toEqual([400, 'Upgrade request required']);

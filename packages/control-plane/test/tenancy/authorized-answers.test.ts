@@ -32,7 +32,7 @@ describe('a namespace that was deleted and created again', () => {
     await cluster.create(secrets, secret('fresh', 'new'));
   });
 
-  test('has no past before its creation for a user with a RoleBinding', async () => {
+  test('has no history before its creation for a user with a RoleBinding', async () => {
     expect(await ed.get(`${secrets}/db?at=${old}`)).toMatchObject({
       status: 410,
       body: {
@@ -49,7 +49,7 @@ describe('a namespace that was deleted and created again', () => {
     expect([changed(history), history.body['oldest']]).toMatchObject([['fresh created'], { revision: created }]);
   });
 
-  test('keeps its past for an administrator', async () => {
+  test('keeps its history for an administrator', async () => {
     expect(secretValue(await cluster.admin.get(`${secrets}/db?at=${old}`))).toBe('old');
     expect(changed(await cluster.admin.get(`${secrets}?history=true`))).toEqual([
       'fresh created',
@@ -125,7 +125,7 @@ describe('a user who may only create', () => {
     await cluster.grant('c', 'ed', [{ apiGroups: [''], resources: ['secrets'], verbs: ['create'] }]);
   });
 
-  test('is not answered the token of a service account token Secret', async () => {
+  test('does not get the token of a service account token Secret in the response', async () => {
     const metadata = { name: 'token', annotations: { 'kubernetes.io/service-account.name': 'default' } };
     const body = { metadata, type: 'kubernetes.io/service-account-token' };
     const created = await ed.send('/api/v1/namespaces/c/secrets', { method: 'POST', body });

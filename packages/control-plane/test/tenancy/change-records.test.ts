@@ -62,7 +62,7 @@ describe('when one team writes more than the history keeps', () => {
     expect(await changes(ann, '/berth/v1/history?limit=2')).toEqual(ofAnn);
   });
 
-  test('a period before the kept history is answered from the record', async () => {
+  test('a period before the retained history is served from the record', async () => {
     expect(await changes(ann, `${settings}?history=true&since=${startedAt}&until=${lastQuietRevision}`)).toEqual(ofAnn);
     expect((await ann.get(`${settings}?history=true&until=${startedAt}`)).status).toBe(410);
   });
@@ -80,7 +80,7 @@ describe('when one team writes more than the history keeps', () => {
     });
   });
 
-  test('the record ends after a day, like the history', async () => {
+  test('the record expires after a day, like the history', async () => {
     cluster.advance(retention.historyMs + 60_000);
     expect(await changes(ann, `${settings}?history=true`)).toEqual([]);
   });

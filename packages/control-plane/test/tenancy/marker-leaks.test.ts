@@ -206,7 +206,7 @@ function allRequests(): readonly Asked[] {
   return [...new Map(asked.map((each) => [`${each.method} ${each.path}`, each])).values()];
 }
 
-/** For each marker that an answer holds, the requests that were answered with it. */
+/** For each marker, the requests whose responses contain it. */
 async function markersSeen(client: ApiClient, asked: readonly Asked[]): Promise<Partial<Record<Marker, string[]>>> {
   const seen: Partial<Record<Marker, string[]>> = {};
   const waiting = asked.values();
@@ -233,7 +233,7 @@ test.each<[string, readonly Marker[]]>([
   ['editor', ['own', 'otherObject', 'secret']],
   ['named', ['own', 'secret']],
   ['nobody', []],
-])('%s is answered exactly the markers %j', async (user, allowed) => {
+])('%s receives exactly the markers %j', async (user, allowed) => {
   const asked = allRequests();
   expect(asked.length).toBeGreaterThan(1_500);
   const seen = await markersSeen(await cluster.user(user), asked);

@@ -45,7 +45,7 @@ const uidOf = async (path: string): Promise<string> =>
   (await cluster.admin.get(`${flowControl}/${path}`)).body.metadata.uid;
 
 describe('the default objects', () => {
-  test('exist, and are named in the headers of answers', async () => {
+  test('exist, and are named in response headers', async () => {
     const { body } = await cluster.admin.get(`${flowControl}/prioritylevelconfigurations`);
     expect(body.items).toHaveLength(defaultPriorityLevels.length);
     expect(await headersOf(await connectAs('nobody'), '/api/v1/pods')).toMatchObject({
@@ -66,7 +66,7 @@ describe('the default objects', () => {
     await precedence(2);
     const annotations = { 'apf.kubernetes.io/autoupdate-spec': 'false' };
     await cluster.patch(path, { metadata: { annotations }, spec: { matchingPrecedence: 7 } });
-    // The controller has looked at all schemas again once this one is back.
+    // Once this schema is back, the controller has reconciled all schemas.
     await cluster.admin.send(`${flowControl}/flowschemas/kube-scheduler`, { method: 'DELETE' });
     await cluster.admin.until(`${flowControl}/flowschemas/kube-scheduler`, ({ status }) => status === 200);
     expect((await cluster.admin.get(path)).body.spec).toMatchObject({ matchingPrecedence: 7 });
@@ -164,7 +164,7 @@ describe('dashboard links', () => {
     expect([await link(cluster.admin), await link(await cluster.user('ann'))]).toEqual([201, 201]);
   });
 
-  test('are refused to nodes', async () => {
+  test('are denied to nodes', async () => {
     const { body } = await cluster.admin.send('/berth/v1/tokens', { method: 'POST', body: { role: 'agent' } });
     const identity = await joinCluster({ url: cluster.server.url, token: body.token, name: 'n1' });
     expect(await link(new ApiClient(cluster.server.url, identity))).toBe(403);

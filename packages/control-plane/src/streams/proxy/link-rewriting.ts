@@ -1,13 +1,13 @@
 import { Transform } from 'node:stream';
 
 const tag = /<[a-z][^>]*>/gi;
-/** Attributes of HTML that name an address, with it. */
+/** Matches HTML attributes that contain a URL, with their values. */
 const address =
   /(\s(?:action|background|cite|classid|codebase|data|formaction|href|icon|longdesc|manifest|poster|profile|src|usemap)\s*=\s*)("[^"]*"|'[^']*'|[^\s"'>]+)/gi;
-/** A tag that is longer is none. */
+/** Longer text is not treated as a tag. */
 const tagBytesMax = 64 * 1024;
 
-/** Changes every address in the tags of a page, whose other bytes stay as they are in any encoding that has ASCII in it. */
+/** Rewrites every URL in the tags of a page. All other bytes are preserved, in any ASCII-compatible encoding. */
 export function rewriteLinks(rewrite: (address: string) => string): Transform {
   let rest = '';
   const changed = (text: string): Buffer =>

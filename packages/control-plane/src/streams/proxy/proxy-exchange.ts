@@ -10,7 +10,7 @@ import { withoutSession } from '../../browser/session-cookie.ts';
 
 export interface ProxiedRequest {
   readonly method: string;
-  /** With the query, as the program is to see it. */
+  /** The path and query as the target receives them. */
   readonly path: string;
   readonly headers: IncomingHttpHeaders;
   readonly body: Readable | undefined;
@@ -20,7 +20,10 @@ export type ProxiedAnswer =
   | { readonly kind: 'answer'; readonly message: IncomingMessage }
   | { readonly kind: 'upgraded'; readonly message: IncomingMessage; readonly socket: Duplex };
 
-/** Headers that belong to one connection, and the credentials that were meant for us. Pages must come as plain text, for their links. */
+/**
+ * Hop-by-hop headers and the credentials for this server. `accept-encoding` is removed because links can be rewritten
+ * only in uncompressed pages.
+ */
 const ownHeaders: ReadonlySet<string> = new Set([
   'accept-encoding',
   'authorization',
@@ -36,19 +39,19 @@ const ownHeaders: ReadonlySet<string> = new Set([
   'upgrade',
 ]);
 
-/** TLS to a program whose certificate is not verified: nobody knows its name. */
+/** TLS without certificate verification, because the target's name is unknown. */
 export function unverified(connection: Duplex): Duplex {
   return secured(connection, { rejectUnauthorized: false });
 }
 
-/** TLS over a connection; what breaks that one breaks it as well. */
+/** Starts TLS over a connection and propagates the connection's errors. */
 export function secured(connection: Duplex, options: ConnectionOptions): Duplex {
   const socket = openTls({ ...options, socket: connection });
   connection.on('error', (error) => socket.destroy(error));
   return socket;
 }
 
-/** Asks a program over a connection to it; `host` is what it is called, `host:port`. */
+/** Sends an HTTP request over an existing connection. `host` is the Host header, as `host:port`. */
 export function exchange(socket: Duplex, host: string, asked: ProxiedRequest): Promise<ProxiedAnswer> {
   const { promise, resolve, reject } = Promise.withResolvers<ProxiedAnswer>();
   const { upgrade } = asked.headers;
@@ -74,7 +77,7 @@ export function exchange(socket: Duplex, host: string, asked: ProxiedRequest): P
   return promise;
 }
 
-/** Without the headers that are between two neighbours only. */
+/** Removes hop-by-hop headers and the session cookie. */
 export function endToEnd(headers: IncomingHttpHeaders): OutgoingHttpHeaders {
   const named = (headers.connection ?? '').split(',').map((name) => name.trim().toLowerCase());
   const { cookie, ...others } = headers;

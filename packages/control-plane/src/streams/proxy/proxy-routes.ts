@@ -21,7 +21,7 @@ const proxyOptions: Readonly<Partial<Record<string, string>>> = {
   services: 'ServiceProxyOptions',
 };
 
-/** `pods/NAME/proxy/PATH` and its like: requests to programs in pods, behind services and on nodes. Bodies of any length pass through. */
+/** The `proxy` subresource of pods, Services and nodes. Bodies of any length are streamed through. */
 export function proxyRoutes(app: FastifyInstance, server: ServerParts): void {
   app.removeAllContentTypeParsers();
   app.addContentTypeParser('*', (_request, body, done) => done(null, body));
@@ -38,7 +38,7 @@ async function proxy(server: ServerParts, request: FastifyRequest, reply: Fastif
   if ((path.plural === 'nodes') !== (path.namespace === undefined))
     throw methodNotAllowed({ group: '', resource: path.plural }, 'proxy');
   const [prefix, rest] = splitUrl(request.url, path.namespace === undefined ? 6 : 8);
-  // A page's relative links lead nowhere without the slash.
+  // A page's relative links break without the trailing slash.
   if (rest === '' || rest.startsWith('?')) {
     if (request.method === 'GET' || request.method === 'HEAD') return reply.redirect(`${prefix}/${rest}`, 301);
   }
@@ -70,7 +70,7 @@ async function proxy(server: ServerParts, request: FastifyRequest, reply: Fastif
   return reply;
 }
 
-/** Everything up to `/proxy`, which is at a known place, and what the program is asked for. */
+/** Splits a URL into the prefix up to `/proxy`, which is at a known position, and the target's path. */
 function splitUrl(url: string, segments: number): readonly [string, string] {
   const [path = '', ...query] = url.split('?');
   const parts = path.split('/');
@@ -79,7 +79,7 @@ function splitUrl(url: string, segments: number): readonly [string, string] {
   return [parts.slice(0, segments).join('/'), `${rest.length === 0 ? '' : `/${rest.join('/')}`}${queryText}`];
 }
 
-/** A program sends its clients to its own paths, which are further down here. */
+/** Maps a link or redirect to the target's own paths onto the proxy prefix. */
 function locationFor(location: string, { host, scheme }: ProxyTarget, prefix: string): string {
   const origin = `${scheme}://${host}`;
   const path = location.startsWith(`${origin}/`) ? location.slice(origin.length) : location;

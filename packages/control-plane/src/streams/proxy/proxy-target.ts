@@ -8,18 +8,21 @@ import { nodeOf } from '../pod-target.ts';
 export interface ProxyTarget {
   readonly scheme: 'http' | 'https';
   readonly way: ProxyWay;
-  /** 0 for what a node's agent tells of itself. */
+  /** 0 selects the agent's own endpoints. */
   readonly port: number;
-  /** What the program is asked for, `host:port`. */
+  /** The Host header, as `host:port`. */
   readonly host: string;
 }
 
-/** A path to a proxy, and where to look it up. */
+/** A proxy path and the cache in which to resolve it. */
 export interface ProxyQuestion extends Pick<ApiCall, 'path'> {
   readonly server: Pick<ApiCall['server'], 'cache' | 'world'>;
 }
 
-/** Inside of a pod, or on a node where `podUid` is empty, its agent makes the connection; to all else this server does. */
+/**
+ * A node's agent connects to pods, and to the node itself if `podUid` is empty. This server connects to all other
+ * addresses.
+ */
 export type ProxyWay =
   | { readonly kind: 'node'; readonly nodeName: string; readonly podUid: string }
   | { readonly kind: 'address'; readonly address: string };
@@ -31,7 +34,7 @@ interface ProxyAddress {
   readonly port: string;
 }
 
-/** The pod, service or node that the path of a request for `proxy` names. Throws an `ApiError` when nobody is there. */
+/** Resolves the pod, Service or node in a proxy path. Throws an `ApiError` if it does not exist or has no endpoint. */
 export function proxyTarget(call: ProxyQuestion): ProxyTarget {
   const address = addressOf(call.path.name ?? '');
   switch (call.path.plural) {
@@ -44,7 +47,7 @@ export function proxyTarget(call: ProxyQuestion): ProxyTarget {
   }
 }
 
-/** Of a pod that names none. */
+/** The defaults for a pod that declares no port. */
 const usualPort = { http: 80, https: 443 } as const;
 
 /** `name`, `name:port` or `scheme:name:port`. */
@@ -69,17 +72,17 @@ function targetInPod(pod: Pod, scheme: ProxyTarget['scheme'], port: number): Pro
   return { scheme, way: { kind: 'node', nodeName: nodeOf(pod), podUid: pod.metadata.uid ?? '' }, port, host };
 }
 
-/** What nobody outside of a machine means by an address: there, the server would find itself. */
+/** Loopback, link-local and similar ranges, which would reach the server's own machine or network. */
 const closed = ['0.0.0.0/8', '127.0.0.0/8', '169.254.0.0/16', '224.0.0.0/3'].map(parseIpv4Range);
 
-/** An endpoint that somebody wrote down, such as a database on a machine of its own. */
+/** A manually managed endpoint, such as an external database. */
 function targetAt(address: string, scheme: ProxyTarget['scheme'], port: number): ProxyTarget {
   if (!isIPv4(address) || closed.some((range) => containsAddress(range, parseIpv4(address))))
     throw badRequest(`address not allowed: ${address}`);
   return { scheme, way: { kind: 'address', address }, port, host: `${address}:${port}` };
 }
 
-/** One of the ready endpoints behind the service, by chance. */
+/** Picks a random ready endpoint of the Service. */
 function serviceTarget({ path, server }: ProxyQuestion, address: ProxyAddress): ProxyTarget {
   const { name, scheme } = address;
   const service = server.cache.of(resources.services).get(`${path.namespace}/${name}`);
@@ -93,7 +96,8 @@ function serviceTarget({ path, server }: ProxyQuestion, address: ProxyAddress): 
     if (port === undefined) return [];
     return endpoints.flatMap(({ addresses: [ip = ''], conditions, targetRef }) => {
       if (conditions?.ready === false) return [];
-      // A connection inside a pod reaches its loopback ports. The author of the slice has no right to that in another namespace.
+      // A connection inside a pod reaches its loopback ports, which the slice's author must not reach in another
+      // namespace.
       const isOwnPod = targetRef?.kind === 'Pod' && (targetRef.namespace ?? path.namespace) === path.namespace;
       if (!isOwnPod) return [() => targetAt(ip, scheme, port)];
       const pod = server.cache.of(resources.pods).get(`${path.namespace}/${targetRef.name}`);
@@ -128,5 +132,5 @@ function nodeTarget({ server }: Pick<ProxyQuestion, 'server'>, { name, port, sch
 function portNumber(text: string): number {
   const port = Number(text);
   if (Number.isInteger(port) && port > 0 && port < 2 ** 16) return port;
-  throw badRequest(`port: must be a whole number from 1 to 65535, got ${JSON.stringify(text)}`);
+  throw badRequest(`port: must be an integer from 1 to 65535, got ${JSON.stringify(text)}`);
 }

@@ -6,15 +6,18 @@ import { join } from '../node-connection.ts';
 import { endToEnd, type ProxiedAnswer } from './proxy-exchange.ts';
 
 export interface RelayOptions {
-  /** The connection of a client that asked for another protocol. */
+  /** The connection of a client that requested a protocol upgrade. */
   readonly upgrade: Upgrade | undefined;
-  /** In place of those of the program; one that is undefined is dropped. */
+  /** Override the target's headers. A header set to undefined is dropped. */
   readonly headers?: OutgoingHttpHeaders;
-  /** What the body is passed through; its length is not known then. */
+  /** Transforms the body, whose length is then unknown. */
   readonly through?: Transform | undefined;
 }
 
-/** Gives a client what a program has answered, or joins the two when they have agreed on another protocol. Resolves when that has ended. */
+/**
+ * Relays the target's response to the client, or pipes the connections after an upgrade. Resolves when that has
+ * finished.
+ */
 export async function relayAnswer(
   reply: FastifyReply,
   answer: ProxiedAnswer,
@@ -32,7 +35,7 @@ export async function relayAnswer(
   const size = through !== undefined || length === undefined ? {} : { 'content-length': length };
   const sentHeaders = Object.entries({ ...others, ...size, ...own }).filter(([, value]) => value !== undefined);
   reply.raw.writeHead(statusCode, Object.fromEntries(sentHeaders));
-  // A watch may say nothing for long, and its client can do nothing, not even stop it, before the headers have come.
+  // A watch may be silent for a long time, and its client cannot even stop it before the headers arrive.
   if (length === undefined) (reply.raw as ServerResponse).flushHeaders();
   answer.message.on('error', () => reply.raw.destroy());
   const sent = new Promise((resolve) => reply.raw.once('close', resolve));

@@ -4,10 +4,12 @@ import type { OpenStream } from '../../http/stream-port.ts';
 import { NodeConnection } from '../node-connection.ts';
 import type { ProxyTarget } from './proxy-target.ts';
 
-/** For an endpoint that is no pod. */
+/** The connect timeout for an endpoint that is not a pod. */
 const connectMs = 10_000;
 
-/** A connection to a program, by way of its node's agent where it is a pod's or the node's own. Aborting the signal ends it. */
+/**
+ * Connects to a proxy target, through the node's agent for pods and nodes. Aborting the signal closes the connection.
+ */
 export async function connectToTarget(
   openStream: OpenStream,
   { port, way }: Pick<ProxyTarget, 'port' | 'way'>,
@@ -19,6 +21,6 @@ export async function connectToTarget(
   }
   const socket = connect({ host: way.address, port, timeout: connectMs, signal });
   socket.once('connect', () => socket.setTimeout(0));
-  socket.once('timeout', () => socket.destroy(new Error(`no answer within ${connectMs / 1000} s`)));
+  socket.once('timeout', () => socket.destroy(new Error(`no response within ${connectMs / 1000} s`)));
   return socket;
 }
