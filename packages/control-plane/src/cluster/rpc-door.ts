@@ -72,7 +72,7 @@ export class RpcDoor implements Disposable {
     const decide = (): void => {
       const settle = (): void => answer(caller === undefined ? undefined : this.#refusalOf(caller), caller);
       const isKnown =
-        caller === undefined || ledger.standing(caller.identity, caller.keyHash, caller.issuedMs).kind === 'good';
+        caller === undefined || ledger.standing(caller.identity, caller.keyHash, caller.issuedMs).kind === 'valid';
       if (isKnown) settle();
       else void ledger.readNewest().then(settle);
     };
@@ -88,10 +88,10 @@ export class RpcDoor implements Disposable {
     if (!this.#options.trust.vouchesFor(certificate))
       return { code: status.UNAVAILABLE, details: 'the CA that issued this certificate has been retired: renew the certificate and reconnect' };
     const standing = this.#options.ledger.standing(identity, keyHash, issuedMs);
-    if (standing.kind === 'good') return undefined;
-    const { message: details, struckOut } = standing;
+    if (standing.kind === 'valid') return undefined;
+    const { message: details, isRevoked } = standing;
     this.#options.log.warn({ caller: `${identity.kind} ${identity.name}` }, `rejected a connection: ${details}`);
-    return { code: struckOut ? status.UNAUTHENTICATED : status.PERMISSION_DENIED, details };
+    return { code: isRevoked ? status.UNAUTHENTICATED : status.PERMISSION_DENIED, details };
   }
 
   #watch<In, Out>(call: ServerDuplexStream<In, Out>, caller: RpcCaller): void {

@@ -88,7 +88,7 @@ export async function openApi(
   const sessions = sessionLedger(store, world);
   const door = starting.use(
     openBrowserDoor({
-      door: starting.use(openApiDoor({ ledger: identities.ledger, trust, judgeToken, clock: world.clock })),
+      door: starting.use(openApiDoor({ ...identities, trust, judgeToken, clock: world.clock })),
       ledger: sessions,
       limiter: new FailureLimiter(world.clock),
       world,
@@ -182,7 +182,7 @@ function ownRoutes(
       pageRoutes(app, new PageFiles());
     },
     guarded(app, server) {
-      tokenRoutes(app, { ledger: tokens, clock: world.clock });
+      tokenRoutes(app, { tokenStore: tokens, clock: world.clock });
       personRoutes(app, { issuer: () => trust.issuer, clock: world.clock, ...identities });
       authorityRoutes(app, {
         rotation,

@@ -31,7 +31,7 @@ export function openIdentities(
   const key = certifiedKeyHash(certificate.current.certificate);
   const entered = untilWritten(world, closing.signal, async () => {
     const standing = await registrar.extend({ kind: 'server', name: options.name }, key, key);
-    if (standing.kind === 'refused') log.error(`the other servers reject this server: ${standing.message}`);
+    if (standing.kind === 'rejected') log.error(`the other servers reject this server: ${standing.message}`);
   });
   starting.defer(async () => {
     closing.abort(new Error('the server is shutting down'));

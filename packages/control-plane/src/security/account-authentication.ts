@@ -12,7 +12,7 @@ export interface AccountAuthenticationOptions {
 
 export type TokenVerdict =
   | { readonly kind: 'accepted'; readonly requester: Requester; readonly audiences: readonly string[] }
-  | { readonly kind: 'refused'; readonly reason: string };
+  | { readonly kind: 'rejected'; readonly reason: string };
 
 /**
  * Identifies the user of a bearer token. Resolves to undefined for an unknown token. Without audiences, the token must
@@ -32,12 +32,12 @@ export function accountAuthentication({ cache, newest, tokens }: AccountAuthenti
     const met = wanted.filter((audience) => verified.audiences.includes(audience));
     if (met.length === 0)
       return {
-        kind: 'refused',
+        kind: 'rejected',
         reason: `the token is for the audience ${verified.audiences.join(', ')}, not for ${wanted.join(', ')}`,
       };
     if (missing(cache, verified.claims) !== undefined) await newest();
     const reason = missing(cache, verified.claims);
-    if (reason !== undefined) return { kind: 'refused', reason };
+    if (reason !== undefined) return { kind: 'rejected', reason };
     return { kind: 'accepted', requester: requesterOf(verified), audiences: met };
   };
 }

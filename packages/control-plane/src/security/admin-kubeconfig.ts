@@ -164,7 +164,7 @@ class KeptKubeconfig implements AdminKubeconfig {
     if (identity === undefined) return false;
     const standing = this.#options.ledger.standing(identity, certifiedKeyHash(certificate));
     // An unregistered key is about to be registered.
-    return standing.kind === 'good' || !standing.struckOut;
+    return standing.kind === 'valid' || !standing.isRevoked;
   }
 
   #isFresh({ certificate, trusted }: Contents): boolean {

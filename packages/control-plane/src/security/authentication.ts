@@ -109,14 +109,14 @@ export function openApiDoor({ clock, judgeToken, ledger, trust }: ApiDoorOptions
 async function bearerOf(authorization: string, judgeToken: JudgeToken): Promise<Requester | undefined> {
   const token = /^Bearer +(\S+)$/i.exec(authorization)?.[1];
   const verdict = token === undefined ? undefined : await judgeToken(token);
-  if (verdict?.kind === 'refused') throw new ApiError('Unauthorized', verdict.reason);
+  if (verdict?.kind === 'rejected') throw new ApiError('Unauthorized', verdict.reason);
   return verdict?.requester;
 }
 
 function refusalOf({ identity, issuedMs, keyHash }: Peer, ledger: IdentityLedger): string | undefined {
   if (identity === undefined) return undefined;
   const standing = ledger.standing(identity, keyHash, issuedMs);
-  return standing.kind === 'good' ? undefined : standing.message;
+  return standing.kind === 'valid' ? undefined : standing.message;
 }
 
 function stillBehind(): ApiError {

@@ -38,7 +38,7 @@ function faultOnRecord(certificate: PeerCertificate, ledger: Pick<IdentityLedger
   const identity = requester === undefined ? undefined : identityOf(requester);
   if (identity === undefined) return undefined;
   const standing = ledger.standing(identity, certifiedKeyHash(certificate.raw));
-  return standing.kind === 'good' ? undefined : new Error(standing.message);
+  return standing.kind === 'valid' ? undefined : new Error(standing.message);
 }
 
 type CaListener = experimental.CaCertificateUpdateListener;

@@ -20,7 +20,7 @@ export interface IdentityLedger {
   standing(identity: Identity, key: string, issuedMs?: number): Standing;
   entry(identity: Identity): IdentityEntry;
   /** The former owner of a revoked key, or undefined if the key is not revoked. */
-  struckOut(key: string): Identity | undefined;
+  formerOwnerOf(key: string): Identity | undefined;
   /** All names of a kind that have an entry, unordered. */
   names(kind: Identity['kind']): readonly string[];
   /**
@@ -104,7 +104,7 @@ export class StoredIdentities implements IdentityLedger, AsyncDisposable {
     return this.#entries.get(recordKey(identity)) ?? {};
   }
 
-  struckOut(key: string): Identity | undefined {
+  formerOwnerOf(key: string): Identity | undefined {
     for (const [at, { record, strike }] of this.#entries) {
       const isStruck = record?.struckKeys?.includes(key) === true;
       if (isStruck || (strike !== undefined && record?.keys.includes(key) === true))

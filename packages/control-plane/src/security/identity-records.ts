@@ -41,9 +41,9 @@ export interface IdentityEntry {
 }
 
 export type Standing =
-  | { readonly kind: 'good' }
+  | { readonly kind: 'valid' }
   /** `isRevoked` is false if the certificate is rejected only because the name now has another owner. */
-  | { readonly kind: 'refused'; readonly struckOut: boolean; readonly message: string };
+  | { readonly kind: 'rejected'; readonly isRevoked: boolean; readonly message: string };
 
 export const identityPrefix = '/berth/names/';
 const strikePrefix = `${identityPrefix}struck/`;
@@ -76,9 +76,9 @@ export function parseStrike(kv: KeyValue): Strike {
 /** Parses a storage key into the identity and the entry type. Undefined for keys of a later version. */
 export function parseIdentityKey(
   key: string,
-): { readonly identity: Identity; readonly part: 'record' | 'strike' } | undefined {
-  const part = key.startsWith(strikePrefix) ? 'strike' : 'record';
-  const rest = key.slice((part === 'strike' ? strikePrefix : identityPrefix).length);
+): { readonly identity: Identity; readonly part: 'record' | 'revocation' } | undefined {
+  const part = key.startsWith(strikePrefix) ? 'revocation' : 'record';
+  const rest = key.slice((part === 'revocation' ? strikePrefix : identityPrefix).length);
   const at = rest.indexOf('/');
   const kind = identityKinds.find((known) => known === rest.slice(0, at));
   return kind === undefined ? undefined : { identity: { kind, name: rest.slice(at + 1) }, part };
@@ -93,14 +93,14 @@ const identityKinds: readonly Identity['kind'][] = ['admin', 'node', 'server', '
  * the restored snapshot.
  */
 export function standingOf(identity: Identity, key: string, { record, strike }: IdentityEntry, issuedMs = 0): Standing {
-  if (strike !== undefined) return { kind: 'refused', struckOut: true, message: struckSentence(identity, strike) };
-  if (record === undefined || record.keys.includes(key)) return { kind: 'good' };
+  if (strike !== undefined) return { kind: 'rejected', isRevoked: true, message: struckSentence(identity, strike) };
+  if (record === undefined || record.keys.includes(key)) return { kind: 'valid' };
   if (record.struckKeys?.includes(key) === true)
-    return { kind: 'refused', struckOut: true, message: struckKeySentence(identity) };
+    return { kind: 'rejected', isRevoked: true, message: struckKeySentence(identity) };
   const isNewerThanRecord = identity.kind === 'node' && issuedMs > (record.renewedMs ?? record.joinedMs);
   return isNewerThanRecord || isOpen(identity, record)
-    ? { kind: 'good' }
-    : { kind: 'refused', struckOut: false, message: otherKeySentence(identity) };
+    ? { kind: 'valid' }
+    : { kind: 'rejected', isRevoked: false, message: otherKeySentence(identity) };
 }
 
 /**

@@ -62,7 +62,7 @@ export interface IdentityRegistrar {
     extend: (identity, key, next, issuedMs) =>
       decide<Standing>(store, identity, 'name:renew', async (entry) => {
         const standing = standingOf(identity, key, entry, issuedMs);
-        if (standing.kind === 'refused' || entry.record?.keys[0] === next) return { outcome: standing };
+        if (standing.kind === 'rejected' || entry.record?.keys[0] === next) return { outcome: standing };
         return {
           outcome: standing,
           next: { ...extended(entry.record, [next, key], now()), issuer: issuer(), renewedMs: now() },

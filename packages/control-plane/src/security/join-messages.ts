@@ -77,7 +77,7 @@ export function parseJoinRequest(body: unknown): Parsed<JoinRequest> {
   if (typeof certificateRequest !== 'string') return missing('certificateRequest');
   if (fields['server'] === undefined) return { value: { token, name, certificateRequest } };
   const server = parseServerAddresses(fields['server']);
-  if ('fault' in server) return server;
+  if ('error' in server) return server;
   const reads = fields['readsEncryptedSecrets'] === true ? { readsEncryptedSecrets: true as const } : {};
   const gaps = fields['readsRevisionGaps'] === true ? { readsRevisionGaps: true as const } : {};
   return { value: { token, name, certificateRequest, server: server.value, ...reads, ...gaps } };

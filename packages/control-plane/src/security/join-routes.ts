@@ -20,7 +20,7 @@ export function joinRoutes(app: FastifyInstance, { service, shown }: JoinRoutesO
 
   app.post('/berth/v1/join', { bodyLimit: bodyBytesMax }, async (request, reply) => {
     const outcome = await service.join(accept(parseJoinRequest(request.body)), request.ip);
-    if (outcome.kind === 'refused') throw refusal(outcome, reply);
+    if (outcome.kind === 'rejected') throw refusal(outcome, reply);
     return outcome.response;
   });
 
@@ -28,13 +28,13 @@ export function joinRoutes(app: FastifyInstance, { service, shown }: JoinRoutesO
     const presented = presentedCertificate(tlsSocket(request), shown().trusted);
     if (presented === undefined) throw unauthorized();
     const outcome = await service.renew(presented, accept(parseRenewRequest(request.body)));
-    if (outcome.kind === 'refused') throw refusal(outcome, reply);
+    if (outcome.kind === 'rejected') throw refusal(outcome, reply);
     return outcome.response;
   });
 }
 
 function accept<T>(parsed: Parsed<T>): T {
-  if ('fault' in parsed) throw new ApiError('BadRequest', parsed.fault);
+  if ('error' in parsed) throw new ApiError('BadRequest', parsed.fault);
   return parsed.value;
 }
 

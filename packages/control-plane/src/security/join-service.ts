@@ -23,7 +23,7 @@ import { publicKeyHash, publicKeyOfRequest } from './x509.ts';
 type RefusalReason = 'BadRequest' | 'Unauthorized' | 'Forbidden' | 'AlreadyExists' | 'TooManyRequests';
 
 export interface Refusal {
-  readonly kind: 'refused';
+  readonly kind: 'rejected';
   readonly reason: RefusalReason;
   readonly message: string;
   readonly retryAfterSeconds?: number;
@@ -50,7 +50,7 @@ export interface ClusterDirectory {
 export interface JoinServiceOptions {
   readonly authority: CertificateAuthority;
   readonly tokens: TokenLedger;
-  readonly ledger: Pick<IdentityLedger, 'struckOut'>;
+  readonly ledger: Pick<IdentityLedger, 'formerOwnerOf'>;
   readonly registrar: IdentityRegistrar;
   readonly limiter: FailureLimiter;
   readonly cluster: ClusterDirectory;
@@ -85,10 +85,10 @@ export class JoinService {
     if (waitMs > 0) {
       const retryAfterSeconds = Math.ceil(waitMs / 1000);
       const message = `too many failed joins from ${remoteAddress}: wait ${retryAfterSeconds} s`;
-      return { kind: 'refused', reason: 'TooManyRequests', message, retryAfterSeconds };
+      return { kind: 'rejected', reason: 'TooManyRequests', message, retryAfterSeconds };
     }
     const outcome = await this.#join(request);
-    if (outcome.kind === 'refused' && outcome.reason === 'Unauthorized') limiter.fail(remoteAddress);
+    if (outcome.kind === 'rejected' && outcome.reason === 'Unauthorized') limiter.fail(remoteAddress);
     return outcome;
   }
 
@@ -108,7 +108,7 @@ export class JoinService {
     // A date in the future proves nothing about the order in which certificates were issued.
     const issuedMs = presented.issuedMs <= clock.wallMs() ? presented.issuedMs : undefined;
     const standing = await registrar.extend(identity, presented.keyHash, publicKeyHash(key), issuedMs);
-    if (standing.kind === 'refused') return refused('Forbidden', standing.message);
+    if (standing.kind === 'rejected') return refused('Forbidden', standing.message);
     const certificate = await authority.issue(identity, key);
     return { kind: 'renewed', response: this.#renewResponse(certificate) };
   }
@@ -120,7 +120,7 @@ export class JoinService {
     if (token === undefined)
       return refused('BadRequest', 'token: must look like "berth1.<role>.<id>.<secret>.<ca-hash>"');
     const verdict = await this.#options.tokens.verify(token);
-    if (verdict.kind === 'refused') return refused('Unauthorized', verdict.message);
+    if (verdict.kind === 'rejected') return refused('Unauthorized', verdict.message);
     const misfit = roleMisfit(verdict.token, request) ?? this.#readingFault(request) ?? this.#gapFault(request);
     if (misfit !== undefined) return refused('Forbidden', misfit);
     const key = await requestedKey(request.certificateRequest);
@@ -154,7 +154,7 @@ export class JoinService {
         retryAfterSeconds: 30,
       };
     const keyHash = publicKeyHash(publicKeyPem);
-    const former = ledger.struckOut(keyHash);
+    const former = ledger.formerOwnerOf(keyHash);
     if (former !== undefined) return refused('Forbidden', struckKeySentence(former));
     const claim = await registrar.claim(kind, name, keyHash, () => cluster.isPresent(kind, name));
     if (claim === 'taken') return refused('AlreadyExists', takenSentence(kind, name));
@@ -223,5 +223,5 @@ async function requestedKey(certificateRequest: string): Promise<string | Refusa
 }
 
 function refused(reason: RefusalReason, message: string): Refusal {
-  return { kind: 'refused', reason, message };
+  return { kind: 'rejected', reason, message };
 }

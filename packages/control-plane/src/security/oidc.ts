@@ -41,7 +41,7 @@ export function oidcAuthentication(options: OidcOptions): JudgeToken {
   const { settings, world } = options;
   const keys = new ProviderKeys(options);
   const refuse = (why: string): TokenVerdict => ({
-    kind: 'refused',
+    kind: 'rejected',
     reason: `the token from ${settings.issuer} is not valid: ${why}`,
   });
   return async (token, audiences = []) => {
@@ -61,7 +61,7 @@ export function oidcAuthentication(options: OidcOptions): JudgeToken {
       if (claims === undefined) {
         const fetched = await keys.fetch();
         if (fetched === undefined)
-          return { kind: 'refused', reason: `cannot fetch the signing keys of ${settings.issuer}: try again` };
+          return { kind: 'rejected', reason: `cannot fetch the signing keys of ${settings.issuer}: try again` };
         claims = await signedClaims(token, fetched, rules);
       }
       if (claims === undefined) return refuse('it is not signed by any key of the provider');
@@ -105,7 +105,7 @@ function issuerOf(token: string): string | undefined {
 
 function verdictOf(claims: JWTPayload, settings: OidcSettings): TokenVerdict {
   const { clientId, groupsClaim, groupsPrefix, requiredClaims, usernameClaim, usernamePrefix } = settings;
-  const refuse = (reason: string): TokenVerdict => ({ kind: 'refused', reason });
+  const refuse = (reason: string): TokenVerdict => ({ kind: 'rejected', reason });
   for (const [name, value] of Object.entries(requiredClaims))
     if (claims[name] !== value) return refuse(`the claim ${name} of this token must be ${JSON.stringify(value)}`);
   const name = claims[usernameClaim];

@@ -46,7 +46,7 @@ function routesOf(app: FastifyInstance, kind: Rank, { clock, issuer, ledger, reg
 
   app.post(`/berth/v1/${path}`, async (request, reply) => {
     const parsed = parseNewPerson(kind, request.body);
-    if ('fault' in parsed) throw new ApiError('BadRequest', parsed.fault);
+    if ('error' in parsed) throw new ApiError('BadRequest', parsed.fault);
     const { certificateRequest, identity, ttlSeconds } = parsed.value;
     const key = await publicKeyOfRequest(certificateRequest).catch((error: Error) => {
       throw new ApiError('BadRequest', `certificateRequest: ${error.message}`);

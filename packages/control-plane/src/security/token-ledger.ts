@@ -36,7 +36,7 @@ interface StoredToken extends TokenRecord {
 
 type TokenVerdict =
   | { readonly kind: 'accepted'; readonly token: TokenRecord }
-  | { readonly kind: 'refused'; readonly message: string };
+  | { readonly kind: 'rejected'; readonly message: string };
 
 export interface NewToken {
   readonly role: TokenRole;
@@ -96,7 +96,7 @@ export function tokenLedger(store: Store, world: World, caHash: () => string): T
     async verify(token) {
       if (token.caHash !== caHash())
         return {
-          kind: 'refused',
+          kind: 'rejected',
           message: `join token ${token.id} belongs to another cluster, or to a CA that was replaced`,
         };
       const { kvs } = await store.range({ from: prefix + token.id, consistency: { kind: 'linearizable' } });
@@ -113,14 +113,14 @@ export function isExpired(token: TokenRecord, wallMs: number): boolean {
 function judge(token: JoinToken, stored: StoredToken | undefined, wallMs: number): TokenVerdict {
   if (stored === undefined)
     return {
-      kind: 'refused',
+      kind: 'rejected',
       message: `join token ${token.id} is unknown: it was revoked or was not created in this cluster`,
     };
   if (!secretMatches(token.secret, stored.secretHash) || stored.role !== token.role)
-    return { kind: 'refused', message: `join token ${token.id} is invalid: its role or its secret was altered` };
+    return { kind: 'rejected', message: `join token ${token.id} is invalid: its role or its secret was altered` };
   if (isExpired(stored, wallMs))
     return {
-      kind: 'refused',
+      kind: 'rejected',
       message: `join token ${token.id} expired at ${new Date(stored.expiresMs).toISOString()}: create a new one with "berth token create --role ${stored.role}"`,
     };
   return { kind: 'accepted', token: withoutSecret(stored) };

@@ -13,16 +13,16 @@ import {
 } from './token-ledger.ts';
 
 export interface TokenRoutesOptions {
-  readonly ledger: TokenLedger;
+  readonly tokenStore: TokenLedger;
   readonly clock: Clock;
 }
 
 /** The routes for `berth token`. They are for administrators and must be registered behind authorization. */
-export function tokenRoutes(app: FastifyInstance, { ledger, clock }: TokenRoutesOptions): void {
+export function tokenRoutes(app: FastifyInstance, { tokenStore, clock }: TokenRoutesOptions): void {
   app.post('/berth/v1/tokens', async (request, reply) => {
     const parsed = parseNewToken(request.body);
-    if ('fault' in parsed) throw new ApiError('BadRequest', parsed.fault);
-    const created = await ledger.create(parsed.value);
+    if ('error' in parsed) throw new ApiError('BadRequest', parsed.fault);
+    const created = await tokenStore.create(parsed.value);
     if (created === undefined)
       throw new ApiError('TooManyRequests', 'there are too many join tokens: revoke those that are not needed');
     void reply.code(201);
@@ -30,13 +30,13 @@ export function tokenRoutes(app: FastifyInstance, { ledger, clock }: TokenRoutes
   });
 
   app.get('/berth/v1/tokens', async () => {
-    const tokens = await ledger.list();
+    const tokens = await tokenStore.list();
     return { items: tokens.map((token) => ({ ...printed(token), expired: isExpired(token, clock.wallMs()) })) };
   });
 
   app.delete<{ Params: { id: string } }>('/berth/v1/tokens/:id', async (request) => {
     const { id } = request.params;
-    if (!/^[a-z0-9]{10}$/.test(id) || !(await ledger.revoke(id)))
+    if (!/^[a-z0-9]{10}$/.test(id) || !(await tokenStore.revoke(id)))
       throw new ApiError(
         'NotFound',
         `there is no join token ${JSON.stringify(id)}: run "berth token list" to see the ids`,

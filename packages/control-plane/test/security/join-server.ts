@@ -21,7 +21,7 @@ export interface JoinServer extends AsyncDisposable {
   readonly world: ShiftedWorld;
   readonly store: Store;
   readonly authority: CertificateAuthority;
-  readonly ledger: TokenLedger;
+  readonly tokenStore: TokenLedger;
   /** Paths that were asked for, in order. */
   readonly requests: string[];
   /** Names of Node objects and members that exist. */
@@ -36,7 +36,7 @@ export async function startJoinServer(options: { readonly leafLifetimeMs?: numbe
   const made = await createCertificateAuthority(world);
   const authority = certificateAuthority(world, made, options.leafLifetimeMs ?? 3_600_000);
   const present = new Set<string>();
-  const ledger = tokenLedger(store, world, () => authority.hash);
+  const tokenStore = tokenLedger(store, world, () => authority.hash);
   const cluster: ClusterDirectory = {
     clusterId: store.clusterId,
     settings: { podCidr: '10.244.0.0/16', serviceCidr: '10.96.0.0/16', clusterDomain: 'cluster.local' },
@@ -51,7 +51,7 @@ export async function startJoinServer(options: { readonly leafLifetimeMs?: numbe
   const service = new JoinService({
     secretKeys: () => ({ version: 1, keys: [] }),
     authority,
-    tokens: ledger,
+    tokens: tokenStore,
     ledger: identities,
     registrar: identityRegistrar(store, world, () => authority.hash),
     limiter: new FailureLimiter(world.clock),
@@ -76,11 +76,11 @@ export async function startJoinServer(options: { readonly leafLifetimeMs?: numbe
     world,
     store,
     authority,
-    ledger,
+    tokenStore,
     requests,
     present,
     async token(role, ttlSeconds = 3600) {
-      const created = await ledger.create({ role, ttlSeconds, description: '' });
+      const created = await tokenStore.create({ role, ttlSeconds, description: '' });
       if (created === undefined) throw new Error('too many tokens');
       return { id: created.record.id, text: created.text };
     },

@@ -63,7 +63,7 @@ describe('an agent', () => {
     const late = await refusalOf(joinCluster({ url: server.url, token: expired.text, name: 'n3' }));
     expect(late.message).toContain(`join token ${expired.id} expired at `);
     const revoked = await server.token('agent');
-    await server.ledger.revoke(revoked.id);
+    await server.tokenStore.revoke(revoked.id);
     const refused = await refusalOf(joinCluster({ url: server.url, token: revoked.text, name: 'n3' }));
     expect(refused.message).toContain(`join token ${revoked.id} is unknown: it was revoked`);
     expect(refused.retry).toBe(false);

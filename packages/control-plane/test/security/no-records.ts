@@ -7,10 +7,10 @@ import { generateKeyPair } from '../../src/security/x509.ts';
 
 /** The identity cache of a cluster without revocations. */
 export const noRecords: IdentityLedger = {
-  standing: () => ({ kind: 'good' }),
+  standing: () => ({ kind: 'valid' }),
   entry: () => ({}),
   names: () => [],
-  struckOut: () => undefined,
+  formerOwnerOf: () => undefined,
   isCurrent: true,
   readNewest: async () => undefined,
   caughtUp: async () => true,

@@ -97,7 +97,7 @@ test.each([
   ['for a name of the cluster', { email: 'system:admin' }, 'berth', '1h', /one of the cluster itself/],
 ])('a token %s is rejected', async (_what, more, audience, ends, reason) => {
   expect(await judge(await tokenWith(more, audience, ends))).toMatchObject({
-    kind: 'refused',
+    kind: 'rejected',
     reason: expect.stringMatching(reason),
   });
 });
@@ -109,7 +109,7 @@ test.each([undefined, 'true'])('an email is accepted when email_verified is %j',
 test('a token that is signed with another key is rejected', async () => {
   const { privateKey } = await generateSigningKey('RS256');
   signing = { ...signing, privateKey };
-  expect(await judge(await tokenWith())).toMatchObject({ kind: 'refused' });
+  expect(await judge(await tokenWith())).toMatchObject({ kind: 'rejected' });
 });
 
 test('a group from the provider cannot make a user an administrator', async () => {
@@ -132,9 +132,9 @@ test('a token must expire, and the clock skew tolerance applies only to nbf', as
   expect(await judge(await bare().sign(signing.privateKey))).toMatchObject({
     reason: expect.stringContaining('"exp"'),
   });
-  expect(await verdict(tokenWith({}, 'berth', '-2s'))).toBe('refused');
+  expect(await verdict(tokenWith({}, 'berth', '-2s'))).toBe('rejected');
   expect(await verdict(tokenWith({ nbf: nowSeconds + 200 }))).toBe('accepted');
-  expect(await verdict(tokenWith({ nbf: nowSeconds + 600 }))).toBe('refused');
+  expect(await verdict(tokenWith({ nbf: nowSeconds + 600 }))).toBe('rejected');
 });
 
 test('a new key is accepted at once, also by a token that does not name it', async () => {
@@ -161,5 +161,5 @@ test('a key that the provider withdraws stops working after ten minutes', async 
   expect(await verdict(token)).toBe('accepted');
   await useNewKey('second');
   elapsedMs = 600_000;
-  expect(await verdict(token)).toBe('refused');
+  expect(await verdict(token)).toBe('rejected');
 });

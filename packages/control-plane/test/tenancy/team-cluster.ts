@@ -27,7 +27,7 @@ export interface TeamClusterOptions {
   readonly retention?: Partial<Retention>;
 }
 
-/** A whole server over a store in memory, for tests with several users. */
+/** A complete server over an in-memory store, for tests with several users. */
 export interface TeamCluster extends AsyncDisposable {
   readonly server: Server;
   readonly store: Store;
